@@ -25,7 +25,7 @@ _LOG_TAIL_BYTES: Final = 16_384
 async def supervise(run: Callable[[], Awaitable[int | None]], log_exit: Callable[..., object]) -> None:
     """Restart a child until cancelled, with a delay that doubles while it keeps exiting early.
 
-    run: runs the child once and returns its exit code; None if it chose not to start it. Its errors propagate.
+    run: runs the child once and returns its exit code; None to try again later. Its errors propagate.
     """
     loop, delay = asyncio.get_running_loop(), RESTART_SECONDS_MIN
     while True:

@@ -1,6 +1,5 @@
 """A broker and an asset manager, each with a node, a page, a clerk and an approver."""
 
-import json
 import re
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, closing, contextmanager
@@ -10,6 +9,7 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
+from api_routes import call_operation
 from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, Page, served_page
@@ -19,7 +19,6 @@ from page_views import sources_of
 from scene import Node, Scene, in_folder, running
 
 from adapters.clock import current_time
-from adapters.links.http.call import HttpRequest
 from canonical.message import Kind
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.pipeline.clients.staff import staff_name
@@ -33,9 +32,6 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.actions import ActionEndpoints
-from node.web.api.bulk_actions import BulkEndpoints
-from node.web.api.query_runner import QueryRunner
 from node.web.api.trade_models import TradeListQuery
 from node.web.api.trades import load_trade_details, load_trade_list
 
@@ -73,21 +69,13 @@ class Desk:
 
     async def api(self, method: str, name: str, body: object = None) -> Any:
         """Call the API for a trade's actions as the firm's system."""
-        with QueryRunner(self.node.settings, self.node.network, 1, 30.0) as questions:
-            get, post = ActionEndpoints(questions, self.node.desk, 30.0).endpoints()
-            call = HttpRequest("system", {"name": name}, body=json.dumps(body).encode())
-            reply = await (get if method == "GET" else post).handler(call, person("system", self.lei).rights)
-        return json.loads(reply.body)
+        operation = "get_acts" if method == "GET" else "act"
+        return await call_operation(self.node, operation, person("system", self.lei).rights, name, body)
 
     async def bulk_api(self, step: str, body: object, lei: str = "") -> Any:
         """Call the API to review a bulk action, or to take it. lei: of another firm that calls."""
-        with QueryRunner(self.node.settings, self.node.network, 1, 30.0) as questions:
-            review, act = BulkEndpoints(questions, self.node.desk, 30.0).endpoints()
-            call = HttpRequest("system", body=json.dumps(body).encode())
-            reply = await (review if step == "review" else act).handler(
-                call, person("system", lei or self.lei).rights
-            )
-        return json.loads(reply.body)
+        operation = "review_acts" if step == "review" else "act_on_many"
+        return await call_operation(self.node, operation, person("system", lei or self.lei).rights, body=body)
 
     def trade(self, name: str) -> Any:
         """Return a trade as the API lists it."""

@@ -1,29 +1,25 @@
 """All routes of the API, as a node registers them."""
 
 import asyncio
+import json
 from pathlib import Path
 from typing import Any
 
 from network_setup import network
 
 from adapters.links.http.access import TokenAuthenticator
-from adapters.links.http.call import Route
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from adapters.links.http.limits import HttpLimits
 from adapters.links.http.link import HttpLink, HttpSettings
 from adapters.links.http.server import ListenAddress
 from node.consortium.setup.settings import ExternalLedger, NodeSettings
 from node.core.store.store import Store
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.actions import ActionEndpoints
-from node.web.api.bulk_actions import BulkEndpoints
-from node.web.api.endpoints import build_routes
-from node.web.api.events import EventEndpoint
-from node.web.api.funds import FundEndpoints
+from node.pipeline.clients.permissions import AccessRights
 from node.web.api.mailbox import NodeMailbox
-from node.web.api.people import PeopleEndpoints
+from node.web.api.operation import ApiBackend
 from node.web.api.query_runner import QueryRunner
-from node.web.api.routes import QueryEndpoints
-from node.web.api.ssis import SsiEndpoints
+from node.web.api.routes import OPERATIONS
+from node.web.api.service import build_routes
 
 
 def registered(folder: Path) -> tuple[Route, ...]:
@@ -35,14 +31,29 @@ def registered(folder: Path) -> tuple[Route, ...]:
             {}, _no_reader, Store(folder / "s"), questions, closed=lambda: None, changed=asyncio.Event()
         )
         http = HttpSettings(ListenAddress("127.0.0.1", 1), TokenAuthenticator(()), HttpLimits(), 1)
-        reading = QueryEndpoints(questions, {}.get, 1.0).endpoints()
-        desk, kinds = (
-            ActionDispatcher(settings, network()),
-            (ActionEndpoints, BulkEndpoints, FundEndpoints, SsiEndpoints, PeopleEndpoints),
-        )
-        acting = [one for kind in kinds for one in kind(questions, desk, 1.0).endpoints()]
-        read = build_routes((EventEndpoint(questions, mailbox, dict).endpoint(), *acting, *reading), dict)
-        return HttpLink(http, mailbox, read).routes
+        return HttpLink(http, mailbox, list(build_routes(_backend(questions, {}, None), 1.0))).routes
+
+
+async def call_operation(
+    node: Any, operation: str, rights: AccessRights, name: str = "", body: object = None
+) -> Any:
+    """Call an operation of a scene's node without HTTP, and return its JSON. name: the path parameter."""
+    return json.loads((await serve_operation(node, operation, rights, name, body)).body)
+
+
+async def serve_operation(
+    node: Any, operation: str, rights: AccessRights, name: str, body: object
+) -> HttpResponse:
+    [found] = (one for one in OPERATIONS if one.name == operation)
+    raw = body if isinstance(body, bytes) else json.dumps(body).encode()
+    request = HttpRequest(rights.client, {"name": name}, body=raw)
+    with QueryRunner(node.settings, node.network, 1, 30.0) as queries:
+        return await found.serve(_backend(queries, {rights.client: rights}, node.desk), request)
+
+
+def _backend(queries: QueryRunner, rights: dict[str, AccessRights], desk: Any) -> ApiBackend:
+    unused: Any = None
+    return ApiBackend(queries, rights.copy, desk, {}.get, lambda: None, unused, unused)
 
 
 def _no_reader() -> Any:

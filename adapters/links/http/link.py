@@ -23,6 +23,7 @@ from adapters.links.http.server import HttpServer, ListenAddress, OnError
 from canonical.problems import Problem
 
 ANSWERS_MAX = 100
+SUBMISSIONS_PATH, ANSWERS_PATH = "/v1/submissions", "/v1/answers"
 WAIT_SECONDS_MAX = 60.0
 PAGE_BYTES_MAX = 8 * 1024 * 1024
 ID_CHARACTERS_MAX = 256
@@ -115,8 +116,8 @@ class HttpLink:
         self._receive: Receive | None = None
         self._polls: dict[asyncio.Task[object], str] = {}
         own = (
-            Route("POST", "/v1/submissions", self._submit, settings.submission_bytes_max),
-            Route("GET", "/v1/answers", self._answers, seconds_max=WAIT_SECONDS_MAX + 30),
+            Route("POST", SUBMISSIONS_PATH, self._submit, settings.submission_bytes_max),
+            Route("GET", ANSWERS_PATH, self._answers, seconds_max=WAIT_SECONDS_MAX + 30),
         )
         self.routes = (*own, *routes)
         self._access = settings.access

@@ -2,20 +2,11 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from http import HTTPStatus
-from typing import Annotated, Final, TypeVar
+from typing import Annotated, Final
 
 from pydantic import Field
-from typing_extensions import override
 
-from adapters.links.http.call import (
-    HttpRequest,
-    HttpResponse,
-    http_error,
-    json_response,
-    parse_body,
-    parse_query,
-)
+from adapters.links.http.call import http_error
 from canonical.problems import Problem, Rule, shortened
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
@@ -23,9 +14,8 @@ from node.core.base.identity import CLIENT_LOGIN
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus
-from node.web.api.firm_endpoints import FirmEndpoints
+from node.web.api.operation import ApiCall, operation, or_404
 from node.web.api.parameters import NoParameters
 from node.web.api.trades import load_trade_details
 from node.web.trade_actions.amendments import build_figure_form
@@ -38,13 +28,11 @@ from node.web.trade_actions.preview import list_changes
 from node.web.users.user import User
 
 PATH: Final = "/v1/trades/{name:.+}/acts"
-BYTES_MAX: Final = 256 * 1024
 FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds
 Text = Annotated[str, Field(max_length=128)]
 Reason = Annotated[str, Field(max_length=REASON_CHARACTERS_MAX)]
 FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR, Act.RELEASE, Act.REINSTRUCT)
 """These are listed apart, so that a program that takes whatever is in `acts` never cancels a trade."""
-Found = TypeVar("Found")
 
 
 class OfferedAct(OutputModel):
@@ -128,51 +116,43 @@ class ActTaken(OutputModel):
     waits: bool
 
 
-class ActionEndpoints(FirmEndpoints):
-    """The handlers of /v1/trades/{name}/acts, which list the available actions and take one."""
-
-    path, bytes_max = PATH, BYTES_MAX
-
-    @override
-    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
-        name, own = call.names["name"], with_right_to_act(rights)
-        found = await self._questions.ask(lambda view: _acts_of(view, own, name))
-        return json_response(_there(found))
-
-    @override
-    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        name, own = call.names["name"], with_right_to_act(rights)
-        wanted = parse_body(call, ActWanted)
-        if bool(wanted.act) is (wanted.seen is not None):
-            raise http_error(400, "send an act's name, or `seen` and `figures`, and not both")
-        if wanted.reason and not wanted.act:
-            raise http_error(400, "a correction takes no `reason`: leave it out")
-        trade, problems = await self._questions.ask(lambda view: _looked_at(view, own, name, wanted))
-        if problems:
-            raise http_error(400, "nothing was sent, as some figures are wrong: correct them", problems)
-        what: Mapping[str, object] = {"trade": trade, "offer": wanted.act, "reason": wanted.reason}
-        if not wanted.act:
-            what = {"trade": trade, "seen": wanted.seen, "figures": wanted.figures}
-        answer = await dispatch(self._desk, rights, "act" if wanted.act else "correct", what)
-        if answer.told not in (ActionStatus.DONE, ActionStatus.PROPOSED):
-            raise http_error(409, "nothing was sent, as the trade has changed: ask again what can be done")
-        return json_response(
-            ActTaken(trade=trade, waits=answer.told is ActionStatus.PROPOSED), HTTPStatus.ACCEPTED
-        )
+@operation(PATH)
+async def get_acts(call: ApiCall, _query: NoParameters) -> TradeActs:
+    """What you can do about a trade now: accept, consent, refuse, correct, cancel, reject or pair."""
+    name, own = call.request.names["name"], with_right_to_act(call.rights)
+    return await call.ask(lambda view: _acts_of(view, own, name))
 
 
-async def dispatch(
-    desk: ActionDispatcher, rights: AccessRights, handler: str, what: Mapping[str, object]
-) -> ActionResponse:
+@operation(PATH, 202, errors=(404, 409))
+async def act(call: ApiCall, body: ActWanted) -> ActTaken:
+    """Do one of these things. It counts only if the trade is still as you have seen it."""
+    name, own = call.request.names["name"], with_right_to_act(call.rights)
+    if bool(body.act) is (body.seen is not None):
+        raise http_error(400, "send an act's name, or `seen` and `figures`, and not both")
+    if body.reason and not body.act:
+        raise http_error(400, "a correction takes no `reason`: leave it out")
+    trade, problems = await call.ask(lambda view: _looked_at(view, own, name, body))
+    if problems:
+        raise http_error(400, "nothing was sent, as some figures are wrong: correct them", problems)
+    what: Mapping[str, object] = {"trade": trade, "offer": body.act, "reason": body.reason}
+    if not body.act:
+        what = {"trade": trade, "seen": body.seen, "figures": body.figures}
+    answer = await dispatch(call, "act" if body.act else "correct", what)
+    if answer.told not in (ActionStatus.DONE, ActionStatus.PROPOSED):
+        raise http_error(409, "nothing was sent, as the trade has changed: ask again what can be done")
+    return ActTaken(trade=trade, waits=answer.told is ActionStatus.PROPOSED)
+
+
+async def dispatch(call: ApiCall, handler: str, what: Mapping[str, object]) -> ActionResponse:
     """Run an action handler for a client. Raises HttpError for a request that sends nothing at all."""
+    desk, rights = call.backend.desk, call.rights
     person = User(
         name=f"{CLIENT_LOGIN}{rights.client}",
         full_name=rights.client,
         rights=with_right_to_act(rights),
         roles=frozenset({PageRole.ACT}),
     )
-    answer = await desk.handle_as(person, handler, what)
+    answer = await desk.handle_as(person, handler, what) if desk else ActionResponse(ActionStatus.LATER)
     if answer.told is ActionStatus.LATER:
         raise http_error(503, "the node takes nothing now: send it again soon", headers={"Retry-After": "5"})
     if answer.told is ActionStatus.BAD_REASON:
@@ -190,12 +170,6 @@ def with_right_to_act(rights: AccessRights) -> AccessRights:
     return replace(rights, allowed=frozenset({*rights.allowed, Permission.ACT}))
 
 
-def _there(found: Found | None) -> Found:
-    if found is None:
-        raise http_error(404, "you have no trade with this reference or id: check it")
-    return found
-
-
 def find_trade(view: StoreReader, rights: AccessRights, name: str) -> str | None:
     """Return the id of the latest trade with this reference or id."""
     shown = load_trade_details(view, rights, name)
@@ -206,7 +180,7 @@ def _looked_at(
     view: StoreReader, rights: AccessRights, name: str, wanted: ActWanted
 ) -> tuple[str, list[Problem]]:
     """Return the trade's id, and the problems with the figures if the client saw its current state."""
-    trade = _there(find_trade(view, rights, name))
+    trade = or_404(find_trade(view, rights, name))
     standing = load_party_state(view, rights.institution, trade) if wanted.seen is not None else None
     is_as_seen = standing is not None and standing.position == wanted.seen
     return trade, list(_wrong(standing, wanted.figures)) if standing is not None and is_as_seen else []
@@ -245,10 +219,8 @@ def _problem(name: str, value: str, rule: Rule, text: str) -> Problem:
     return Problem(field=f"figures.{name}"[:256], value=shortened(value), rule=rule, text=text)
 
 
-def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | None:
-    trade = find_trade(view, rights, name)
-    if trade is None:
-        return None
+def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs:
+    trade = or_404(find_trade(view, rights, name))
     found = find_available_actions(view, rights, trade)
     standing = found.standing if not found.is_under_way else None
     form = build_figure_form(standing, {}) if standing is not None else CorrectionForm()

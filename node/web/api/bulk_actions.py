@@ -1,22 +1,19 @@
 """API endpoints that review and take one action for many trades, as the page's bulk review does."""
 
-from http import HTTPStatus
-from typing import Annotated, Final
+from typing import Annotated
 
 from pydantic import Field
 
-from adapters.links.http.call import HttpRequest, HttpResponse, http_error, json_response, parse_body
+from adapters.links.http.call import http_error
 from adapters.messages import TEXTS
 from canonical.amounts import plain
 from node.consortium.setup.page_settings import Act
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.clients.permissions import AccessRights
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.api.actions import BYTES_MAX, ChangedFigure, Reason, Text, dispatch, with_right_to_act
-from node.web.api.endpoints import Endpoint
-from node.web.api.query_runner import QueryRunner
+from node.web.api.actions import ChangedFigure, Reason, Text, dispatch, with_right_to_act
+from node.web.api.operation import ApiCall, operation
 from node.web.trade_actions.bulk import (
     TRADES_MAX,
     BulkAction,
@@ -27,8 +24,6 @@ from node.web.trade_actions.bulk import (
     total_by_currency,
 )
 from node.web.trade_actions.preview import list_amounts, list_changes
-
-PATH: Final = "/v1/acts"
 
 
 class BulkReviewWanted(OutputModel):
@@ -88,31 +83,20 @@ class BulkActsTaken(OutputModel):
     changed: tuple[str, ...]
 
 
-class BulkEndpoints:
-    """The handlers of /v1/acts/review and /v1/acts."""
+@operation("/v1/acts/review")
+async def review_acts(call: ApiCall, body: BulkReviewWanted) -> BulkReview:
+    """What one action would do to many trades, and why it leaves some out. Nothing is sent."""
+    return await call.ask(lambda view: _build_review(view, with_right_to_act(call.rights), body))
 
-    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
-        self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
 
-    def endpoints(self) -> tuple[Endpoint, ...]:
-        """Return the two POST endpoints."""
-        seconds = 2 * self._seconds_max + 1
-        return (
-            Endpoint(f"{PATH}/review", Permission.INSTITUTION, self._review, seconds, BYTES_MAX),
-            Endpoint(PATH, Permission.INSTITUTION, self._act, seconds, BYTES_MAX),
-        )
-
-    async def _review(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        wanted, own = parse_body(call, BulkReviewWanted), with_right_to_act(rights)
-        return json_response(await self._questions.ask(lambda view: _build_review(view, own, wanted)))
-
-    async def _act(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        wanted = parse_body(call, BulkActsWanted)
-        answer = await dispatch(self._desk, rights, "act on many", wanted.model_dump())
-        if answer.told is not ActionStatus.DONE:
-            raise http_error(409, "nothing was sent: ask again what can be done")
-        outcomes = {name: tuple(trades) for name, trades in answer.more.items()}
-        return json_response(BulkActsTaken(**outcomes), HTTPStatus.ACCEPTED)
+@operation("/v1/acts", 202, errors=(404, 409))
+async def act_on_many(call: ApiCall, body: BulkActsWanted) -> BulkActsTaken:
+    """Take actions on many trades. Each counts only if its trade is still as you have seen it."""
+    answer = await dispatch(call, "act on many", body.model_dump())
+    if answer.told is not ActionStatus.DONE:
+        raise http_error(409, "nothing was sent: ask again what can be done")
+    outcomes = {name: tuple(trades) for name, trades in answer.more.items()}
+    return BulkActsTaken(**outcomes)
 
 
 def _build_review(view: StoreReader, rights: AccessRights, wanted: BulkReviewWanted) -> BulkReview:

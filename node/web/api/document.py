@@ -5,264 +5,23 @@ from collections.abc import Iterator
 from functools import cache
 from inspect import cleandoc
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 from adapters.formats.canonical_json.format import Submitted
 from adapters.links.http.call import JSON, PROBLEM_JSON, ProblemDetails, status_phrase
-from adapters.links.http.link import AnswersQuery, Taken
 from adapters.links.http.streams import EVENT_STREAM
 from canonical.answer import Answer
 from canonical.base import Model
-from canonical.message import NODE_KINDS, Kind, Message
-from node.core.base.output_model import OutputModel
-from node.reporting.breaks.models import Today
-from node.reporting.breaks.queue_models import WorkQueue
-from node.reporting.inspection.securities import ListedSecurities
-from node.reporting.stats.report import FiguresReport
-from node.web.action_handlers.fund_changes import FundRequest
-from node.web.action_handlers.people_requests import PersonWanted
-from node.web.api.actions import ActTaken, ActWanted, TradeActs
-from node.web.api.audit import AuditQuery
-from node.web.api.bulk_actions import BulkActsTaken, BulkActsWanted, BulkReview, BulkReviewWanted
-from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
-from node.web.api.funds import FundEffect, FundPage, FundsQuery
-from node.web.api.notes import TradeNotes, WrittenNote
+from canonical.message import NODE_KINDS, Kind
 from node.web.api.operation import ApiOperation
-from node.web.api.people import PEOPLE_OPERATIONS
-from node.web.api.rules import RelationshipRules, RulesQuery
+from node.web.api.routes import OPERATIONS
 from node.web.api.schemas import REF, build_schemas, query_schema, schema_without
-from node.web.api.securities import SecuritiesQuery
-from node.web.api.ssis import SSI_OPERATIONS, SsisWanted
-from node.web.api.statistics import CSV, Scorecards, ScorecardsQuery, StatisticsQuery
-from node.web.api.submissions import SubmissionShown
-from node.web.api.today import OverviewQuery
-from node.web.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
-from node.web.api.work_queue import WorkQueueQuery
-from node.web.audit_trail.models import AuditPage
+from node.web.api.statistics import CSV
 
 VERSION = "1"
 _OF_NODES = (*NODE_KINDS, Kind.TRUST_BANK_AFFIRMATION)  # a trust bank itself sends an affirmation
 _SIDES = {"broker", "investor"}
 _EXAMPLES = Path(__file__).parent / "examples"
-
-
-class ToldAnswer(OutputModel):
-    """One answer or copy delivered to you. id: stable across redelivery. content: answer or message.
-
-    possible_duplicate: present if you may have had this id before the provider's takeover or restore.
-    """
-
-    id: str
-    kind: Literal["result", "refusal", "copy"]
-    possible_duplicate: Literal[True] | None = None
-    content: Answer | Message
-
-
-class ToldAnswers(OutputModel):
-    """Your answers in order, or an empty list. Send the last id as `after` in the next request."""
-
-    answers: tuple[ToldAnswer, ...]
-
-
-class Health(OutputModel):
-    """The node's health status.
-
-    reading: the progress of replaying the ledger after a start. Submissions are accepted once it is done.
-    """
-
-    status: Literal["up"] = "up"
-    reading: str | None = None
-
-
-OPERATIONS = (
-    ApiOperation(
-        "submit",
-        "post",
-        "/v1/submissions",
-        "Send one to four messages in the canonical layout. Either all of them are accepted or none.",
-        {202: Taken},
-        takes=Submitted,
-        refuses=(408, 409, 413, 415),
-    ),
-    ApiOperation(
-        "get_submission",
-        "get",
-        "/v1/submissions/{name}",
-        "The state of a submission and its answers.",
-        {200: SubmissionShown},
-        named="The submission's id.",
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "get_answers",
-        "get",
-        "/v1/answers",
-        "Receive your answers in order: results, rejections and copies of the other side's messages.",
-        {200: ToldAnswers},
-        AnswersQuery,
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "follow_events",
-        "get",
-        "/v1/events",
-        "Follow your answers and your trades live, as server-sent events. This acknowledges no answer.",
-        {},
-        refuses=(404,),
-        events={ANSWER_EVENT: ToldAnswer, TRADE_EVENT: ListedTrade},
-    ),
-    ApiOperation(
-        "list_trades", "get", "/v1/trades", "Your trades, the latest first.", {200: TradePage}, TradeListQuery
-    ),
-    ApiOperation(
-        "get_audit",
-        "get",
-        "/v1/audit",
-        "What your people did and approved, with the values before and after, the latest first.",
-        {200: AuditPage},
-        AuditQuery,
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "get_notes",
-        "get",
-        "/v1/trades/{name}/notes",
-        "What people of both sides have written about a trade, and who has it in hand.",
-        {200: TradeNotes},
-        named="A reference of the trade, or its id.",
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "write_note",
-        "post",
-        "/v1/trades/{name}/notes",
-        "Add a note to a trade for both sides, assign or release the trade, or remind the counterparty.",
-        {202: TradeNotes},
-        named="A reference of the trade, or its id.",
-        takes=WrittenNote,
-        refuses=(404, 408, 409, 413, 415),
-    ),
-    ApiOperation(
-        "get_acts",
-        "get",
-        "/v1/trades/{name}/acts",
-        "What you can do about a trade now: accept, consent, refuse, correct, cancel, reject or pair.",
-        {200: TradeActs},
-        named="A reference of the trade, or its id.",
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "act",
-        "post",
-        "/v1/trades/{name}/acts",
-        "Do one of these things. It counts only if the trade is still as you have seen it.",
-        {202: ActTaken},
-        named="A reference of the trade, or its id.",
-        takes=ActWanted,
-        refuses=(404, 408, 409, 413, 415),
-    ),
-    ApiOperation(
-        "review_acts",
-        "post",
-        "/v1/acts/review",
-        "What one action would do to many trades, and why it leaves some out. Nothing is sent.",
-        {200: BulkReview},
-        takes=BulkReviewWanted,
-        refuses=(404, 408, 413, 415),
-    ),
-    ApiOperation(
-        "act_on_many",
-        "post",
-        "/v1/acts",
-        "Take actions on many trades. Each counts only if its trade is still as you have seen it.",
-        {202: BulkActsTaken},
-        takes=BulkActsWanted,
-        refuses=(404, 408, 409, 413, 415),
-    ),
-    ApiOperation(
-        "get_trade",
-        "get",
-        "/v1/trades/{name}",
-        "One trade: both sides' figures, the differences and their causes.",
-        {200: TradeShown},
-        named="A reference of the trade, or its id.",
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "list_funds", "get", "/v1/funds", "Funds by code.", {200: FundPage}, FundsQuery, refuses=(404,)
-    ),
-    ApiOperation(
-        "propose_fund",
-        "post",
-        "/v1/funds",
-        "Add, change or close a fund, or preview that. Two people approve it on the page.",
-        {202: FundEffect, 200: FundEffect},
-        takes=FundRequest,
-        refuses=(404, 408, 409, 413, 415),
-    ),
-    ApiOperation(
-        "get_today",
-        "get",
-        "/v1/today",
-        "What is open on a trade date, by cause, and who must act. In English and Japanese.",
-        {200: Today},
-        OverviewQuery,
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "get_queue",
-        "get",
-        "/v1/queue",
-        "Everything that needs your institution, of all days, by deadline and amount.",
-        {200: WorkQueue},
-        WorkQueueQuery,
-        refuses=(404,),
-    ),
-    *SSI_OPERATIONS,
-    *PEOPLE_OPERATIONS,
-    ApiOperation(
-        "get_statistics",
-        "get",
-        "/v1/statistics",
-        "Statistics on how your trades were confirmed. docs/reference/statistics.md explains them.",
-        {200: FiguresReport},
-        StatisticsQuery,
-        refuses=(404, 409),
-        csv=True,
-    ),
-    ApiOperation(
-        "get_scorecards",
-        "get",
-        "/v1/scorecards",
-        "A scorecard for each counterparty: how quickly and correctly you confirm trades with each other.",
-        {200: Scorecards},
-        ScorecardsQuery,
-        refuses=(404, 409),
-        csv=True,
-    ),
-    ApiOperation(
-        "get_rules",
-        "get",
-        "/v1/rules/{name}",
-        "All versions of the rules that you and a counterparty have agreed on.",
-        {200: RelationshipRules},
-        RulesQuery,
-        named="The counterparty's LEI.",
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "list_securities",
-        "get",
-        "/v1/securities",
-        "The network's securities, with the kinds and coupon terms that the calculation uses.",
-        {200: ListedSecurities},
-        SecuritiesQuery,
-        refuses=(404,),
-    ),
-    ApiOperation(
-        "get_health", "get", "/v1/health", "Check that the node is up.", {200: Health}, is_open=True
-    ),
-)
 _EVENTS = (
     "`answer`: one of your answers, as /v1/answers gives it. `trade`: how one of your institution's trades "
     "stands, whichever client sent its messages; it can come twice. If there is none, a comment comes every "
@@ -313,7 +72,9 @@ def build_openapi() -> dict[str, Any]:
     """Build the OpenAPI document."""
     paths: dict[str, dict[str, Any]] = {}
     for operation in OPERATIONS:
-        paths.setdefault(operation.path, {})[operation.method] = _operation(operation)
+        paths.setdefault(operation.path.replace(":.+", ""), {})[operation.method.lower()] = _operation(
+            operation
+        )
     return {
         "openapi": "3.1.0",
         "info": {
@@ -335,8 +96,8 @@ def _schemas() -> dict[str, Any]:
     """Build all schemas. Requests omit the kinds that only nodes send, and may omit their own side."""
     told: list[type[Model]] = [ProblemDetails, Answer]
     for operation in OPERATIONS:
-        told += [*operation.gives.values(), *operation.events.values()]
-    sent = [operation.takes for operation in OPERATIONS if operation.takes is not None]
+        told += [*operation.responses.values(), *operation.events.values()]
+    sent = [operation.body for operation in OPERATIONS if operation.body is not None]
     found = build_schemas(tuple(dict.fromkeys(told)), sent)
     messages = found[Submitted.__name__]["properties"]["messages"]["items"]
     kinds = messages["discriminator"]["mapping"]
@@ -353,11 +114,12 @@ def _schemas() -> dict[str, Any]:
 
 def _operation(operation: ApiOperation) -> dict[str, Any]:
     examples = json.loads((_EXAMPLES / f"{operation.name}.json").read_text(encoding="utf-8"))
-    replies = {str(status): _reply(model, operation) for status, model in operation.gives.items()}
+    replies = {str(status): _reply(model, operation) for status, model in operation.responses.items()}
     if operation.events:
         replies["200"] = _events(operation)
-    common = (400,) if operation.is_open else (400, 401, 429, 503)
-    for status in sorted({*operation.refuses, *common}):
+    common = (400,) if operation.right is None else (400, 401, 429, 503)
+    of_body = (408, 413, 415) if operation.body else ()
+    for status in sorted({*operation.errors, *common, *of_body}):
         content = {PROBLEM_JSON: _content(ProblemDetails) | {"example": _rejection(status)}}
         replies[str(status)] = {"description": status_phrase(status), "content": content}
     for status, by_type in examples["gives"].items():
@@ -370,10 +132,10 @@ def _operation(operation: ApiOperation) -> dict[str, Any]:
     }
     if parameters := [*_own_parameters(operation), *_query_parameters(operation)]:
         found["parameters"] = [one | {"example": examples["asked"][one["name"]]} for one in parameters]
-    if operation.takes is not None:
-        content = {JSON: _content(operation.takes) | {"example": examples["takes"]}}
+    if operation.body is not None:
+        content = {JSON: _content(operation.body) | {"example": examples["takes"]}}
         found["requestBody"] = {"required": True, "content": content}
-    if operation.is_open:
+    if operation.right is None:
         found["security"] = []
         found["description"] = "HEAD is answered like GET, without the body."
     return found
@@ -408,22 +170,15 @@ def _rejection(status: int) -> dict[str, Any]:
 def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
     """Yield the path and header parameters."""
     text = {"type": "string", "maxLength": 128}
-    if operation.named:
+    if "{name" in operation.path:
         yield {
             "name": "name",
             "in": "path",
             "required": True,
-            "description": operation.named,
+            "description": operation.name_help,
             "schema": text,
         }
-    if operation.takes not in (
-        None,
-        SsisWanted,
-        PersonWanted,
-        ActWanted,
-        BulkActsWanted,
-        BulkReviewWanted,
-    ):  # actions are already idempotent
+    if operation.has_key:
         told = "A submission that is sent again with the same key is processed only once."
         yield {"name": "Idempotency-Key", "in": "header", "description": told, "schema": text}
     if operation.events:
@@ -433,9 +188,9 @@ def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
 
 
 def _query_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
-    if operation.asked is None:
+    if operation.query is None:
         return
-    schema = query_schema(operation.asked)
+    schema = query_schema(operation.query)
     inner = schema.get("$defs", {})
     for name, told in schema["properties"].items():
         options = [one for one in told.get("anyOf", [told]) if one.get("type") != "null"]

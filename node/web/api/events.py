@@ -12,16 +12,14 @@ from functools import partial
 from itertools import takewhile
 from typing import Any
 
-from adapters.links.http.call import HttpError, HttpRequest, HttpResponse, http_error, parse_query
+from adapters.links.http.call import HttpError, HttpRequest, HttpResponse, http_error
 from adapters.links.http.link import encode_answer
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
 from node.core.store import delivery_table
-from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.outbound.pending_delivery import ANSWER, COPY
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.api.endpoints import Endpoint
 from node.web.api.mailbox import NodeMailbox, has_diverged
-from node.web.api.parameters import NoParameters
 from node.web.api.query_runner import QueryRunner
 from node.web.api.trades import load_listed_trade
 
@@ -53,12 +51,8 @@ class EventEndpoint:
         self._mailbox = mailbox
         self._readers = readers
 
-    def endpoint(self) -> Endpoint:
-        """Return the endpoint of the event stream."""
-        return Endpoint("/v1/events", Permission.OWN, self._follow)
-
-    async def _follow(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
+    async def follow(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        """Open a client's event stream. Raises HttpError for an unknown Last-Event-ID."""
         number = await self._questions.ask(
             partial(_beginning, follower=self._follower(rights), after=call.last_event)
         )

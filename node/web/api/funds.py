@@ -6,21 +6,12 @@ from http import HTTPStatus
 from typing import Annotated, Final
 
 from pydantic import BaseModel, ConfigDict, Field
-from typing_extensions import override
 
 from adapters.bounded_problem import build_problem
-from adapters.links.http.call import (
-    HttpRequest,
-    HttpResponse,
-    http_error,
-    json_response,
-    parse_body,
-    parse_query,
-)
+from adapters.links.http.call import HttpResponse, http_error, json_response
 from canonical.problems import Rule
 from canonical.settlement.standing_details import StandingDetail
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.settlement.ssi import find_ssis, list_pending_changes
@@ -28,8 +19,8 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
 from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.api.actions import BYTES_MAX, dispatch
-from node.web.api.firm_endpoints import FirmEndpoints
+from node.web.api.actions import dispatch
+from node.web.api.operation import ApiCall, operation
 from node.web.audit_trail.changes import compare_details, compare_fund
 from node.web.audit_trail.models import AuditChange
 
@@ -91,40 +82,35 @@ class FundEffect(OutputModel):
     drop_copies: tuple[str, ...] | None = None
 
 
-class FundEndpoints(FirmEndpoints):
-    """The handlers of /v1/funds."""
+@operation(PATH)
+async def list_funds(call: ApiCall, query: FundsQuery) -> FundPage:
+    """Funds by code."""
+    return await call.ask(lambda view: load_funds(view, call.rights.institution, query))
 
-    path, bytes_max = PATH, BYTES_MAX
 
-    @override
-    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        query = parse_query(call, FundsQuery)
-        return json_response(
-            await self._questions.ask(lambda view: load_funds(view, rights.institution, query))
-        )
-
-    @override
-    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        request, firm = parse_body(call, FundRequest), rights.institution
-        change, ssis, errors = await self._questions.ask(lambda view: draft_change(view, firm, request))
-        if errors:
-            problems = [
-                build_problem(
-                    field="account" if name in ("", "code") else name,
-                    value="",
-                    rule=Rule.NOT_ALLOWED,
-                    text=text,
-                )
-                for name, text in errors.items()
-            ]
-            raise http_error(400, "nothing was proposed: correct the problems", problems)
-        effect = await self._questions.ask(lambda view: describe_effect(view, firm, [change], ssis))
-        if request.dry_run:
-            return json_response(effect)
-        answer = await dispatch(self._desk, rights, "propose fund", {"request": request})
-        if answer.told is not ActionStatus.PROPOSED:
-            raise http_error(409, "nothing was proposed, as the fund or your rights have changed: look again")
-        return json_response(effect.model_copy(update={"waits": True}), HTTPStatus.ACCEPTED)
+@operation(PATH, responses={202: FundEffect, 200: FundEffect}, has_key=True, errors=(404, 409))
+async def propose_fund(call: ApiCall, body: FundRequest) -> HttpResponse:
+    """Add, change or close a fund, or preview that. Two people approve it on the page."""
+    firm = call.rights.institution
+    change, ssis, errors = await call.ask(lambda view: draft_change(view, firm, body))
+    if errors:
+        problems = [
+            build_problem(
+                field="account" if name in ("", "code") else name,
+                value="",
+                rule=Rule.NOT_ALLOWED,
+                text=text,
+            )
+            for name, text in errors.items()
+        ]
+        raise http_error(400, "nothing was proposed: correct the problems", problems)
+    effect = await call.ask(lambda view: describe_effect(view, firm, [change], ssis))
+    if body.dry_run:
+        return json_response(effect)
+    answer = await dispatch(call, "propose fund", {"request": body})
+    if answer.told is not ActionStatus.PROPOSED:
+        raise http_error(409, "nothing was proposed, as the fund or your rights have changed: look again")
+    return json_response(effect.model_copy(update={"waits": True}), HTTPStatus.ACCEPTED)
 
 
 def load_funds(view: StoreReader, firm: str, query: FundsQuery, investor: str = "") -> FundPage:

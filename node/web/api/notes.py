@@ -1,12 +1,11 @@
 """Read and write trade notes through the API, for case management tools."""
 
 import datetime
-from collections.abc import Awaitable, Callable
 from typing import Annotated
 
 from pydantic import Field
 
-from adapters.links.http.call import HttpRequest, http_error, parse_body
+from adapters.links.http.call import http_error
 from canonical.identifiers import VISIBLE, Lei
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.output_model import OutputModel
@@ -16,10 +15,10 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import explain_ambiguous_id, find_trade_ids
 from node.web.action_handlers.notes import NoteRequest, NoteThread, load_note_thread
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.api.query_runner import QueryRunner
+from node.web.api.operation import ApiCall, operation, or_404
+from node.web.api.parameters import NoParameters
 
-NoteSubmitter = Callable[[str, NoteRequest], Awaitable[ActionStatus]]
-"""Submits a note for an institution."""
+PATH = "/v1/trades/{name:.+}/notes"
 
 
 class WrittenNote(OutputModel):
@@ -58,39 +57,34 @@ class TradeNotes(OutputModel):
     notes: tuple[TradeNote, ...] = ()
 
 
-def load_trade_notes(view: StoreReader, rights: AccessRights, reference: str) -> TradeNotes | None:
-    """Load the notes of the latest trade with this reference or id; None if there is no such trade."""
-    spoken = _find_thread(view, rights, reference)
-    return _build_trade_notes(spoken) if spoken is not None else None
+@operation(PATH)
+async def get_notes(call: ApiCall, _query: NoParameters) -> TradeNotes:
+    """What people of both sides have written about a trade, and who has it in hand."""
+    return _build_trade_notes(await call.ask(lambda view: _find_thread(view, call.rights, call.name)))
 
 
-async def write_note(
-    questions: QueryRunner, speak: NoteSubmitter, call: HttpRequest, rights: AccessRights, name: str
-) -> TradeNotes | None:
-    """Submit the posted note and return all of the trade's notes. Raises RefusedError if rejected."""
-    sent = parse_body(call, WrittenNote)
-    if ambiguous := await questions.ask(lambda view: explain_ambiguous_id(view, name, rights.institution)):
+@operation(PATH, 202, errors=(404, 409), has_key=True, bytes_max=32 * 1024)
+async def write_note(call: ApiCall, body: WrittenNote) -> TradeNotes:
+    """Add a note to a trade for both sides, assign or release the trade, or remind the counterparty."""
+    rights, key = call.rights, call.request.key
+    if ambiguous := await call.ask(lambda view: explain_ambiguous_id(view, call.name, rights.institution)):
         raise http_error(409, ambiguous)
-    spoken = await questions.ask(lambda view: _find_thread(view, rights, name))
-    if spoken is None:
-        return None
-    who = f"{rights.client} {call.key}" if call.key else rights.client
-    wanted = NoteRequest(
-        spoken.trade, sent.saying, sent.text, None, sent.person, who, is_named=bool(call.key)
-    )
-    told = await speak(rights.institution, wanted)
-    if told is not ActionStatus.DONE:
+    thread = await call.ask(lambda view: _find_thread(view, rights, call.name))
+    who = f"{rights.client} {key}" if key else rights.client
+    note = NoteRequest(thread.trade, body.saying, body.text, None, body.person, who, is_named=bool(key))
+    if await call.backend.submit_note(rights.institution, note) is not ActionStatus.DONE:
         raise http_error(
             409,
             "nothing was added: a note needs a text, assignments and reminders need an open trade, and only "
             "the assigned side can release it",
         )
-    return await questions.ask(lambda view: load_trade_notes(view, rights, spoken.trade))
+    return _build_trade_notes(await call.ask(lambda view: _find_thread(view, rights, thread.trade)))
 
 
-def _find_thread(view: StoreReader, rights: AccessRights, reference: str) -> NoteThread | None:
+def _find_thread(view: StoreReader, rights: AccessRights, reference: str) -> NoteThread:
     names = find_trade_ids(view, reference, rights.institution)
-    return next((one for name in names if (one := load_note_thread(view, rights.institution, name))), None)
+    threads = (load_note_thread(view, rights.institution, name) for name in names)
+    return or_404(next(filter(None, threads), None))
 
 
 def _build_trade_notes(spoken: NoteThread) -> TradeNotes:

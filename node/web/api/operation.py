@@ -1,31 +1,141 @@
-"""The description of an API operation, from which the OpenAPI document is built."""
+"""The declaration of an API operation, from which its route and its OpenAPI description are both built."""
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Final, Literal, TypeVar, get_type_hints
 
 from pydantic import BaseModel
 
+from adapters.links.http.call import (
+    HttpRequest,
+    HttpResponse,
+    http_error,
+    json_response,
+    parse_body,
+    parse_query,
+)
 from canonical.base import Model
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.reporting.inspection.heartbeat import CatchUpProgress
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.notes import NoteRequest
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.events import EventEndpoint
+from node.web.api.query_runner import QueryRunner
+from node.web.api.rules import RulesLookup
+
+NAME_CHARACTERS_MAX: Final = 128
+Found = TypeVar("Found")
+OperationHandler = Callable[..., Awaitable[BaseModel | HttpResponse]]
+NoteSubmitter = Callable[[str, NoteRequest], Awaitable[ActionStatus]]
+"""Submits a note for a firm."""
 
 
 @dataclass(frozen=True, slots=True)
 class ApiOperation:
-    """One method of one API path, as the OpenAPI document describes it.
+    """One method of one API path. It is a POST if it has a body.
 
-    name: the operation id, and its examples file. asked: the query model. named: describes the path
-    parameter. takes: the body. gives: the responses by status. refuses: error statuses beyond the common
-    ones. csv: it also returns CSV. events: its server-sent events by name.
+    name: the operation id, and its examples file. responses: by status, the usual one first. handler: None if
+    the HTTP link serves it. right: None if it needs no token. name_help: for the path parameter. errors:
+    statuses beyond the common ones. has_key: it accepts an Idempotency-Key. csv: it can also return CSV.
+    events: its server-sent events by name. bytes_max: of the body.
     """
 
     name: str
-    method: str
     path: str
     summary: str
-    gives: Mapping[int, type[Model]]
-    asked: type[BaseModel] | None = None
-    named: str = ""
-    takes: type[Model] | None = None
-    refuses: tuple[int, ...] = ()
-    is_open: bool = False
+    responses: Mapping[int, type[Model]]
+    query: type[BaseModel] | None = None
+    body: type[Model] | None = None
+    handler: OperationHandler | None = None
+    right: Permission | None = Permission.INSTITUTION
+    name_help: str = "A reference of the trade, or its id."
+    errors: tuple[int, ...] = (404,)
+    has_key: bool = False
     csv: bool = False
     events: Mapping[str, type[Model]] = field(default_factory=dict)
+    bytes_max: int = 256 * 1024
+
+    @property
+    def method(self) -> Literal["GET", "POST"]:
+        """The HTTP method."""
+        return "GET" if self.body is None else "POST"
+
+    async def serve(self, backend: "ApiBackend", request: HttpRequest) -> HttpResponse:
+        """Check the client's rights, parse the request and run the handler. Raises HttpError."""
+        assert self.handler is not None
+        call = ApiCall(backend, request)
+        if self.right is not None and self.right not in call.rights.allowed:
+            raise http_error(404, "a third party can only read trades: ask the firm for other data")
+        arguments: list[BaseModel] = [parse_query(request, self.query)] if self.query else []
+        if self.body is not None:
+            arguments.append(parse_body(request, self.body))
+        result = await self.handler(call, *arguments)
+        return (
+            result if isinstance(result, HttpResponse) else json_response(result, next(iter(self.responses)))
+        )
+
+
+def operation(path: str, status: int = 200, **options: Any) -> Callable[[OperationHandler], ApiOperation]:
+    """Declare a handler as an ApiOperation, whose id and summary are the handler's name and docstring.
+
+    The handler gets an ApiCall, then `query` and `body` if it has them, parsed as annotated; `_query` is only
+    validated. It returns the annotated model, or an HttpResponse that the option `responses` describes.
+    """
+
+    def declare(handler: OperationHandler) -> ApiOperation:
+        hints = get_type_hints(handler)
+        query, body = hints.get("query", hints.get("_query")), hints.get("body")
+        responses = options.pop("responses", {status: hints["return"]})
+        summary = handler.__doc__ or ""
+        return ApiOperation(handler.__name__, path, summary, responses, query, body, handler, **options)
+
+    return declare
+
+
+@dataclass(frozen=True, slots=True)
+class ApiBackend:
+    """The parts of the node that handlers use. rights: by client. progress: of the replay after a start."""
+
+    queries: QueryRunner
+    rights: Callable[[], Mapping[str, AccessRights]]
+    desk: ActionDispatcher | None
+    documents: RulesLookup
+    progress: Callable[[], CatchUpProgress | None]
+    submit_note: NoteSubmitter
+    events: EventEndpoint
+
+
+class ApiCall:
+    """One request to the API. ask: runs a query on the store."""
+
+    def __init__(self, backend: ApiBackend, request: HttpRequest) -> None:
+        self.backend = backend
+        self.request = request
+        self.ask = backend.queries.ask
+
+    @cached_property
+    def rights(self) -> AccessRights:
+        """The client's rights when the request arrived; 401 if the client was removed."""
+        if (rights := self.backend.rights().get(self.request.client)) is None:
+            raise http_error(401, "this client has been removed: contact your provider")
+        return rights
+
+    @property
+    def name(self) -> str:
+        """The path's `name` parameter; 404 if it is too long or unprintable."""
+        name = self.request.names["name"]
+        if len(name) > NAME_CHARACTERS_MAX or not name.isprintable():
+            text = (
+                f"an id or reference has at most {NAME_CHARACTERS_MAX} printable characters: correct the path"
+            )
+            raise http_error(404, text)
+        return name
+
+
+def or_404(found: Found | None, subject: str = "trade with this reference or id") -> Found:
+    """Return the result of a lookup. Raises HttpError if there is none."""
+    if found is None:
+        raise http_error(404, f"you have no {subject}: check it")
+    return found

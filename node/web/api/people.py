@@ -2,31 +2,20 @@
 
 from collections.abc import Iterator
 from datetime import datetime
-from http import HTTPStatus
 from typing import Final, Literal
 
-from typing_extensions import override
-
 from adapters.clock import epoch_microseconds
-from adapters.links.http.call import (
-    HttpRequest,
-    HttpResponse,
-    http_error,
-    json_response,
-    parse_body,
-    parse_query,
-)
+from adapters.links.http.call import http_error
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.people_records import PeopleAction, list_people_records
-from node.pipeline.clients.permissions import AccessRights, PageRole
+from node.pipeline.clients.permissions import PageRole
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
 from node.web.action_handlers.people_requests import PersonWanted
 from node.web.api.actions import dispatch
-from node.web.api.firm_endpoints import FirmEndpoints
-from node.web.api.operation import ApiOperation
+from node.web.api.operation import ApiCall, operation
 from node.web.api.parameters import NoParameters
 from node.web.users.people_changes import PeopleChange, list_people_changes
 from node.web.users.roster import Roster
@@ -69,43 +58,26 @@ class FirmPeople(OutputModel):
     pending: tuple[PendingPersonChange, ...]
 
 
-PEOPLE_OPERATIONS: Final = (
-    ApiOperation("list_people", "get", PATH, "Your users of the page.", {200: FirmPeople}, refuses=(404,)),
-    ApiOperation(
-        "propose_person",
-        "post",
-        PATH,
-        "Propose to add, change, reset or remove a user. Two administrators approve it on the page.",
-        {202: FirmPeople},
-        takes=PersonWanted,
-        refuses=(404, 408, 409, 413, 415),
-    ),
-)
+@operation(PATH)
+async def list_people(call: ApiCall, _query: NoParameters) -> FirmPeople:
+    """Your users of the page."""
+    return await call.ask(
+        lambda view: load_people(Roster(view.settings.data_folder), call.rights.institution)
+    )
 
 
-class PeopleEndpoints(FirmEndpoints):
-    """The handlers of /v1/people. A token can propose a change, but never approve one."""
-
-    path, bytes_max = PATH, BYTES_MAX
-
-    @override
-    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
-        return json_response(await self._load(rights.institution))
-
-    @override
-    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        wanted = parse_body(call, PersonWanted)
-        response = await dispatch(self._desk, rights, "propose people", wanted.model_dump(mode="json"))
-        if cause := response.more.get("cause"):
-            raise http_error(409, words(cause).en)
-        return json_response(await self._load(rights.institution), HTTPStatus.ACCEPTED)
-
-    async def _load(self, lei: str) -> FirmPeople:
-        return await self._questions.ask(lambda view: list_people(Roster(view.settings.data_folder), lei))
+@operation(PATH, 202, bytes_max=BYTES_MAX, errors=(404, 409))
+async def propose_person(call: ApiCall, body: PersonWanted) -> FirmPeople:
+    """Propose to add, change, reset or remove a user. Two administrators approve it on the page."""
+    response = await dispatch(call, "propose people", body.model_dump(mode="json"))
+    if cause := response.more.get("cause"):
+        raise http_error(409, words(cause).en)
+    return await call.ask(
+        lambda view: load_people(Roster(view.settings.data_folder), call.rights.institution)
+    )
 
 
-def list_people(roster: Roster, lei: str) -> FirmPeople:
+def load_people(roster: Roster, lei: str) -> FirmPeople:
     """List a firm's users and its pending changes."""
     now = epoch_microseconds()
     return FirmPeople(

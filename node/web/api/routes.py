@@ -1,205 +1,195 @@
-"""The API's query endpoints, each limited to what the client may read."""
+"""The list of all API operations, with the handlers of those that only read."""
 
-from collections.abc import Callable
-from functools import cache, partial
-from typing import TypeVar
+from functools import partial
+from typing import Annotated, Literal
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
-from adapters.links.http.call import JSON, HttpRequest, HttpResponse, http_error, json_response, parse_query
-from node.consortium.setup.package_data import shared_folder
-from node.pipeline.clients.permissions import AccessRights, Permission
-from node.reporting.inspection.securities import list_securities
-from node.reporting.inspection.store_reader import StoreReader
+from adapters.formats.canonical_json.format import Submitted
+from adapters.links.http.call import HttpResponse
+from adapters.links.http.link import ANSWERS_PATH, SUBMISSIONS_PATH, AnswersQuery, Taken
+from canonical.answer import Answer
+from canonical.message import Message
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.models import Today
+from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.inspection import securities
 from node.reporting.stats.report import FiguresReport
+from node.web.api import actions, bulk_actions, funds, notes, people, ssis
 from node.web.api.audit import AuditQuery, load_audit
-from node.web.api.document import Health, openapi_bytes
-from node.web.api.endpoints import Endpoint, PublicEndpoint
-from node.web.api.notes import NoteSubmitter, load_trade_notes, write_note
+from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
+from node.web.api.operation import ApiCall, ApiOperation, operation, or_404
 from node.web.api.parameters import NoParameters
-from node.web.api.query_runner import QueryRunner
-from node.web.api.reference_page import HEADERS, HTML, render_reference
-from node.web.api.rules import RulesLookup, RulesQuery, load_relationship_rules
-from node.web.api.securities import SecuritiesQuery
-from node.web.api.statistics import (
-    CSV,
-    ReportQuery,
-    ScorecardsQuery,
-    StatisticsQuery,
-    as_csv,
-    build_statistics,
-    extract_scorecards,
-)
-from node.web.api.submissions import find_submission
+from node.web.api.rules import RelationshipRules, RulesQuery, load_relationship_rules
+from node.web.api.statistics import Scorecards, ScorecardsQuery, StatisticsQuery, render_report
+from node.web.api.submissions import SubmissionShown, find_submission
 from node.web.api.today import OverviewQuery, load_day_overview
-from node.web.api.trade_models import TradeListQuery
+from node.web.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
 from node.web.api.trades import load_trade_details, load_trade_list
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
-
-NAME_CHARACTERS_MAX = 128
-NOTE_BYTES_MAX = 32 * 1024
-_NOTES = "/v1/trades/{name:.+}/notes"
-_NO_TRADE = "you have no trade with this reference or id"
-Told = TypeVar("Told")
+from node.web.audit_trail.models import AuditPage
 
 
-class QueryEndpoints:
-    """The handlers for submissions, trades, notes, statistics, rules, health and the API reference.
+class ToldAnswer(OutputModel):
+    """One answer or copy delivered to you. id: stable across redelivery. content: answer or message.
 
-    documents: looks up agreed rules. seconds_max: the time limit of a query. speak: submits a note.
+    possible_duplicate: present if you may have had this id before the provider's takeover or restore.
     """
 
-    def __init__(
-        self,
-        questions: QueryRunner,
-        documents: RulesLookup,
-        seconds_max: float,
-        health: Callable[[], Health] = Health,
-        speak: NoteSubmitter | None = None,
-    ) -> None:
-        self._questions = questions
-        self._documents = documents
-        self._seconds_max = seconds_max
-        self._health = health
-        self._speak = speak
-
-    def endpoints(self) -> tuple[Endpoint | PublicEndpoint, ...]:
-        """Return the endpoints with their required rights."""
-        own = {
-            "/v1/submissions/{name}": (Permission.OWN, self._submission),
-            "/v1/trades": (Permission.TRADES, self._trades),
-            _NOTES: (Permission.INSTITUTION, self._notes),
-            "/v1/trades/{name:.+}": (Permission.TRADES, self._trade),
-            "/v1/today": (Permission.INSTITUTION, self._today),
-            "/v1/queue": (Permission.INSTITUTION, self._queue),
-            "/v1/audit": (Permission.INSTITUTION, self._audit),
-            "/v1/statistics": (Permission.INSTITUTION, self._statistics),
-            "/v1/scorecards": (Permission.INSTITUTION, self._scorecards),
-            "/v1/rules/{name}": (Permission.INSTITUTION, self._rules),
-            "/v1/securities": (Permission.INSTITUTION, self._securities),
-        }
-        seconds = 2 * self._seconds_max + 1  # a query may be queued behind another
-        return (
-            *(Endpoint(path, right, handler, seconds) for path, (right, handler) in own.items()),
-            Endpoint(_NOTES, Permission.INSTITUTION, self._write, seconds, NOTE_BYTES_MAX),
-            PublicEndpoint("/v1/health", lambda: json_response(self._health())),
-            PublicEndpoint("/v1/openapi.json", lambda: HttpResponse(200, openapi_bytes(), JSON)),
-            PublicEndpoint("/v1/yakujo_client.py", _python_client),
-            PublicEndpoint("/", lambda: HttpResponse(200, render_reference(), HTML, HEADERS)),
-        )
-
-    async def _submission(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        name = _name(call)
-        found = await self._questions.ask(lambda view: find_submission(view, rights.client, name))
-        return json_response(_there(found, "you have no submission with this id"))
-
-    async def _trades(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked = parse_query(call, TradeListQuery)
-        return json_response(await self._questions.ask(lambda view: load_trade_list(view, rights, asked)))
-
-    async def _trade(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
-        name = _name(call)
-        found = await self._questions.ask(lambda view: load_trade_details(view, rights, name))
-        return json_response(_there(found, _NO_TRADE))
-
-    async def _notes(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
-        name = _name(call)
-        found = await self._questions.ask(lambda view: load_trade_notes(view, rights, name))
-        return json_response(_there(found, _NO_TRADE))
-
-    async def _write(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        if self._speak is None:
-            raise http_error(503, "the node takes nothing now: try again later")
-        found = await write_note(self._questions, self._speak, call, rights, _name(call))
-        return json_response(_there(found, _NO_TRADE), 202)
-
-    async def _today(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked = parse_query(call, OverviewQuery)
-        return json_response(await self._questions.ask(lambda view: load_day_overview(view, rights, asked)))
-
-    async def _queue(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked = parse_query(call, WorkQueueQuery)
-        return json_response(await self._questions.ask(lambda view: load_work_queue(view, rights, asked)))
-
-    async def _audit(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked = parse_query(call, AuditQuery)
-        return json_response(await self._questions.ask(lambda view: load_audit(view, rights, asked)))
-
-    async def _rules(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked, sides = parse_query(call, RulesQuery), (rights.institution, _name(call))
-        found = await self._questions.ask(
-            lambda view: load_relationship_rules(view, self._documents, sides, asked)
-        )
-        return json_response(_there(found, "you have no relationship with an institution of this LEI"))
-
-    async def _securities(self, call: HttpRequest, _: AccessRights) -> HttpResponse:
-        asked = parse_query(call, SecuritiesQuery)
-        return json_response(await self._questions.ask(lambda view: list_securities(view, asked.search)))
-
-    async def _statistics(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked = parse_query(call, StatisticsQuery)
-        return await self._figures(call, rights, asked, asked.table, _whole)
-
-    async def _scorecards(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        asked = parse_query(call, ScorecardsQuery)
-        return await self._figures(call, rights, asked, asked.table, extract_scorecards)
-
-    async def _figures(
-        self,
-        call: HttpRequest,
-        rights: AccessRights,
-        asked: ReportQuery,
-        table: str,
-        as_json: Callable[[FiguresReport], BaseModel],
-    ) -> HttpResponse:
-        form = table if _wants_csv(call, asked) else as_json
-        return await self._questions.ask_long(
-            partial(_counted, of=rights.institution, asked=asked, form=form)
-        )
+    id: str
+    kind: Literal["result", "refusal", "copy"]
+    possible_duplicate: Literal[True] | None = None
+    content: Answer | Message
 
 
-def _counted(
-    view: StoreReader, of: str, asked: ReportQuery, form: str | Callable[[FiguresReport], BaseModel]
-) -> HttpResponse:
-    """Build an institution's report. form: the name of a CSV table, or a function that makes the JSON."""
-    found = build_statistics(view, of, asked)
-    return (
-        HttpResponse(200, as_csv(found, form), CSV) if isinstance(form, str) else json_response(form(found))
-    )
+class ToldAnswers(OutputModel):
+    """Your answers in order, or an empty list. Send the last id as `after` in the next request."""
+
+    answers: tuple[ToldAnswer, ...]
 
 
-def _whole(found: FiguresReport) -> FiguresReport:
-    return found
+class Health(OutputModel):
+    """The node's health status.
+
+    reading: the progress of replaying the ledger after a start. Submissions are accepted once it is done.
+    """
+
+    status: Literal["up"] = "up"
+    reading: str | None = None
 
 
-def _python_client() -> HttpResponse:
-    return HttpResponse(200, _client_bytes(), "text/x-python; charset=utf-8")
+class SecuritiesQuery(BaseModel, frozen=True, extra="forbid"):
+    """The parameters of /v1/securities. search: only securities with this text in a code or a name."""
+
+    search: Annotated[str, Field(max_length=140)] | None = None
 
 
-@cache
-def _client_bytes() -> bytes:
-    return (shared_folder("client") / "yakujo_client.py").read_bytes()
+@operation("/v1/submissions/{name}", right=Permission.OWN, name_help="The submission's id.")
+async def get_submission(call: ApiCall) -> SubmissionShown:
+    """The state of a submission and its answers."""
+    found = await call.ask(lambda view: find_submission(view, call.rights.client, call.name))
+    return or_404(found, "submission with this id")
 
 
-def _name(call: HttpRequest) -> str:
-    """Return the path's `name` parameter; 404 if it is too long or unprintable."""
-    name = call.names["name"]
-    if len(name) > NAME_CHARACTERS_MAX or not name.isprintable():
-        raise http_error(
-            404, f"the path may end in at most {NAME_CHARACTERS_MAX} printable characters: correct it"
-        )
-    return name
+@operation(
+    "/v1/events",
+    right=Permission.OWN,
+    responses={},
+    events={ANSWER_EVENT: ToldAnswer, TRADE_EVENT: ListedTrade},
+)
+async def follow_events(call: ApiCall, _query: NoParameters) -> HttpResponse:
+    """Follow your answers and your trades live, as server-sent events. This acknowledges no answer."""
+    return await call.backend.events.follow(call.request, call.rights)
 
 
-def _there(found: Told | None, text: str) -> Told:
-    if found is None:
-        raise http_error(404, f"{text}: check it")
-    return found
+@operation("/v1/trades", right=Permission.TRADES, errors=())
+async def list_trades(call: ApiCall, query: TradeListQuery) -> TradePage:
+    """Your trades, the latest first."""
+    return await call.ask(lambda view: load_trade_list(view, call.rights, query))
 
 
-def _wants_csv(call: HttpRequest, asked: ReportQuery) -> bool:
-    if asked.format is not None:
-        return asked.format == "csv"
-    return call.accepts.partition(";")[0].strip().lower() == "text/csv"
+@operation("/v1/audit")
+async def get_audit(call: ApiCall, query: AuditQuery) -> AuditPage:
+    """What your people did and approved, with the values before and after, the latest first."""
+    return await call.ask(lambda view: load_audit(view, call.rights, query))
+
+
+@operation("/v1/trades/{name:.+}", right=Permission.TRADES)
+async def get_trade(call: ApiCall, _query: NoParameters) -> TradeShown:
+    """One trade: both sides' figures, the differences and their causes."""
+    return or_404(await call.ask(lambda view: load_trade_details(view, call.rights, call.name)))
+
+
+@operation("/v1/today")
+async def get_today(call: ApiCall, query: OverviewQuery) -> Today:
+    """What is open on a trade date, by cause, and who must act. In English and Japanese."""
+    return await call.ask(lambda view: load_day_overview(view, call.rights, query))
+
+
+@operation("/v1/queue")
+async def get_queue(call: ApiCall, query: WorkQueueQuery) -> WorkQueue:
+    """Everything that needs your institution, of all days, by deadline and amount."""
+    return await call.ask(lambda view: load_work_queue(view, call.rights, query))
+
+
+@operation("/v1/statistics", responses={200: FiguresReport}, errors=(404, 409), csv=True)
+async def get_statistics(call: ApiCall, query: StatisticsQuery) -> HttpResponse:
+    """Statistics on how your trades were confirmed. docs/reference/statistics.md explains them."""
+    return await _report(call, query)
+
+
+@operation("/v1/scorecards", responses={200: Scorecards}, errors=(404, 409), csv=True)
+async def get_scorecards(call: ApiCall, query: ScorecardsQuery) -> HttpResponse:
+    """A scorecard for each counterparty: how quickly and correctly you confirm trades with each other."""
+    return await _report(call, query)
+
+
+async def _report(call: ApiCall, query: StatisticsQuery | ScorecardsQuery) -> HttpResponse:
+    report = partial(render_report, firm=call.rights.institution, query=query, accepts=call.request.accepts)
+    return await call.backend.queries.ask_long(report)
+
+
+@operation("/v1/rules/{name}", name_help="The counterparty's LEI.")
+async def get_rules(call: ApiCall, query: RulesQuery) -> RelationshipRules:
+    """All versions of the rules that you and a counterparty have agreed on."""
+    sides = call.rights.institution, call.name
+    found = await call.ask(lambda view: load_relationship_rules(view, call.backend.documents, sides, query))
+    return or_404(found, "relationship with the firm that has this LEI")
+
+
+@operation("/v1/securities")
+async def list_securities(call: ApiCall, query: SecuritiesQuery) -> securities.ListedSecurities:
+    """The network's securities, with the kinds and coupon terms that the calculation uses."""
+    return await call.ask(lambda view: securities.list_securities(view, query.search))
+
+
+@operation("/v1/health", right=None, errors=())
+async def get_health(call: ApiCall) -> Health:
+    """Check that the node is up."""
+    progress = call.backend.progress()
+    return Health(reading=progress.told if progress else None)
+
+
+OPERATIONS = (
+    ApiOperation(
+        "submit",
+        SUBMISSIONS_PATH,
+        "Send one to four messages in the canonical layout. Either all of them are accepted or none.",
+        {202: Taken},
+        body=Submitted,
+        errors=(409,),
+        has_key=True,
+    ),
+    get_submission,
+    ApiOperation(
+        "get_answers",
+        ANSWERS_PATH,
+        "Receive your answers in order: results, rejections and copies of the other side's messages.",
+        {200: ToldAnswers},
+        AnswersQuery,
+    ),
+    follow_events,
+    list_trades,
+    get_audit,
+    notes.get_notes,
+    notes.write_note,
+    actions.get_acts,
+    actions.act,
+    bulk_actions.review_acts,
+    bulk_actions.act_on_many,
+    get_trade,  # after the longer paths, because a reference can contain a slash
+    funds.list_funds,
+    funds.propose_fund,
+    get_today,
+    get_queue,
+    ssis.list_ssis,
+    ssis.propose_ssis,
+    people.list_people,
+    people.propose_person,
+    get_statistics,
+    get_scorecards,
+    get_rules,
+    list_securities,
+    get_health,
+)

@@ -1,8 +1,8 @@
 """The node's API service: the HTTP server, its mailbox and the query threads."""
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache, partial
 from typing import Final
 
 from typing_extensions import override
@@ -10,11 +10,13 @@ from typing_extensions import override
 from adapters.formats.canonical_json.format import BYTES_MAX
 from adapters.link import Receive, Reconfigurable, RefusedLogon
 from adapters.links.http.access import ApiAccount, TokenAuthenticator
+from adapters.links.http.call import JSON, HttpRequest, HttpResponse, Route
 from adapters.links.http.link import NO_ROOM, HttpLink, HttpSettings, IntakeClosure
 from adapters.links.http.server import ListenAddress
 from adapters.links.http.settings import HttpLinkSettings
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ApiSettings, NodeSettings, SettingsError
 from node.core.base.named_tasks import run_together
 from node.core.store.internal_errors import report_request_error
@@ -28,21 +30,17 @@ from node.reporting.inspection.store_reader import KnownRules
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.notes import NoteRequest
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.api.actions import ActionEndpoints
-from node.web.api.bulk_actions import BulkEndpoints
-from node.web.api.document import Health
-from node.web.api.endpoints import Endpoint, PublicEndpoint, RightsLookup, build_routes
+from node.web.api.document import openapi_bytes
 from node.web.api.events import EventEndpoint
-from node.web.api.funds import FundEndpoints
 from node.web.api.mailbox import NodeMailbox
-from node.web.api.notes import NoteSubmitter
-from node.web.api.people import PeopleEndpoints
+from node.web.api.operation import ApiBackend, NoteSubmitter
 from node.web.api.query_runner import QueryRunner
-from node.web.api.routes import QueryEndpoints
-from node.web.api.ssis import SsiEndpoints
+from node.web.api.reference_page import HEADERS, HTML, render_reference
+from node.web.api.routes import OPERATIONS
 
 MAILBOX_QUESTIONS = 2  # concurrent queries per client
 MAILBOX_SECONDS = 10.0
+OPEN_STREAM_SECONDS = 30.0
 AGAIN_SECONDS = 5  # retry delay while the node catches up with the ledger at startup
 
 
@@ -77,25 +75,33 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
     def closed() -> IntakeClosure | None:
         return _closed_while(reading()) if accepts() else NO_ROOM
 
-    def health() -> Health:
-        now = reading()
-        return Health(reading=now.told if now else None)
-
-    def served(
-        questions: QueryRunner, of_mailbox: QueryRunner, mailbox: NodeMailbox
-    ) -> tuple[Endpoint | PublicEndpoint, ...]:
-        write = partial(_write_note, speak, mailbox)
-        read = QueryEndpoints(questions, register.agreed.document, api.answer_seconds, health, write)
-        kinds = (ActionEndpoints, BulkEndpoints, FundEndpoints, SsiEndpoints, PeopleEndpoints)
-        acting = [
-            one for kind in kinds if desk for one in kind(questions, desk, api.answer_seconds).endpoints()
-        ]
-        return (EventEndpoint(of_mailbox, mailbox, readers).endpoint(), *acting, *read.endpoints())
+    def routes(questions: QueryRunner, of_mailbox: QueryRunner, mailbox: NodeMailbox) -> list[Route]:
+        write, events = partial(_write_note, speak, mailbox), EventEndpoint(of_mailbox, mailbox, readers)
+        backend = ApiBackend(questions, readers, desk, register.agreed.document, reading, write, events)
+        return list(build_routes(backend, api.answer_seconds))
 
     rules = partial(register.agreed.known, but=frozenset())
-    return ApiService(
-        settings, api, http, register.genesis, readers=readers, served=served, mailbox=mailbox, rules=rules
-    )
+    return ApiService(settings, api, http, register.genesis, routes=routes, mailbox=mailbox, rules=rules)
+
+
+def build_routes(backend: ApiBackend, query_seconds: float) -> Iterator[Route]:
+    """Yield the routes of the operations, and of the documents that describe them."""
+    for one in OPERATIONS:
+        if one.handler is not None:
+            handler, size = partial(one.serve, backend), one.bytes_max if one.body else 0
+            seconds = OPEN_STREAM_SECONDS if one.events else 2 * query_seconds + 1  # a query may be queued
+            yield Route(one.method, one.path, handler, size, is_open=one.right is None, seconds_max=seconds)
+    client = cache((shared_folder("client") / "yakujo_client.py").read_bytes)
+    yield _document_route("/v1/openapi.json", openapi_bytes, JSON, {})
+    yield _document_route("/v1/yakujo_client.py", client, "text/x-python; charset=utf-8", {})
+    yield _document_route("/", render_reference, HTML, HEADERS)
+
+
+def _document_route(path: str, read: Callable[[], bytes], kind: str, headers: Mapping[str, str]) -> Route:
+    async def serve(_: HttpRequest) -> HttpResponse:
+        return HttpResponse(200, read(), kind, headers)
+
+    return Route("GET", path, serve, is_open=True)
 
 
 def _closed_while(now: CatchUpProgress | None) -> IntakeClosure | None:
@@ -147,16 +153,14 @@ class ApiService(Reconfigurable):
         http: HttpSettings,
         network: Network,
         *,
-        readers: RightsLookup,
-        served: Callable[[QueryRunner, QueryRunner, NodeMailbox], tuple[Endpoint | PublicEndpoint, ...]],
+        routes: Callable[[QueryRunner, QueryRunner, NodeMailbox], list[Route]],
         mailbox: Callable[[QueryRunner], NodeMailbox],
         rules: KnownRules = dict,
     ) -> None:
         self.replication = Replication()
         self._http = http
         self._on_error = partial(report_request_error, settings.data_folder)
-        self._readers = readers
-        self._served = served
+        self._routes = routes
         self._make_mailbox = mailbox
         self._questions = partial(QueryRunner, settings, network, api.questions, api.answer_seconds, rules)
         self._of_mailbox = partial(QueryRunner, settings, network, MAILBOX_QUESTIONS, MAILBOX_SECONDS)
@@ -172,8 +176,8 @@ class ApiService(Reconfigurable):
             mailbox = self._make_mailbox(of_mailbox)
             mailbox.replication = self.replication
             await mailbox.poll()
-            served = self._served(questions, of_mailbox, mailbox)
-            self._link = HttpLink(self._http, mailbox, build_routes(served, self._readers), self._on_error)
+            routes = self._routes(questions, of_mailbox, mailbox)
+            self._link = HttpLink(self._http, mailbox, routes, self._on_error)
             try:
                 await run_together((("http mailbox", mailbox.run()), ("http link", self._link.run(receive))))
             finally:

@@ -6,33 +6,23 @@ from typing import Annotated, Any, Final
 from zoneinfo import ZoneInfo
 
 from pydantic import ConfigDict, Field
-from typing_extensions import override
 
 from adapters.clock import current_time
-from adapters.links.http.call import (
-    HttpRequest,
-    HttpResponse,
-    http_error,
-    json_response,
-    parse_body,
-    parse_query,
-)
+from adapters.links.http.call import http_error
 from canonical.encoding import canonical_bytes
 from canonical.problems import Problem, Rule, shortened
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.encryption.document import TEXT_BYTES_MAX
 from node.core.base.list_files import FAULTS_MAX, ListRow
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights
-from node.pipeline.settlement.ssi import DETAILS_MAX, list_pending_changes, list_ssis
+from node.pipeline.settlement import ssi
 from node.pipeline.settlement.ssi_input import format_ssi
 from node.pipeline.settlement.ssi_merge import MergedSsis, SsiFault, select_current
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import dispatch
-from node.web.api.firm_endpoints import FirmEndpoints
-from node.web.api.operation import ApiOperation
+from node.web.api.operation import ApiCall, operation
 from node.web.api.parameters import NoParameters
 from node.web.api.ssi_review import SsiReview, SsiReviewer
 
@@ -90,52 +80,31 @@ class SsisWanted(OutputModel):
     preview: bool = False
 
 
-SSI_OPERATIONS: Final = (
-    ApiOperation(
-        "list_ssis", "get", PATH, "Your SSIs, and those that await approval.", {200: FirmSsis}, refuses=(404,)
-    ),
-    ApiOperation(
-        "propose_ssis",
-        "post",
-        PATH,
-        "Preview or propose changes to your SSIs. Two people approve them on the page.",
-        {200: SsiReview},
-        takes=SsisWanted,
-        refuses=(404, 408, 409, 413, 415),
-    ),
-)
+@operation(PATH)
+async def list_ssis(call: ApiCall, _query: NoParameters) -> FirmSsis:
+    """Your SSIs, and those that await approval."""
+    return await call.ask(lambda view: _load(view, call.rights.institution))
 
 
-class SsiEndpoints(FirmEndpoints):
-    """The handlers of /v1/ssis."""
-
-    path, bytes_max = PATH, BYTES_MAX
-
-    @override
-    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
-        return json_response(await self._questions.ask(lambda view: _load(view, rights.institution)))
-
-    @override
-    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        parse_query(call, NoParameters)
-        wanted = parse_body(call, SsisWanted)
-        merged, review = await self._questions.ask(lambda view: _review(view, rights.institution, wanted))
-        if merged.faults:
-            problems = [*map(_build_problem, merged.faults[:FAULTS_MAX])]
-            raise http_error(400, "nothing was proposed, as some SSIs are wrong: correct them", problems)
-        if wanted.preview or not merged.changes:
-            return json_response(review)
-        for request in build_requests(merged.changes):
-            response = await dispatch(self._desk, rights, "propose details", request)
-            if response.told is not ActionStatus.PROPOSED:
-                raise http_error(409, "a fund has changed, or this provider does not act for you: check it")
-        return json_response(review)
+@operation(PATH, bytes_max=BYTES_MAX, errors=(404, 409))
+async def propose_ssis(call: ApiCall, _query: NoParameters, body: SsisWanted) -> SsiReview:
+    """Preview or propose changes to your SSIs. Two people approve them on the page."""
+    merged, review = await call.ask(lambda view: _review(view, call.rights.institution, body))
+    if merged.faults:
+        problems = [*map(_build_problem, merged.faults[:FAULTS_MAX])]
+        raise http_error(400, "nothing was proposed, as some SSIs are wrong: correct them", problems)
+    if body.preview or not merged.changes:
+        return review
+    for request in build_requests(merged.changes):
+        response = await dispatch(call, "propose details", request)
+        if response.told is not ActionStatus.PROPOSED:
+            raise http_error(409, "a fund has changed, or this provider does not act for you: check it")
+    return review
 
 
 def build_requests(changes: Sequence[StandingDetail]) -> Iterator[dict[str, Any]]:
     """Split changes into requests for "propose details", each of which fits into one proposal."""
-    count = min(DETAILS_MAX, _ROOM // max((len(canonical_bytes(one)) for one in changes), default=1))
+    count = min(ssi.DETAILS_MAX, _ROOM // max((len(canonical_bytes(one)) for one in changes), default=1))
     for first in range(0, len(changes), count):
         yield {"details": [one.model_dump(mode="json") for one in changes[first : first + count]]}
 
@@ -146,9 +115,9 @@ def _today(view: StoreReader) -> date:
 
 def _load(view: StoreReader, lei: str) -> FirmSsis:
     pending = (
-        one for change in list_pending_changes(view.connection, lei) for one in change.proposed.details
+        one for change in ssi.list_pending_changes(view.connection, lei) for one in change.proposed.details
     )
-    current = select_current(list_ssis(view.connection, lei), _today(view))
+    current = select_current(ssi.list_ssis(view.connection, lei), _today(view))
     return FirmSsis(ssis=tuple(map(_describe, current)), pending=tuple(map(_describe, pending)))
 
 

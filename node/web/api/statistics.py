@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from adapters.links.http.call import http_error
+from adapters.links.http.call import HttpResponse, http_error, json_response
 from canonical.base import WHOLE_NUMBER_MAX
 from node.core.base.output_model import OutputModel
 from node.reporting.inspection.store_reader import StoreReader
@@ -59,8 +59,21 @@ class Scorecards(OutputModel):
     cards: tuple[Card, ...]
 
 
+def render_report(
+    view: StoreReader, firm: str, query: StatisticsQuery | ScorecardsQuery, accepts: str
+) -> HttpResponse:
+    """Build a firm's statistics or scorecards, as JSON or CSV. accepts: the Accept header."""
+    report = build_statistics(view, firm, query)
+    accepts_csv = accepts.partition(";")[0].strip().lower() == "text/csv"
+    if query.format == "csv" or (query.format is None and accepts_csv):
+        return HttpResponse(200, as_csv(report, query.table), CSV)
+    if isinstance(query, StatisticsQuery):
+        return json_response(report)
+    return json_response(Scorecards.model_validate(report.model_dump(include=set(Scorecards.model_fields))))
+
+
 def build_statistics(view: StoreReader, institution: str, asked: ReportQuery) -> FiguresReport:
-    """Build an institution's statistics report. Raises RefusedError."""
+    """Build an institution's statistics report. Raises HttpError."""
     try:
         assert_served(view.connection, view.network, view.settings.sp, institution)
         return build_report(view.connection, view.network, StatsQuery(asked.by, asked.at, institution))
@@ -69,12 +82,6 @@ def build_statistics(view: StoreReader, institution: str, asked: ReportQuery) ->
         if isinstance(error.__cause__, sqlite3.OperationalError):
             raise error.__cause__ from None
         raise http_error(409, str(error)) from None
-
-
-def extract_scorecards(found: FiguresReport) -> Scorecards:
-    """Extract the counterparty scorecards from a statistics report."""
-    names = set(Scorecards.model_fields)
-    return Scorecards.model_validate(found.model_dump(include=names))
 
 
 def as_csv(found: FiguresReport, table: str) -> bytes:

@@ -9,7 +9,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from node.pipeline.clients.people_records import PeopleAction
 from node.pipeline.clients.permissions import PageRole, Permission
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus
-from node.web.api.people import PAGE_PATH, list_people
+from node.web.api.people import PAGE_PATH, load_people
 from node.web.page.access import Form, PageAccess
 from node.web.page.node_client import ActionClient
 from node.web.page.notes_view import Framed
@@ -49,7 +49,7 @@ class PeoplePages:
     def _build(self, reader: Viewer, form: Form, *, status: str = "", cause: str = "") -> ViewResult:
         """Build the section. form: the name of the user to edit, or the fields of a refused new user."""
         person, lei = reader.person, reader.rights.institution
-        found, is_new = list_people(self._roster, lei), form.get("action") == PeopleAction.ADD
+        found, is_new = load_people(self._roster, lei), form.get("action") == PeopleAction.ADD
         changes, page = self._roster.list_changes(lei), self._sources.settings.page
         named = (one for one in found.people if one.managed and one.name == form.get("name"))
         values = {

@@ -1,7 +1,6 @@
 """The release of an instruction on hold (MT530) leaves once, also across a restore or a takeover."""
 
 import asyncio
-import json
 import re
 import shutil
 from contextlib import nullcontext
@@ -9,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import virtual_time
+from api_routes import call_operation
 from break_views import AT
 from custodians import custodian_settings
 from dispatch_faults import losing_records
@@ -20,12 +20,9 @@ from page_users import person
 from scene import PACE, Node, Scene, in_folder, running, until
 from standby_hosts import enabled, take_over, two_hosts, waiting
 
-from adapters.links.http.call import HttpRequest
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.recovery.restore import restore_store
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.actions import ActionEndpoints
-from node.web.api.query_runner import QueryRunner
 
 SERVED = {"sp1": (INVESTOR, RIVAL), "sp2": (BROKER,), "sp3": ()}
 ON_HOLD = b"<SttlmParams><SttlmTxTp><Cd>TRAD</Cd></SttlmTxTp><HldInd>true</HldInd></SttlmParams><SttlmAmt>"
@@ -51,14 +48,10 @@ async def release(scene: Scene, reached: str) -> None:
     await rest(scene)
     if reached == "queued":
         node.link.away.add("custodian")
-    with (
-        losing_records() if reached == "requested" else nullcontext(),
-        QueryRunner(node.settings, node.network, 1, 30.0) as queries,
-    ):
-        get, post = ActionEndpoints(queries, node.desk, 30.0).endpoints()
-        acts = json.loads((await get.handler(HttpRequest("system", {"name": "B-1"}), rights)).body)
-        [body] = (json.dumps({"act": one["name"]}) for one in acts["further_acts"] if one["act"] == "release")
-        await post.handler(HttpRequest("system", {"name": "B-1"}, body=body.encode()), rights)
+    with losing_records() if reached == "requested" else nullcontext():
+        acts = await call_operation(node, "get_acts", rights, "B-1")
+        [body] = ({"act": one["name"]} for one in acts["further_acts"] if one["act"] == "release")
+        await call_operation(node, "act", rights, "B-1", body)
         await (until(lambda: waiting(node, "custodian")) if reached == "queued" else rest(scene))
 
 

@@ -42,7 +42,7 @@ async def followed(
     """The first events that a client hears, each with its id, name and data."""
     readers = {name: AccessRights(name, lei, frozenset(Permission)) for name, lei in institutions.items()}
     following = EventEndpoint(questions or queue.questions, queue.mailbox, lambda: readers)
-    reply = await following.endpoint().handler(HttpRequest(client, last_event=after), readers[client])
+    reply = await following.follow(HttpRequest(client, last_event=after), readers[client])
     assert reply.events is not None
     found: list[dict[str, Any]] = []
     async with asyncio.timeout(20):

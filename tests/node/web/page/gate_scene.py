@@ -1,7 +1,6 @@
 """Two firms with an approval threshold, and each way in which their users can send an action."""
 
 import asyncio
-import json
 import re
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, closing
@@ -11,6 +10,7 @@ from typing import NamedTuple
 
 import pytest
 import pytest_asyncio
+from api_routes import call_operation
 from memory_ledger import MemoryLedger
 from messages import HEADER, block, file, report
 from network_setup import BROKER, INVESTOR, SERVED, founded
@@ -20,7 +20,6 @@ from page_users import let_in, person
 from page_views import sources_of
 from scene import Node, Scene, in_folder, running
 
-from adapters.links.http.call import HttpRequest
 from canonical.message import Cancellation
 from canonical.submission import SUBMISSION
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
@@ -30,8 +29,6 @@ from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_acti
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.api.actions import ActionEndpoints
-from node.web.api.query_runner import QueryRunner
 from node.web.api.trades import load_trade_details
 from node.web.trade_actions.available_actions import find_available_actions
 
@@ -174,11 +171,7 @@ async def send(firm: Firm, kind: str, way: str, number: int, commission: str) ->
 
 
 async def send_by_api(firm: Firm, trade: str, wanted: dict[str, object]) -> bool:
-    with QueryRunner(firm.node.settings, firm.node.network, 1, 30.0) as questions:
-        _, posted = ActionEndpoints(questions, firm.desk, 30.0).endpoints()
-        call = HttpRequest("system", {"name": trade}, body=json.dumps(wanted).encode())
-        reply = await posted.handler(call, person("system", firm.lei).rights)
-    return json.loads(reply.body)["waits"]
+    return (await call_operation(firm.node, "act", person("system", firm.lei).rights, trade, wanted))["waits"]
 
 
 async def send_sheet(firm: Firm, kind: str, way: str, number: int, commission: str) -> str:

@@ -9,6 +9,7 @@ from html import unescape
 
 import pytest
 import pytest_asyncio
+from api_routes import call_operation, serve_operation
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
@@ -19,7 +20,7 @@ from page_views import sources_of
 from scene import Scene, in_folder, running
 from trade_notes import known
 
-from adapters.links.http.call import HttpError, HttpRequest, HttpResponse
+from adapters.links.http.call import HttpError, HttpResponse
 from canonical.message import Kind
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import staff_name
@@ -27,8 +28,6 @@ from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionRequest, ActionStatus
-from node.web.api.actions import ActionEndpoints
-from node.web.api.query_runner import QueryRunner
 from node.web.page import accept_view, trade_view
 from node.web.page.actions_view import ActionPanel
 
@@ -332,23 +331,16 @@ async def test_an_act_by_the_api_is_the_same_as_on_the_page(scene: Scene, pages:
     browser, _, acts = await opened(pages["sp2"], "tanaka", "A12")
     path, offer = acts["Accept these figures"]
     rights = AccessRights("investor", INVESTOR, frozenset({Permission.INSTITUTION}))
-    questions = QueryRunner(scene.sp2.settings, scene.sp2.network, 4, 20.0)
-    with questions:
-        get, post = ActionEndpoints(questions, scene.sp2.desk, 10.0).endpoints()
-        told = json.loads((await get.handler(HttpRequest("investor", {"name": "A12"}), rights)).body)
-        assert [(one["act"], one["name"]) for one in told["acts"]] == [("accept", offer)]
-        assert {"field": "proprietary:F1/0/commission", "yours": "50000", "theirs": "56910"} in told[
-            "figures"
-        ]
-        for _ in range(2):
-            body = json.dumps({"act": offer}).encode()
-            assert (
-                await post.handler(HttpRequest("investor", {"name": "A12"}, body=body), rights)
-            ).status == 202
-        for body in (b"{}", b'{"act": "x", "seen": 1}', b"no"):
-            with pytest.raises(HttpError) as refusal:
-                await post.handler(HttpRequest("investor", {"name": "A12"}, body=body), rights)
-            assert refusal.value.reply.status == 400
+    told = await call_operation(scene.sp2, "get_acts", rights, "A12")
+    assert [(one["act"], one["name"]) for one in told["acts"]] == [("accept", offer)]
+    assert {"field": "proprietary:F1/0/commission", "yours": "50000", "theirs": "56910"} in told["figures"]
+    for _ in range(2):
+        body = {"act": offer}
+        assert (await serve_operation(scene.sp2, "act", rights, "A12", body)).status == 202
+    for body in (b"{}", b'{"act": "x", "seen": 1}', b"no"):
+        with pytest.raises(HttpError) as refusal:
+            await serve_operation(scene.sp2, "act", rights, "A12", body)
+        assert refusal.value.reply.status == 400
     assert (await browser.post(path, offer=offer)).to.endswith("?told=done")
     await scene.settled()
     assert sent(scene, path) == ["client investor"]  # once, and under the reference that the page has shown
@@ -363,36 +355,34 @@ async def test_the_api_names_each_figure_that_it_cannot_take(scene: Scene, pages
     rights = AccessRights("investor", INVESTOR, frozenset({Permission.INSTITUTION}))
     fund = "proprietary:F1/0"
     right = {f"{fund}/commission": "56910"}
-    with QueryRunner(scene.sp2.settings, scene.sp2.network, 4, 20.0) as questions:
-        get, post = ActionEndpoints(questions, scene.sp2.desk, 10.0).endpoints()
 
-        async def corrected(figures: dict[str, object], seen: int) -> HttpResponse:
-            body = json.dumps({"seen": seen, "figures": figures}).encode()
-            return await post.handler(HttpRequest("investor", {"name": "A16"}, body=body), rights)
+    async def corrected(figures: dict[str, object], seen: int) -> HttpResponse:
+        body = {"seen": seen, "figures": figures}
+        return await serve_operation(scene.sp2, "act", rights, "A16", body)
 
-        seen = json.loads((await get.handler(HttpRequest("investor", {"name": "A16"}), rights)).body)["seen"]
-        for name, value, rule in (
-            (f"{fund}/comission", "56910", "unknown_field"),
-            (f"{fund}/net", "56972601", "unknown_field"),  # it follows
-            (f"{fund}/consumption_tax", "5691O", "malformed"),
-            (f"{fund}/consumption_tax", "5691.5", "decimals"),
-            (f"{fund}/consumption_tax", "-1", "out_of_range"),
-            (f"{fund}/quantity", "1", "sum"),
-            (f"{fund}/consumption_tax", 5691, "malformed"),
-        ):
-            with pytest.raises(HttpError) as refusal:
-                await corrected({**right, name: value}, seen)
-            told = json.loads(refusal.value.reply.body)
-            assert refusal.value.reply.status == 400
-            assert (name, str(value), rule) in [
-                (one["field"].removeprefix("figures."), one["value"], one["rule"]) for one in told["problems"]
-            ]
+    seen = (await call_operation(scene.sp2, "get_acts", rights, "A16"))["seen"]
+    for name, value, rule in (
+        (f"{fund}/comission", "56910", "unknown_field"),
+        (f"{fund}/net", "56972601", "unknown_field"),  # it follows
+        (f"{fund}/consumption_tax", "5691O", "malformed"),
+        (f"{fund}/consumption_tax", "5691.5", "decimals"),
+        (f"{fund}/consumption_tax", "-1", "out_of_range"),
+        (f"{fund}/quantity", "1", "sum"),
+        (f"{fund}/consumption_tax", 5691, "malformed"),
+    ):
         with pytest.raises(HttpError) as refusal:
-            await corrected(right, seen - 1)
-        assert refusal.value.reply.status == 409
-        for _ in range(2):  # as after a lost connection
-            assert (await corrected(right, seen)).status == 202
-            await scene.settled()
+            await corrected({**right, name: value}, seen)
+        told = json.loads(refusal.value.reply.body)
+        assert refusal.value.reply.status == 400
+        assert (name, str(value), rule) in [
+            (one["field"].removeprefix("figures."), one["value"], one["rule"]) for one in told["problems"]
+        ]
+    with pytest.raises(HttpError) as refusal:
+        await corrected(right, seen - 1)
+    assert refusal.value.reply.status == 409
+    for _ in range(2):  # as after a lost connection
+        assert (await corrected(right, seen)).status == 202
+        await scene.settled()
 
 
 async def test_all_trades_of_a_cause_are_accepted_at_once(scene: Scene, pages: dict[str, Page]):

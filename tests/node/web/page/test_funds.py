@@ -1,11 +1,11 @@
 """A firm adds, changes and closes its funds on the page and through the API."""
 
-import json
 import re
 
 import pytest
 import pytest_asyncio
 from acting_firms import Desk, firms
+from api_routes import call_operation
 from chromium import barriers, chromium, signed_in
 from custodians import custodian_settings
 from lxml import html
@@ -16,11 +16,9 @@ from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_users import person
 from scene import Scene, running, two_nodes, until
 
-from adapters.links.http.call import HttpError, HttpRequest
+from adapters.links.http.call import HttpError
 from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.funds import FundEndpoints
-from node.web.api.query_runner import QueryRunner
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]
@@ -63,12 +61,8 @@ async def approve(firm: Desk, change: str = "", approves: str = "Y") -> str:
 
 
 async def call_api(firm: Desk, body: object = None, lei: str = "") -> dict:
-    with QueryRunner(firm.node.settings, firm.node.network, 1, 30.0) as questions:
-        get, post = FundEndpoints(questions, firm.node.desk, 30.0).endpoints()
-        call = HttpRequest("system", body=json.dumps(body).encode())
-        return json.loads(
-            (await (post if body else get).handler(call, person("system", lei or firm.lei).rights)).body
-        )
+    operation = "propose_fund" if body else "list_funds"
+    return await call_operation(firm.node, operation, person("system", lei or firm.lei).rights, body=body)
 
 
 async def test_one_form_and_one_approval_instruct_a_waiting_trade(scene: Scene, firms: dict[str, Desk]):

@@ -1,6 +1,5 @@
 """Two administrators manage their firm's users, and neither can do anything alone."""
 
-import json
 import re
 import shutil
 from collections.abc import AsyncIterator
@@ -9,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from api_routes import call_operation
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR, RIVAL
 from page_browser import Browser, Page, served_page
@@ -17,11 +17,9 @@ from page_users import let_in, person
 from page_views import sources_of
 from scene import Scene, in_folder, running, until
 
-from adapters.links.http.call import HttpError, HttpRequest
+from adapters.links.http.call import HttpError
 from node.operations.recovery.restore import restore_store
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.people import PeopleEndpoints
-from node.web.api.query_runner import QueryRunner
 from node.web.users.invitations import Invitation, digest_code
 from node.web.users.roster import Roster
 
@@ -66,11 +64,8 @@ class Firm:
 
     async def api(self, lei: str, **body: object) -> dict:
         """List people as a firm's system, or propose a change."""
-        node = self.scene.sp2
-        with QueryRunner(node.settings, node.network, 1, 30.0) as questions:
-            endpoint = PeopleEndpoints(questions, node.desk, 30.0).endpoints()[bool(body)]
-            call = HttpRequest("system", body=json.dumps(body).encode())
-            return json.loads((await endpoint.handler(call, person("system", lei).rights)).body)
+        operation = "propose_person" if body else "list_people"
+        return await call_operation(self.scene.sp2, operation, person("system", lei).rights, body=body)
 
 
 @asynccontextmanager

@@ -1,6 +1,5 @@
 """SSIs go out and come back as a spreadsheet, and contradicted instructions are replaced or kept."""
 
-import json
 import re
 from collections.abc import AsyncIterator
 from html import unescape
@@ -8,6 +7,7 @@ from html import unescape
 import pytest
 import pytest_asyncio
 from acting_firms import Desk, firms
+from api_routes import call_operation
 from custodians import custodian_settings
 from instructed_custodians import status, told
 from managed_funds import list_pending
@@ -18,14 +18,12 @@ from one_fund_trade import allocation, report
 from page_users import person
 from scene import Scene, in_folder, running
 
-from adapters.links.http.call import HttpError, HttpRequest
+from adapters.links.http.call import HttpError
 from node.core.base.list_files import ListRow
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.ssi_input import parse_ssi
 from node.pipeline.settlement.ssi_merge import merge_ssi_rows
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.query_runner import QueryRunner
-from node.web.api.ssis import SsiEndpoints
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]
@@ -68,10 +66,8 @@ async def count_items(firm: Desk) -> int:
 
 
 async def api(firm: Desk, lei: str, **body: object) -> dict:
-    with QueryRunner(firm.node.settings, firm.node.network, 1, 30.0) as questions:
-        endpoint = SsiEndpoints(questions, firm.node.desk, 30.0).endpoints()[bool(body)]
-        call = HttpRequest("system", body=json.dumps(body).encode())
-        return json.loads((await endpoint.handler(call, person("system", lei).rights)).body)
+    operation = "propose_ssis" if body else "list_ssis"
+    return await call_operation(firm.node, operation, person("system", lei).rights, body=body)
 
 
 async def test_an_export_imports_unchanged_and_stays_with_its_firm(firms: dict[str, Desk]):
