@@ -1,17 +1,9 @@
 """Explains the cause of a break in English."""
 
 from canonical.amounts import FeeKind
-from canonical.diagnosis.cause import ESTIMATED, Aspect, Cause, Choice, Kind, View
-from canonical.diagnosis.written import (
-    Names,
-    grouped,
-    has_uncompared_inputs,
-    hundredths,
-    is_transposed,
-    named,
-    parting,
-    shown,
-)
+from canonical.diagnosis.cause import Aspect, Cause, View
+from canonical.diagnosis.phrasebook import Phrasebook
+from canonical.diagnosis.written import Names, shown
 
 FIELD_NAMES = {
     "side": "side",
@@ -164,94 +156,86 @@ _PHRASES: dict[Aspect, dict[str, str]] = {
         "reversed": "counts charges as for the other side",
     },
 }
-_OF_ACCRUED = {
-    (Aspect.CHARGED, "yes"): "includes it",
-    (Aspect.CHARGED, "no"): "includes none",
-    (Aspect.SIGN, "own"): "gives it as negative",
-    (Aspect.SIGN, "reversed"): "leaves out the minus sign",
+_SPECIAL = {
+    "accrued": {
+        (Aspect.CHARGED, "yes"): "includes it",
+        (Aspect.CHARGED, "no"): "includes none",
+        (Aspect.SIGN, "own"): "gives it as negative",
+        (Aspect.SIGN, "reversed"): "leaves out the minus sign",
+    },
+    "GBP": {(Aspect.UNIT, "1"): "gives pounds", (Aspect.UNIT, "100"): "gives pence"},
+    "ZAR": {(Aspect.UNIT, "1"): "gives rand", (Aspect.UNIT, "100"): "gives cents"},
+    "quantity": {(Aspect.UNIT, "1"): "gives units"},
 }
-_MINOR_UNITS = {"GBP": {"1": "pounds", "100": "pence"}, "ZAR": {"1": "rand", "100": "cents"}}
 _TEMPLATES = {
-    Aspect.DAY_COUNT: "counts {}",
-    Aspect.FEE_RULE: "applies {}, which does not cover this trade",
-    Aspect.OMITTED: "leaves out {}",
-    Aspect.EXCHANGE_RATE: "converts at {}",
-    Aspect.ROUNDING_UNIT: "rounds to a multiple of {}",
+    "calendar": "counts the holidays {} as business days",
+    "calendar 1": "counts the holiday {} as a business day",
+    "dated_rate since": "uses the current rate, {1} since {0}",
+    "dated_rate until": "uses the old rate, {1} until {0}",
+    "dated_rate from": "uses the later rate, {1} from {0}",
+    "day_count": "counts {}",
+    "days": "settles on T+{}",
+    "days_accrued": "counts {} days",
+    "days_accrued 1": "counts {} day",
+    "decimals": "keeps {} decimals",
+    "decimals 0": "keeps no decimals",
+    "decimals 1": "keeps 1 decimal",
+    "exchange_rate": "converts at {}",
+    "exchange_rate estimated": "converts at about {}",
+    "fee_rule": "applies {}, which does not cover this trade",
+    "omitted": "leaves out {}",
+    "per_face": "rounds per {} of face value to {} decimals",
+    "per_face down": "truncates per {} of face value to {} decimals",
+    "rate": "takes {0} %",
+    "rate commission": "charges {1} bp",
+    "rate table": "uses the agreed table",
+    "rounding_unit": "rounds to a multiple of {}",
+    "tariff": "uses the {}",
+    "threshold above": "charges it only above {}",
+    "threshold from": "charges it at exactly {} too",
+    "threshold block": "applies the threshold of {} to the block",
+    "unit": "gives thousands",
+    "unit price": "gives hundredths of the currency",
+    "unit quantity": "gives lots of {}",
 }
-_THRESHOLDS = {
-    "above": "charges it only above {}",
-    "from": "charges it at exactly {} too",
-    "block": "applies the threshold of {} to the block",
+_TEXTS = {
+    "both": "{} {}, {} {}",
+    "method": "{} {} ({})",
+    "explained": "{}, {}",
+    "one explained": "{}, no convention explains {}'s {}",
+    "unexplained": "no convention explains it ({both})",
+    "unexplained brief": "no convention explains it",
+    "exchanged": "exchanged between the funds ({both})",
+    "transposed": "two digits are transposed ({both})",
+    "stated": "{both}",
+    "reason": "{both}: {}",
+    "reason brief": "{}",
+    "follows": "follows from {}",
+    "no calendar": "{both}: no calendar is known to count business days by",
+    "not computed": "{both}: what is agreed and given is not enough to compute it",
+    "fund": "fund {}: {} names it, {} does not",
+    "funds": "funds {}: {} names them, {} does not",
+    "as agreed": "computes it as agreed",
+    "subject": "{0} of {1}",
+    "block": "the block",
+    "more": "{} and {} more",
+    "day": "{1} {0}",
+    "percent": " %",
+    "comma": ", ",
+    "and": " and ",
+    "fund comma": ", ",
+    "fund and": " and ",
 }
-_DATED_RATES = {"since": "current", "until": "old", "from": "later"}
-
-
+_WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday")
 NAMES: Names = ("broker", "investor")
 
 
 def in_english(cause: Cause, names: Names = NAMES, *, beside_figures: bool = False) -> str:
-    """One cause as one line: "consumption tax of F2: broker truncates (2,845), investor ...".
+    """Explain a cause in one line: "consumption tax of F2: broker truncates (2,845), investor ...".
 
-    names: what the two are called whose figures these are. beside_figures: both stand there already, so what
-    says nothing of each alone is said without them.
+    names: of the two sides. beside_figures: the figures are already shown, so omit them where possible.
     """
-    broker, investor = shown(cause)
-    if cause.field == "account":
-        return _of_fund(cause, names)
-    head, both = _head(cause), f"{names[0]} {broker}, {names[1]} {investor}"
-    if cause.kind is Kind.EXCHANGED:
-        return f"{head}: exchanged between the funds ({both})"
-    if cause.follows or has_uncompared_inputs(cause):
-        fields = _listed(tuple(FIELD_NAMES[name] for name in cause.follows))
-        why = f"follows from {fields}" if fields else inputs_to_check(cause)
-        return f"{head}: {why}" if beside_figures else f"{head}: {both}: {why}"
-    if cause.kind is Kind.STATED:
-        return f"{head}: {both}"
-    if cause.kind is Kind.NOT_COMPUTED:
-        if cause.field == "settlement_date":
-            return f"{head}: {both}: no calendar is known to count business days by"
-        return f"{head}: {both}: what is agreed and given is not enough to compute it"
-    if cause.kind is Kind.UNEXPLAINED:
-        if not (cause.broker.conventions or cause.investor.conventions):
-            return f"{head}: no convention explains it{'' if beside_figures else f' ({both})'}"
-        return f"{head}: {_unexplained(cause, (broker, investor), names)}"
-    if is_transposed(cause):
-        return f"{head}: two digits are transposed ({both})"
-    ours, theirs = ways(cause, cause.broker), ways(cause, cause.investor)
-    return f"{head}: {names[0]} {ours} ({broker}), {names[1]} {theirs} ({investor})"
-
-
-def _head(cause: Cause) -> str:
-    field = field_of(cause)
-    accounts, more = named(cause)
-    whose = (*(("the block",) if cause.block and (accounts or cause.field in _OF_BLOCK) else ()), *accounts)
-    if more:
-        return f"{field} of {', '.join(whose)} and {more} more"
-    return f"{field} of {_listed(whose)}" if whose else field
-
-
-_OF_BLOCK = ("quantity", "gross")
-
-
-def _listed(names: tuple[str, ...]) -> str:
-    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
-
-
-def _of_fund(cause: Cause, sides: Names) -> str:
-    accounts, more = named(cause)
-    names = f"{', '.join(accounts)} and {more} more" if more else _listed(accounts)
-    naming, other = sides if cause.broker.figure else (sides[1], sides[0])
-    one = len(accounts) + more == 1
-    return f"{'fund' if one else 'funds'} {names}: {naming} names {'it' if one else 'them'}, {other} does not"
-
-
-def _unexplained(cause: Cause, figures: tuple[str, str], names: Names) -> str:
-    """Where the figure of one side is explained, and that of the other is not."""
-    views = (cause.broker, cause.investor)
-    place = 0 if cause.broker.conventions else 1
-    name, view, figure = names[place], views[place], figures[place]
-    other, unexplained = names[1 - place], figures[1 - place]
-    return f"{name} {ways(cause, view)} ({figure}), no convention explains {other}'s {unexplained}"
+    return _BOOK.explain(cause, names, shown(cause), is_brief=beside_figures)
 
 
 def inputs_to_check(cause: Cause) -> str:
@@ -279,73 +263,7 @@ def field_of(cause: Cause) -> str:
 
 def ways(cause: Cause, view: View) -> str:
     """Describe how one side calculates differently: "truncates", "charges 12 bp and rounds up"."""
-    choices = parting(cause, view)
-    return " and ".join(_phrase(cause, choice) for choice in choices) or "computes it as agreed"
-
-
-def _phrase(cause: Cause, choice: Choice) -> str:
-    phrases = _PHRASES.get(choice.aspect, {})
-    if phrase := _of_field(cause, choice) or (choice.value not in phrases and _with_value(choice)):
-        return phrase
-    if choice.aspect is Aspect.TARIFF:
-        return f"uses the {_tariff(choice.value)}"
-    if choice.aspect is Aspect.RATE:
-        return _rate(cause, choice)
-    if choice.aspect is Aspect.DAYS:
-        return f"settles on T+{choice.value}"
-    if choice.aspect is Aspect.CALENDAR and choice.value == "weekdays":
-        return _holidays(cause)
-    if choice.aspect is Aspect.DECIMALS:
-        return f"keeps {_NUMBERS.get(choice.value, f'{choice.value} decimals')}"
-    if choice.aspect is Aspect.UNIT and (cause.field == "quantity" or choice.value not in phrases):
-        return f"gives {_units(cause, choice.value)}"
-    return phrases[choice.value]
-
-
-def _of_field(cause: Cause, choice: Choice) -> str:
-    """Return the phrase that a choice has in this field alone; empty if it has none."""
-    if cause.field == "accrued":
-        return _OF_ACCRUED.get((choice.aspect, choice.value), "")
-    units = _MINOR_UNITS.get(cause.currency or "", {})
-    is_unit_of_price = cause.field == "price" and choice.aspect is Aspect.UNIT and not cause.in_percent
-    return f"gives {units[choice.value]}" if is_unit_of_price and choice.value in units else ""
-
-
-def _with_value(choice: Choice) -> str:
-    """Return the phrase that quotes a bond's or a fee's value; empty for other aspects."""
-    if choice.aspect is Aspect.EXCHANGE_RATE and choice.value.endswith(ESTIMATED):
-        return f"converts at about {choice.value.removesuffix(ESTIMATED)}"
-    if choice.aspect in _TEMPLATES:
-        return _TEMPLATES[choice.aspect].format(choice.value)
-    first, _, rest = choice.value.partition(" ")
-    second, _, last = rest.partition(" ")
-    if choice.aspect is Aspect.DAYS_ACCRUED:
-        return f"counts {first} {'day' if first in ('1', '-1') else 'days'}"
-    if choice.aspect is Aspect.PER_FACE:
-        verb = "truncates" if last == "down" else "rounds"
-        return f"{verb} per {grouped(first)} of face value to {second} decimals"
-    if choice.aspect is Aspect.THRESHOLD:
-        return _THRESHOLDS[first].format(grouped(second))
-    if choice.aspect is Aspect.DATED_RATE:
-        return f"uses the {_DATED_RATES[first]} rate, {last} {first} {second}"
-    return ""
-
-
-def _holidays(cause: Cause) -> str:
-    days = _listed(tuple(f"{_WEEKDAYS[day.weekday()]} {day.isoformat()}" for day in cause.closed))
-    if len(cause.closed) == 1:
-        return f"counts the holiday {days} as a business day"
-    return f"counts the holidays {days} as business days"
-
-
-_WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday")
-_NUMBERS = {"0": "no decimals", "1": "1 decimal"}
-
-
-def _units(cause: Cause, unit: str) -> str:
-    if cause.field == "quantity":
-        return "units" if unit == "1" else f"lots of {int(unit):,}"
-    return "hundredths of the currency" if cause.field == "price" else "thousands"
+    return _BOOK.ways(cause, view)
 
 
 def _tariff(value: str) -> str:
@@ -356,9 +274,6 @@ def _tariff(value: str) -> str:
     return f"tariff{orders}{market}{trades}" if orders or market or trades else "tariff for all other orders"
 
 
-def _rate(cause: Cause, choice: Choice) -> str:
-    if choice.value == "table":
-        return "uses the agreed table"
-    if cause.field == "commission":
-        return f"charges {hundredths(choice, 10_000)} bp"
-    return f"takes {hundredths(choice, 100)} %"
+_BOOK = Phrasebook(
+    FIELD_NAMES, _TEXTS, _PHRASES, _SPECIAL, _TEMPLATES, _WEEKDAYS, field_of, inputs_to_check, _tariff
+)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "dbf10d5a7280eb48570ac12a05f0296a79d56e45a4ade6d4a7f7985a30ceca9b"
+JUDGED = "60807adabd717e1393664987539c7ca564f2d42d93c643f93bae383820603020"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
