@@ -43,12 +43,12 @@ def parse_private_key(path: Path, raw: bytes) -> Any:
 def _remedy(path: Path, raw: bytes, wanted: str) -> str:
     """Return advice for a file that is not the expected PEM. wanted: "certificate" or "key"."""
     if wanted == "key" and b"ENCRYPTED" in raw:  # in the first line of the key, or in the second
-        return f"write it again with `openssl pkey -in {path} -out key.pem`, which asks for the passphrase"
+        return f"remove the passphrase with `openssl pkey -in {path} -out key.pem`, which asks for it"
     if b"-----BEGIN " in raw:
         return f"it holds something else, so name the file of the {wanted}"
     if _PKCS_12 in raw[:_HEAD_BYTES]:
         parts = "-nokeys -clcerts" if wanted == "certificate" else "-nocerts -nodes"
-        return f"take it out with `openssl pkcs12 -in {path} {parts} -out {wanted}.pem`"
+        return f"extract it with `openssl pkcs12 -in {path} {parts} -out {wanted}.pem`"
     if raw.startswith(_DER):
         tool = "x509" if wanted == "certificate" else "pkey"
         return f"convert it with `openssl {tool} -inform DER -in {path} -out {wanted}.pem`"
@@ -72,5 +72,5 @@ def diagnose_key_pair(certificate_file: Path, key_file: Path) -> str:
     return (
         ""
         if is_key_pair(own, key)
-        else f"{key_file} does not fit {certificate_file}: put the right key there"
+        else f"{key_file} does not match {certificate_file}: put the right key there"
     )

@@ -32,7 +32,7 @@ def sketch_document(decode: Callable[[str], Sequence[NativeMessage]]) -> LayoutS
     )
     if len(found) < _FIELDS_MIN:
         return None
-    remark = "where the messages stand in the document" if place else "the whole document is one message"
+    remark = "where the messages are in the document" if place else "the whole document is one message"
     return LayoutSketch({"messages": place}, found, {"messages": remark})
 
 

@@ -22,7 +22,7 @@ def describe_os_error(error: OSError) -> str:
         return f"{error.strerror}. {_remedy(Path(), error.errno)}"
     remedy = _remedy(Path(os.fsdecode(error.filename)), error.errno)
     if error.errno in {errno.EACCES, errno.EPERM}:
-        remedy = "Let this user read and write there: change the owner or mode"
+        remedy = "Give this user read and write access: change the owner or mode"
     return f"{os.fsdecode(error.filename)}: {error.strerror}. {remedy}"
 
 
@@ -38,7 +38,7 @@ def file_owner(path: Path) -> str:
 def describe_unwritable(folder: Path) -> str:
     """Return why a folder is not writable (read-only disk or permissions), with a remedy."""
     if os.statvfs(folder).f_flag & os.ST_RDONLY:  # Linux remounts read-only after a disk error
-        return "lies on a disk that is mounted for reading alone: check it, and mount it for writing"
+        return "is on a read-only file system: check the disk, and remount it for writing"
     return "cannot be written by this user: change its owner or mode"
 
 
@@ -46,23 +46,23 @@ def describe_wrong_owner(path: Path) -> str:
     """Format the error message for a secret file that belongs to another user."""
     owner = file_owner(path)
     right = f"If the node runs as {owner}, write `sudo -u {owner}` in front of the command"
-    return f"{path} belongs to the user {owner}. {right}; else chown it to the user of the node"
+    return f"{path} belongs to the user {owner}. {right}; otherwise chown it to the node's user"
 
 
 def _remedy(path: Path, number: int | None) -> str:
     match number:
         case errno.ENOENT | errno.ENOTDIR:
             there = next(folder for folder in path.absolute().parents if os.path.exists(folder))  # noqa: PTH110 - it never raises
-            only = "" if there == path.absolute().parent else f": of its folders there is only {there}"
+            only = "" if there == path.absolute().parent else f": the path exists only as far as {there}"
             return f"Correct the name, or put the file there{only}"
         case errno.EACCES | errno.EPERM:
             return "Let this user read it: change its owner or mode"
         case errno.EISDIR:
             return "It is a folder: name a file in it"
         case errno.ENOSPC | errno.EDQUOT:
-            return "Make room there, or name another place"
+            return "Free some disk space, or choose another path"
         case errno.EROFS:
-            return "Mount its file system for writing, or name another place"
+            return "Mount its file system for writing, or choose another path"
         case errno.EEXIST:
-            return "Move it away, or name another place"
-    return "Check the disk and its file system, or take the file from a backup"
+            return "Move it away, or choose another path"
+    return "Check the disk and its file system, or restore the file from a backup"

@@ -22,7 +22,7 @@ async def stop_orphan(pid_file: Path, argument: str, seconds: float) -> None:
     pid = _pid_in(pid_file)
     if pid is None or not is_orphan_running(pid_file, argument):
         return
-    log.warning("ending a process that outlived its daemon", pid=pid)
+    log.warning("orphaned_process_ended", pid=pid)
     for number, wait in ((signal.SIGTERM, seconds), (signal.SIGKILL, seconds)):
         with suppress(ProcessLookupError):
             os.kill(pid, number)

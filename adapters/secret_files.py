@@ -95,7 +95,7 @@ def _credential(source: str) -> Path:
     folder = os.environ.get(_DIRECTORY_VARIABLE)
     if not folder:
         why = f"{source}: systemd has given this process no credentials"
-        how = f"A node gets it by LoadCredential={name}:… in its unit, a command by the same behind"
+        how = f"Set LoadCredential={name}:… in the node's unit; for a command, pass the same setting to"
         raise SecretMissingError(f"{why}. {how} `systemd-run -p`")
     return Path(folder) / name
 
@@ -106,7 +106,7 @@ def _content(path: Path, bytes_max: int) -> bytes:
             _check_private(path, os.fstat(file.fileno()))
             return file.read(bytes_max)
     except FileNotFoundError as error:
-        raise SecretMissingError(f"there is no {path}: make it, or correct the settings") from error
+        raise SecretMissingError(f"there is no {path}: create it, or correct the settings") from error
     except OSError as error:
         raise SecretFileError(describe_read_error(path, error)) from error
 

@@ -24,7 +24,7 @@ SECTION_BYTES: Final = 250_000
 ROWS_MAX: Final = 2_000_000
 """The most rows in a file, unless its layout sets its own limit."""
 
-NO_SECTION: Final = Problem(field="file", rule=Rule.STRUCTURE, text="This is no section of a file.")
+NO_SECTION: Final = Problem(field="file", rule=Rule.STRUCTURE, text="This is not a section of a file.")
 """The rejection for bytes that start like a stored section but cannot come from a survey."""
 
 _BUCKETS: Final = 64

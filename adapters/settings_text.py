@@ -22,7 +22,7 @@ def pattern_validator(pattern: str, remedy: str) -> AfterValidator:
 
 HOST = pattern_validator(
     r"[^\s/:@]*|\[?[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*:[^\s/@]*",
-    "write a name or an address alone, such as broker.example: the port is a setting of its own",
+    "write only a host name or address, such as broker.example: the port is a separate setting",
 )
 """Validator of a host name, or an IPv4 or IPv6 address, without a port."""
 

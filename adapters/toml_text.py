@@ -21,7 +21,7 @@ _REMEDIES = {
     "Unclosed inline table": "quotation marks, a comma or the closing brace } are missing before this",
 }
 """Advice for each parser error, by the start of its message."""
-_IN_BRACES = {"Invalid initial character": "all in braces is in one line, without a comma at its end"}
+_IN_BRACES = {"Invalid initial character": "write everything in braces on one line, without a trailing comma"}
 _QUOTES = dict.fromkeys("“”„‟＂", '"') | dict.fromkeys("‘’‚‛＇", "'")
 
 
@@ -58,7 +58,7 @@ def _remedy(line: str, rest: str, told: str) -> str:
     typed = rest[:1]
     plain = _QUOTES.get(typed) or unicodedata.normalize("NFKC", typed)
     if plain != typed:
-        return f"type {plain.strip() or 'an ordinary space'} in the place of {typed.strip() or 'a wide one'}"
+        return f"type {plain.strip() or 'an ordinary space'} instead of {typed.strip() or 'a wide one'}"
     if typed in {";", "/"} and told.startswith("Invalid statement"):
         return "a comment begins with #"
     if "\\" in line and ('"' in line or told.startswith("Unescaped")):
@@ -66,9 +66,9 @@ def _remedy(line: str, rest: str, told: str) -> str:
     if not typed and (line.count('"') % 2 or line.count("'") % 2):
         return "a text lacks its closing quotation mark"
     if told.startswith("Cannot"):  # "overwrite a value", "declare a table twice" and their like
-        return f"{line.split('=', 1)[0].strip(' []')} is there a second time: keep one of them"
+        return f"{line.split('=', 1)[0].strip(' []')} occurs twice: keep one of them"
     if rest.lower().startswith(("true", "false")):
-        return f"write {rest.split(maxsplit=1)[0].lower()}, in small letters"
+        return f"write {rest.split(maxsplit=1)[0].lower()}, in lower case"
     if not typed and line.rstrip().endswith("="):
         return "a value is missing after ="
     if code := _CODE.search(line):

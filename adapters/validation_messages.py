@@ -9,7 +9,7 @@ NO_DATE = "not a date: write it as 2026-11-20"
 _DATES = ("date_type", "date_parsing", "date_from_datetime_parsing", "date_from_datetime_inexact")
 _DECIMAL, _DECIMAL_TEXT = "[0-9]*[1-9]", 'give digits without exponent, leading or trailing zeros: "2845.5"'
 _MARKET = "^[A-Z0-9]{4}$"
-_MARKET_TEXT = "not the code of a market: give its four capitals and digits, such as XTKS"
+_MARKET_TEXT = "not a market code: give its four-character MIC, such as XTKS"
 _NO_OBJECT = "not an object: write its members in braces"
 _NO_NUMBER = "not a whole number: write digits, without quotation marks"
 _NO_BOOLEAN = "neither true nor false: write one of them, without quotation marks"
@@ -34,8 +34,8 @@ _SENTENCES = {
     "dict_type": _NO_OBJECT,
     "dataclass_type": _NO_OBJECT,
     "model_type": _NO_OBJECT,
-    "enum": "not a known word: write {expected}",
-    "literal_error": "not a known word: write {expected}",
+    "enum": "not an allowed value: write {expected}",
+    "literal_error": "not an allowed value: write {expected}",
     "too_short": "empty: give at least one",
     "too_long": "{actual_length} are too many: give at most {max_length} at once",
     "json_invalid": "not valid JSON: {error}: correct it",

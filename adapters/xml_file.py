@@ -84,11 +84,13 @@ def _unparsed(error: etree.XMLSyntaxError) -> Problem:
     line = max(1, error.lineno or 1)
     reason = re.sub(r",? line \d+, column \d+.*", "", error.msg or "", flags=re.DOTALL).strip()[:300]
     if error.code in _BAD_CHARACTERS:
-        said = f"not the characters of its character set ({reason}): declare the one the bytes are in"
+        said = f"invalid bytes for the declared character set ({reason}): declare the actual one"
         return _refusal(Rule.UNDECODABLE, said, line=line)
     if error.code == etree.ErrorTypes.ERR_RESOURCE_LIMIT:
         return _refusal(Rule.TOO_LARGE, f"over a limit ({reason}): send less in one element", line=line)
-    return _refusal(Rule.STRUCTURE, f"not well-formed XML ({reason}): send the whole file, mended", line=line)
+    return _refusal(
+        Rule.STRUCTURE, f"not well-formed XML ({reason}): correct it and resend the whole file", line=line
+    )
 
 
 def _refusal(rule: Rule, text: str, *, line: int | None = None) -> Problem:

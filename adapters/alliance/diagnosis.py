@@ -45,10 +45,10 @@ def _vary_key(key: LauKey) -> Iterator[tuple[bytes, str]]:
     yield key.right + key.left, "The halves of the key are swapped: exchange left_file and right_file"
     yield key.left * 2, "Alliance has the left half in both places: correct its right half"
     yield key.right * 2, "Alliance has the right half in both places: correct its left half"
-    yield key.secret.upper(), "The signer has the key in capital letters: write it alike on both sides"
-    yield key.secret.lower(), "The signer has the key in small letters: write it alike on both sides"
-    yield key.left, f"It is signed with the left half alone, {_UNSUPPORTED}"
-    yield key.right, f"It is signed with the right half alone, {_UNSUPPORTED}"
+    yield key.secret.upper(), "The signer has the key in upper case: use the same case on both sides"
+    yield key.secret.lower(), "The signer has the key in lower case: use the same case on both sides"
+    yield key.left, f"The message is signed with only the left half of the key, {_UNSUPPORTED}"
+    yield key.right, f"The message is signed with only the right half of the key, {_UNSUPPORTED}"
     if re.fullmatch(rb"[0-9A-Fa-f]+", key.secret):
         yield bytes.fromhex(key.secret.decode()), f"The signer reads the key as hexadecimal, {_UNSUPPORTED}"
 
@@ -73,4 +73,7 @@ def _vary_line_ends(content: bytes) -> Iterator[tuple[bytes, str]]:
     plain = content.replace(b"\r\n", b"\n")
     yield plain.replace(b"\n", b"\r\n"), f"Line ends were changed from CR LF to LF after signing: {_BINARY}"
     yield plain, f"Line ends were changed from LF to CR LF after signing: {_BINARY}"
-    yield content.replace(b"\r\r\n", b"\r\n"), f"Each line end has got a second CR after signing: {_BINARY}"
+    yield (
+        content.replace(b"\r\r\n", b"\r\n"),
+        f"A second CR was added to each line end after signing: {_BINARY}",
+    )

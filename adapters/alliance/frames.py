@@ -81,7 +81,7 @@ def find_lau_fault(raw: bytes, keys: Sequence[LauKey]) -> CodedText | None:
 
 def _skip_padding(raw: bytes, at: int) -> int:
     found = _SKIP_PADDING.match(raw, at)
-    assert found is not None, "the pattern matches nothing, too"
+    assert found is not None, "the pattern must not match empty text"
     return found.end()
 
 

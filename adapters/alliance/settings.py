@@ -54,7 +54,7 @@ class AllianceSettings(BaseModel):
     @model_validator(mode="after")
     def _has_first_key(self) -> Self:
         if self.second_key is not None and self.key is None:
-            raise ValueError("second_key is only accepted beside key, which signs: set key")
+            raise ValueError("second_key needs key, which is used for signing: set key")
         return self
 
     @property

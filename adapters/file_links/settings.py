@@ -65,11 +65,11 @@ class FileTransferSettings(FileLinkSettings):
         """A warning if a pattern can match no file, such as one with a folder in it; else empty."""
         for pattern in self.patterns:
             if "/" in pattern or pattern in {"", "."}:
-                return f'pattern "{pattern}" takes no file: write the name alone, such as "*.csv"'
+                return f'pattern "{pattern}" matches no file: write the name alone, such as "*.csv"'
             if pattern.startswith(".") or _ENDING.fullmatch(pattern):
-                return f'pattern "{pattern}" takes no file with this ending: write it as "*.csv"'
+                return f'pattern "{pattern}" matches no file with this ending: write it as "*.csv"'
             if _SEVERAL.search(pattern):
-                return f'pattern "{pattern}" takes no file: write several as ["*.csv", "*.txt"]'
+                return f'pattern "{pattern}" matches no file: write several as ["*.csv", "*.txt"]'
         return ""
 
     @property

@@ -36,7 +36,7 @@ def validate_mapping(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
     for says in mapping.says:
         if says.kind in NODE_KINDS:
             yield MappingDiagnostic(
-                f"only nodes send {says.kind.value}: a client's message cannot say it", key="kind"
+                f"only nodes send {says.kind.value}: a client's message cannot contain it", key="kind"
             )
         filled = {
             path[0].name
@@ -66,7 +66,7 @@ def _without_room(rules: RuleLevel, *, inside: bool) -> Iterator[MappingDiagnost
             yield MappingDiagnostic(text, rule.at[0], rule.to[0], "characters_max")
         if rule.continued and not (rule.characters_max and in_entry):
             where = "a field of the group" if inside else "a field of an entry, as Rsn[0]/AddtlRsnInf"
-            text = f"a field that is to be continued needs characters_max and must be {where}"
+            text = f"a field with continuation needs characters_max and must be {where}"
             yield MappingDiagnostic(text, rule.at[0], rule.to[0], "continued")
     for group in rules.group:
         yield from _without_room(group, inside=True)

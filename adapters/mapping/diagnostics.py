@@ -38,7 +38,7 @@ MODELS: dict[str, type[MappingModel]] = {
 }
 """The model for each table name in a mapping file."""
 
-OF_FILE = "it belongs to the whole file: write it above the first line in brackets"
+OF_FILE = "it is a top-level setting: move it above the first [section]"
 
 _HEADER = re.compile(r"\s*\[\[?\s*([\w.]+)\s*\]\]?")
 _WRONG = "@wrong"  # marks a rule that is left out
@@ -111,7 +111,7 @@ def _renamed(tree: Table, fault: Any, found: list[MappingDiagnostic]) -> Iterato
     model = _model(holder)
     known = [name for name in model.model_fields if name not in table]
     meant = closest_match(str(key), known)
-    advice = f"write {meant}" if meant else f"there are {', '.join(known)}"
+    advice = f"write {meant}" if meant else f"choose from {', '.join(known)}"
     if holder and key in MappingFile.model_fields:
         meant, advice = "", OF_FILE
     found.append(_mistake(table, f"{key}: no such setting: {advice}", str(key)))

@@ -61,7 +61,9 @@ def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
     if name is None:
         return own
     if not isinstance(name, str) or not depth:
-        raise MappingError(f'{path}: {EXTENDS} names one file, as in "fix44/AS", and no circle of them')
+        raise MappingError(
+            f'{path}: {EXTENDS} must name one file, as in "fix44/AS", and must not form a cycle'
+        )
     base = path.parent / f"{name}.toml"
     if shipped is not None and not os.path.isfile(base):  # noqa: PTH113 - Path.is_file raises for a long name
         base = shipped / f"{name}.toml"
@@ -91,4 +93,4 @@ def _find_type_faults(table: dict[str, Any]) -> Iterator[str]:
         for rule in rules:
             yield from _find_type_faults(rule)
             if kind == "constant" and not isinstance(rule.get("at"), str):
-                yield 'a constant has one place: write it as in at = "54"'
+                yield 'a constant needs exactly one field: write it as in at = "54"'

@@ -86,7 +86,9 @@ def check_same_currency(found: Any, _: RuleOptions) -> None:
     """Raise where several places name different currencies. A minor unit counts as its currency."""
     codes = [found] if isinstance(found, str) else [str(code) for place in found for code in place]
     if len({MINOR_PRICE_UNITS.get(code, code) for code in codes}) > 1:
-        raise ConversionError(Rule.STRUCTURE, "its places differ: correct one of them")
+        raise ConversionError(
+            Rule.STRUCTURE, "the fields that state the currency differ: correct one of them"
+        )
 
 
 def from_minor_unit(kind: str, value: Decimal, options: RuleOptions) -> Decimal:

@@ -134,13 +134,13 @@ def explain_bad_number(text: str) -> str:
         return "a dash: write 0, or leave it empty"
     said = "".join(unicodedata.normalize("NFKC", text).split())
     if _ROUNDED.fullmatch(said):
-        return "a power of ten, which spreadsheets round: show the cell as a number, with all its digits"
+        return "scientific notation, which spreadsheets round: show the cell as a number, with all its digits"
     if "," in said and _GROUPED.fullmatch(said):
-        return "separators between thousands: write the digits alone"
+        return "separators between thousands: write only the digits"
     if _DECIMAL_COMMA.fullmatch(said):
         return "a decimal comma, or digits are missing: write a point before the decimals"
     if _PARTS_OF_32.search(said):
-        return "an apostrophe, before thousands or parts of 32: write digits and a decimal point alone"
+        return "an apostrophe, for thousands or 32nds: write only digits and a decimal point"
     if said[-1:] == "%":
         return "a percentage: write the amount itself, and a price without the sign"
     if said[:1] == "#":
@@ -148,7 +148,7 @@ def explain_bad_number(text: str) -> str:
     if _SHORTENED.fullmatch(said):
         return "a number in thousands or more: write all its digits"
     if _OTHER_CURRENCY.fullmatch(said):
-        return "a currency that does not belong here: correct it, or write the digits alone"
+        return "a currency that does not belong here: correct it, or write only the digits"
     return "write digits, without exponent or spaces"
 
 
@@ -224,7 +224,7 @@ def parse_typed_date(text: str) -> date:
 
 def _of_a_trade(day: date) -> date:
     if day.year not in YEARS:
-        raise ValueError(f"the year {day.year} cannot be that of a trade: correct it")
+        raise ValueError(f"the year {day.year} is not plausible for a trade: correct it")
     return day
 
 

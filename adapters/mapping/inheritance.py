@@ -89,7 +89,7 @@ def _extended(base: Table, own: Table, classes: FieldClasses, holder: str) -> Ta
     known = {place for kind in _LIKENESS for rule in base.get(kind, ()) for place in _places(rule)}
     if strangers := [at for at in left_out if at not in known and not classes.is_material(f"{holder}{at}")]:
         raise ExtensionError(
-            f"{LEAVES_OUT}: no rule there is for {', '.join(strangers)}: take it off the list"
+            f"{LEAVES_OUT}: the base mapping has no rule for {', '.join(strangers)}: remove it from the list"
         )
     settings = {name: value for name, value in own.items() if name != LEAVES_OUT}
     return {**base, **settings, **rules}
@@ -106,7 +106,10 @@ def _joined(base: Table, own: Table, kind: str, classes: FieldClasses, holder: s
         if like not in there:
             added.append(rule)
         elif like in changes:
-            text = f"two rules change the same one: name its place in {LEAVES_OUT}, and give all its rules"
+            text = (
+                f"two rules change the same inherited rule: name its field in {LEAVES_OUT}, and give all "
+                "its rules"
+            )
             raise ExtensionError(f"{rule['at']}: {text}")
         else:
             changes[like] = rule

@@ -37,12 +37,12 @@ def find_losses(
         for rule in _naming(mapping):
             short, name = (get_first(fields, rule.at_paths[0]) for fields in (one.fields, other.fields))
             if short and short != name:
-                yield rule.at[0], str(name), f"stands there as {short}"
+                yield rule.at[0], str(name), f"is shortened to {short}"
         read = codec.decode(codec.encode((one,)))  # several messages if it had to be split
         said = {_letters(text) for each in read for text in _texts(each.fields)}
         for text in _texts(one.fields):
             if _letters(text) not in said:
-                yield "", text, "has characters or a length that the format has no room for"
+                yield "", text, "has characters or a length that the format does not allow"
 
 
 def _left_out(mapping: MappingFile, document: Tree) -> Iterator[tuple[str, str, str]]:
@@ -52,7 +52,7 @@ def _left_out(mapping: MappingFile, document: Tree) -> Iterator[tuple[str, str, 
             continue
         name = next((found for path in rule.to_paths if (found := get_first(document, path))), None)
         if name is not None and native_text(rule, name) is None:
-            yield rule.at[0], str(name), "is left out: there is room for 16 characters of SWIFT's set X"
+            yield rule.at[0], str(name), "is left out: the field allows 16 characters of SWIFT's set X"
 
 
 def _naming(mapping: MappingFile) -> tuple[FieldRule, ...]:

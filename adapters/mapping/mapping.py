@@ -327,7 +327,7 @@ def _unsupported_variant(mapping: MappingFile, head: NativeMessage) -> Iterator[
     A value that is valid for another kind is reported only if nothing else is wrong.
     """
     if not mapping.says:
-        text = f"nothing is read from {mapping.message}, which is only sent to you: send it no more"
+        text = f"{mapping.message} is only sent to you, and is not accepted from you: stop sending it"
         yield build_problem(
             field="message", value=mapping.message, rule=Rule.UNSUPPORTED, text=text, line=head.line
         )

@@ -33,7 +33,7 @@ class PartsRule(ReadConditionRule):
     @model_validator(mode="after")
     def _counted(self) -> "PartsRule":
         if bool(self.last) is bool(self.number and self.total):
-            raise ValueError("parts are counted by number and total, or by last: give one of both")
+            raise ValueError("parts are counted by number and total, or by last: give one or the other")
         return self
 
     @cached_property

@@ -160,7 +160,7 @@ def _read_field(
     if rule.conditions and not all(condition.holds(native) for condition in rule.conditions):
         return
     if rule.single and len(list(find(native, rule.at_paths[0]))) > 1:
-        advice = "stands more than once: send one message for each"
+        advice = "occurs more than once: send one message for each"
         reading.add_problem(scope, rule.at[0], rule.to[0], Rule.STRUCTURE, advice)
         return
     text = native.get(rule.plain_at) if rule.plain_at else rule.look_up(native)

@@ -212,7 +212,7 @@ def _environment(home: Path) -> dict[str, str]:
 
 
 def _failure(error: OSError) -> OpenPgpUnusableError:
-    reason = error.strerror or str(error) or "it takes too long"
+    reason = error.strerror or str(error) or "it timed out"
     return OpenPgpUnusableError(CodedText("openpgp_gpg_failed", reason=reason))
 
 

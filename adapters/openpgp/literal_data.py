@@ -38,7 +38,7 @@ def restore_text(packets: IO[bytes], plain: IO[bytes], bytes_max: int) -> int:
         restored.update(block.replace(b"\r", b""))
     plain.flush()
     if restored.digest() != verified.digest():
-        raise ValueError("the data is not that which gpg has verified")
+        raise ValueError("the data differs from what gpg verified")
     return size
 
 
@@ -81,7 +81,7 @@ def _read_literal(packets: _BlockReader, depth: int) -> Iterator[bytes]:
             return body.take()
         for _ in body.take():  # a signature or a marker
             pass
-    raise ValueError("the data is compressed too often")
+    raise ValueError("the data is compressed in too many layers")
 
 
 def _read_body(packets: _BlockReader, header: int) -> Iterator[bytes]:

@@ -164,8 +164,8 @@ def _problems(error: ValidationError, document: Any) -> Iterator[Problem]:
 _KINDS = ", ".join(kind for kind in Kind if kind not in NODE_KINDS)
 _NO_MESSAGES = 'missing: put what you send into this list, as {"messages": [{"kind": "affirmation", …}]}'
 _SENTENCES = {  # the text is valid JSON here
-    "union_tag_invalid": f"no kind of message: write one of {_KINDS}",
-    "json_invalid": "only half of a character: send whole characters",
+    "union_tag_invalid": f"unknown kind of message: write one of {_KINDS}",
+    "json_invalid": "an incomplete Unicode character: send whole characters",
 }
 
 

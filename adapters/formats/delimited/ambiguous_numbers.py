@@ -126,7 +126,7 @@ class DecimalCommaDetector:
             return "other columns have a decimal comma"
         if self._seen:
             return f"the file has {shortened(self._seen)} too"
-        return "" if self._has_points else "the file has semicolons, as where people write a decimal comma"
+        return "" if self._has_points else "the file has semicolons, which suggests a decimal comma"
 
     def _like(self, row: DelimitedRow, number: re.Pattern[str]) -> Iterator[str]:
         return (
@@ -155,8 +155,8 @@ def find_ambiguous(row: DelimitedRow, header: FileHeader, references: Collection
 def find_rounded(row: DelimitedRow, header: FileHeader) -> Iterator[Problem]:
     """Yield a problem for each cell that a spreadsheet rounded to a form such as 2.02611E+14."""
     text = (
-        "a power of ten, which spreadsheets round: show the cell as a number, or a code as text, "
-        "with all its digits"
+        "scientific notation, which spreadsheets round: show the cell as a number, or a code as text, with "
+        "all its digits"
     )
     for column, cell, _ in _matching(_POWER, row, header):
         yield build_problem(field=column, value=cell, rule=Rule.MALFORMED, text=text, line=row.line)

@@ -212,7 +212,7 @@ def _doubts(row: SheetRow, header: FileHeader, layout: DelimitedLayout) -> Itera
 def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
     if isinstance(row, SheetRow) or header.width < len(row.cells) <= header.cells:  # a stray cell
         beside = next(filter(str.strip, row.cells[header.width :]), "")
-        text = "This cell stands right of the list, below no name: delete it, or name its column."
+        text = "This cell is outside the table and has no column name: delete it, or name its column."
         value = shortened(beside.strip())
         return build_problem(field=WHOLE_ROW, value=value, rule=Rule.STRUCTURE, text=text, line=row.line)
     text = (
@@ -277,7 +277,7 @@ def _key(reading: _ParsedRow, layout: DelimitedLayout) -> tuple[str, ...]:
 
 def _text(fields: Fields, column: str) -> str:
     value = fields.get(column, "")
-    assert isinstance(value, str), "a row holds text alone"
+    assert isinstance(value, str), "a row can hold only text"
     return value
 
 
@@ -290,7 +290,8 @@ def _is_whole(key: tuple[str, ...], reading: _ParsedRow, layout: DelimitedLayout
 def _no_place(reading: _ParsedRow, layout: DelimitedLayout) -> Problem:
     blank = next((column for column in layout.group_by if not _text(reading.fields, column).strip()), None)
     consequence = (
-        "so any message in this file may be incomplete and none was used; correct the row and send all again."
+        "so any message in this file may be incomplete and none was used; correct the row and resend the "
+        "whole file."
     )
     if reading.sound and blank is not None:
         text = f"The row does not say to which message it belongs, {consequence}"
@@ -308,7 +309,7 @@ def _stray(group: list[_ParsedRow], layout: DelimitedLayout) -> NativeMessage | 
     filled = [column for column in fields if column != LINE and _text(fields, column)]
     if len(filled) > 1:  # a row with a second cell may be a cancellation
         return None
-    text = "The line has nothing else of a trade: delete it if it is a note, or fill in its other cells."
+    text = "The line has no other trade data: delete it if it is a note, or fill in its other cells."
     column = next(iter(filled), WHOLE_ROW)
     value = shortened(_text(fields, column))
     problem = build_problem(field=column, value=value, rule=Rule.STRUCTURE, text=text, line=group[0].line)

@@ -194,7 +194,7 @@ def _pad(rows: Sequence[GridRow]) -> tuple[GridRow, ...]:
     filled = sorted({at for row in rows for at, cell in enumerate(row.cells) if cell.text})
     if len(filled) > COLUMNS_MAX:
         raise FileRejectedError(
-            report_too_large(f"more than {COLUMNS_MAX} columns", "delete those that are not needed")
+            report_too_large(f"more than {COLUMNS_MAX} columns", "delete the columns that are not needed")
         )
     places = range(filled[-1] + 1) if filled and filled[-1] < COLUMNS_MAX else filled
     return tuple(

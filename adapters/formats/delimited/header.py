@@ -198,8 +198,8 @@ def _problems(
                 problems.append(_unknown(place, name, first.line))
         elif name in names[:place] and place not in empty:
             text = (
-                f"Column {place + 1} of the header has the name of an earlier one, and other values: each "
-                "name may stand once."
+                f"Column {place + 1} of the header repeats an earlier name, with different values: rename "
+                "or remove one."
             )
             problems.append(build_problem(field=name, rule=Rule.STRUCTURE, text=text, line=first.line))
     missing = [name for name in layout.must_have if name not in names]

@@ -102,11 +102,11 @@ class DelimitedLayout(BaseModel):
             if twice := _repeated(names):
                 raise ValueError(f"{setting} names a column twice: {', '.join(twice)}")
         if self.occasional and not self.header:
-            raise ValueError("occasional needs a header: nothing else shows which columns a file has")
+            raise ValueError("`occasional` needs a header: nothing else shows which columns a file has")
         if self.shared and not self.group_by:
-            raise ValueError("shared needs group_by: without groups there is nothing to share")
+            raise ValueError("`shared` needs group_by: without groups there is nothing to share")
         if both := sorted(set(self.shared) & set(self.group_by)):
-            raise ValueError(f"in group_by and in shared at once: {', '.join(both)}")
+            raise ValueError(f"these columns are in both group_by and shared: {', '.join(both)}")
         return self
 
     def _check_columns(self) -> None:
@@ -119,7 +119,8 @@ class DelimitedLayout(BaseModel):
         for name in self.columns:
             if name == ROWS or name.startswith("@") or name != name.strip():
                 raise ValueError(
-                    f"{name!r} cannot name a column: {ROWS!r} and names with '@' or outer space are ours"
+                    f"{name!r} cannot name a column: {ROWS!r} and names with '@' or surrounding spaces are "
+                    "reserved"
                 )
             if any(letter in name for letter in "\r\n\0"):
                 raise ValueError(f"{name!r} cannot name a column: it holds a line break or a NUL")

@@ -127,8 +127,8 @@ def check_title_rows(rows: Iterable[DelimitedRow], header: FileHeader, below: Se
         is_full = numbers >= _COLUMNS_MIN - 1 and _MOST * len(places) <= sum(map(bool, cells))
         if is_full or any(_alike(row, other, header) >= _ALIKE_MIN for other in below[:_LOOKED_AT]):
             text = (
-                "This line stands above the names of the columns and looks like a trade, so nothing in the "
-                "file was used: put the names above all trades, and send each list as a file of its own."
+                "This line is above the header and looks like a trade, so nothing in the file was used: "
+                "put the header above all trades, and send each list as a file of its own."
             )
             raise FileRejectedError(
                 build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
@@ -233,7 +233,7 @@ def _is_header(row: DelimitedRow, header: FileHeader) -> bool:
     if len(found) < _LABELLED_MAX or 2 * len(found) <= len(columns):
         return False
     if found != header.places:
-        text = "The columns are named anew here, and in another order: send each list as a file of its own."
+        text = "A second header begins here, in another column order: send each list as a file of its own."
         raise FileRejectedError(
             build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
         )
@@ -334,25 +334,25 @@ def _number(cell: str) -> Decimal | None:
 
 def _lost(row: DelimitedRow, counted: int, count: int) -> Problem:
     text = (
-        f"This line counts {counted:,} rows, and above it are {count:,}: some may be lost, so nothing in the "
-        "file was used. Send all of them, or correct the line."
+        f"This line counts {counted:,} rows, but there are {count:,} above it: some may be lost, so nothing "
+        "in the file was used. Send all of them, or correct the line."
     )
     if counted <= count + _LINES_AROUND:
-        text += " If it counts the header or itself too, tell your service provider."
+        text += " If it counts the header or itself too, tell your provider."
     return build_problem(field=WHOLE_FILE, rule=Rule.SUM, text=text, line=row.line)
 
 
 def _cut_off(count: int) -> Problem:
     text = (
-        f"No line below the {count:,} rows counts them, as agreed: the file may be cut off, so nothing in it "
-        "was used. Send all of it, with that line at its end."
+        f"The agreed row count is missing below the {count:,} rows: the file may be cut off, so nothing in "
+        "it was used. Send the whole file, with the row count at its end."
     )
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
 def _no_sum(row: DelimitedRow) -> Problem:
     text = (
-        "This row has numbers alone, which are not the sums of their columns: it may be a part of a trade, "
+        "This row has only numbers, which are not the sums of their columns: it may be a part of a trade, "
         "so nothing in the file was used. Correct the row, or delete it, and send all again."
     )
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)

@@ -33,7 +33,7 @@ ILLEGIBLE: Final = re.compile("[\0\ud800-\udfff]")
 
 SPLIT: Final = "split it into smaller files and send these"
 _CELLS_MIN: Final = 3  # to treat one cell as a whole row; names and notes may contain a comma
-_FEWER_CELLS: Final = "send the agreed columns alone, and end each row with a line break"
+_FEWER_CELLS: Final = "send only the agreed columns, and end each row with a line break"
 
 
 @dataclass(slots=True)  # not frozen: frozen instances are slower to create, and there are many

@@ -364,13 +364,16 @@ def _key(row: DelimitedRow, places: list[int]) -> tuple[str, ...]:
 
 
 def _unclear(row: DelimitedRow) -> Problem:
-    text = "It is not clear to which message the row belongs, so none was used; correct it and send all."
+    text = (
+        "It is not clear to which message the row belongs, so nothing was used; correct it and resend the "
+        "file."
+    )
     return row.problem or build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
 
 
 def _apart(layout: DelimitedLayout) -> Problem:
     text = (
-        "In a file of so many rows those of one message must stand together, and some do not. Nothing in it "
+        "In a file this large, the rows of each message must be adjacent, and some are not. Nothing in it "
         f"was used: sort it by {', '.join(layout.group_by)}, and send it again."
     )
     return build_problem(field=layout.group_by[0], rule=Rule.STRUCTURE, text=text)

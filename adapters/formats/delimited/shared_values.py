@@ -51,7 +51,7 @@ def report_conflicts(column: str, cells: Cells) -> Iterator[Problem]:
         if is_error(text):
             advice = f"The spreadsheet shows an error here, and {other}: correct the cell's formula."
         else:
-            advice = f"{other[0].upper()}{other[1:]}; both must say the same."
+            advice = f"{other[0].upper()}{other[1:]}; the values must be equal."
         yield build_problem(field=column, value=text, rule=Rule.STRUCTURE, text=advice, line=line)
 
 

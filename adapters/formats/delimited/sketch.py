@@ -69,11 +69,11 @@ def sketch(raw: bytes, _: FieldSpecification) -> LayoutSketch | None:
         remarks["columns"] = "the file has no header: name the columns as you like, in this order"
     if len(named) < len(names):
         layout["unknown_columns"] = "ignore"
-        remarks["unknown_columns"] = "some columns have no name, or that of another one"
+        remarks["unknown_columns"] = "some columns have no name, or a duplicate name"
     layout["columns"] = [names[at] for at in named]
     columns = _build_columns(table, {at: names[at] for at in named}, layout)
     if "decimal_comma" in layout:
-        remarks["decimal_comma"] = "a comma stands before decimals, and a point between thousands"
+        remarks["decimal_comma"] = "numbers have a decimal comma, and a point between thousands"
     if table.counted_besides is not None:
         _note_count(table.counted_besides, layout, remarks)
     layout |= {"required": []} if table.header is not None else {}
@@ -147,7 +147,7 @@ def _of_text(text: str, delimiter: str) -> list[GridRow]:
 def _note_count(besides: int, layout: dict[str, Any], remarks: dict[str, str]) -> None:
     """Set `counted` in the layout. besides: how many more lines than rows the sample counts."""
     layout["counted"] = True
-    remarks["counted"] = "the sample ends with how many rows it has; a file that does not is rejected"
+    remarks["counted"] = "the sample ends with a row count; a file without one is rejected"
     if 0 < besides <= _COUNTED_BESIDES_MAX:
         layout["counted_besides"] = besides
         remarks["counted_besides"] = "that line counts other lines as well, such as the header and itself"

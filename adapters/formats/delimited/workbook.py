@@ -165,15 +165,18 @@ def report_several_sheets(sheets: Sequence[str]) -> Problem:
     """Build the problem of a workbook in which the named sheets all have trades."""
     names = ", ".join(f'"{sheet}"' for sheet in sheets[:_NAMED_MAX])
     text = (
-        f"{len(sheets)} sheets have trades: {names}. Nobody can tell which are meant, so none was used: put "
-        "all into one sheet, or send each as a file of its own, and delete or hide a sheet that is not meant."
+        f"{len(sheets)} sheets have trades: {names}. It is not clear which to read, so none was used: put "
+        "all trades into one sheet, send each sheet as its own file, or delete or hide the other sheets."
     )
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
 def report_hidden_sheet(name: str) -> Problem:
     """Build the problem of a workbook whose trades are in a hidden sheet."""
-    text = f'The sheet "{name}" has the trades and is hidden: show it if it is meant, and send it again.'
+    text = (
+        f'The sheet "{name}" has the trades and is hidden: unhide it if it should be read, and send the '
+        "file again."
+    )
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 

@@ -47,9 +47,9 @@ _ZIP_ERRORS: Final = (  # zipfile has no single error for damaged data
     ValueError,  # an offset below zero, or an undecodable name
 )
 _OTHERS: Final = {  # other zip-based formats, keyed by an identifying part
-    "xl/workbook.bin": "is a binary one (.xlsb)",
-    "content.xml": "is of another program (.ods)",
-    "index/document.iwa": "is of another program (.numbers)",
+    "xl/workbook.bin": "is in binary format (.xlsb)",
+    "content.xml": "is from another program (.ods)",
+    "index/document.iwa": "is from another program (.numbers)",
     "word/document.xml": "is a text document (.docx)",
 }
 
@@ -290,4 +290,4 @@ def _check_encoding(_version: str, encoding: str | None, _standalone: int) -> No
 
 
 def _refuse_entities(*_: object) -> None:
-    raise WorkbookUnreadableError("declares entities, which none needs")
+    raise WorkbookUnreadableError("declares XML entities, which are not allowed")

@@ -129,7 +129,7 @@ class SheetReader(WorkbookPartReader):
             raise WorkbookUnreadableError(DAMAGED)
         self._place, self._cells, self._doubts, self._exact = 0, [], {}, set()
         if parse_flag(attributes.get("hidden")) or _NO_HEIGHT.fullmatch(attributes.get("ht", "")):
-            text = f"Row {self._line} {self._where} is hidden: show it if it is meant, or delete it."
+            text = f"Row {self._line} {self._where} is hidden: unhide it if it should be read, or delete it."
             self._doubts[-1] = CellDoubt(text)
 
     def _end_row(self) -> None:
@@ -187,7 +187,10 @@ class SheetReader(WorkbookPartReader):
         else:
             text = format_iso_date(text) if kind == "d" else unescape_text(text)
         if is_struck:
-            said = f"The cell {name} {self._where} is struck through: delete the row, or take the line out."
+            said = (
+                f"The cell {name} {self._where} is struck through: delete the row, or remove the "
+                "strikethrough."
+            )
             self._doubts.setdefault(place, CellDoubt(said, once=STRUCK))
         return text
 
@@ -263,7 +266,7 @@ class SheetReader(WorkbookPartReader):
             if row is None or not text:
                 continue
             said = f"The cell {first}{top} {self._where} is merged with others"
-            doubt = CellDoubt(f"{said}: take them apart, and give each its own value.", spans=True)
+            doubt = CellDoubt(f"{said}: unmerge them, and give each its own value.", spans=True)
             if last != first and text.replace(".", "", 1).isdecimal():
                 row.doubts.setdefault(place, replace(doubt, spans=False))
             for each in (rows[line] for line in below):

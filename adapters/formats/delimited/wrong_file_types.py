@@ -9,7 +9,9 @@ from canonical.problems import Rule
 
 _HEAD_BYTES: Final = 4096
 _SAVE: Final = "open it in Excel, save it as Excel Workbook (.xlsx), and send that"
-_LIST: Final = "this client sends lists. Send an Excel workbook or a CSV file, or ask your service provider"
+_LIST: Final = (
+    "this client is set up to send tables. Send an Excel workbook or a CSV file, or ask your service provider"
+)
 _KINDS: Final = (
     (rb"<\?xml[^>]*>(?s:.){0,2000}<(?:\w+:)?Workbook\b", f"an XML spreadsheet of Excel 2003: {_SAVE}"),
     (

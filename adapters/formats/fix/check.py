@@ -121,7 +121,7 @@ class _Checker:
             self._stranger(tag, entries, place)
         elif not isinstance(entries, list):
             self._findings.add(
-                place + tag, "", Rule.STRUCTURE, "a group is a list of entries: give one, not a text"
+                place + tag, "", Rule.STRUCTURE, "a group must be a list of entries, not a text"
             )
         else:
             inside = rules.inside.get(tag, NO_RULES)
@@ -136,7 +136,7 @@ class _Checker:
     def _wrong(self, member: FieldOrGroup, value: Value, place: str) -> None:
         label, field = self._dictionary.label(member.tag), place + member.tag
         if not isinstance(value, str):
-            self._findings.add(field, "", Rule.STRUCTURE, f"{label} is one text, not a group: give one")
+            self._findings.add(field, "", Rule.STRUCTURE, f"{label} must be a single value, not a group")
         elif not value:
             self._findings.add(
                 field, "", Rule.EMPTY, f"{label} has no value: give one or leave the field out"
@@ -152,16 +152,16 @@ class _Checker:
         """Report a tag that is not valid at this level: user-defined, misplaced or unknown."""
         value = content if isinstance(content, str) else ""
         if int(tag) >= USER_DEFINED_FIRST and tag not in self._dictionary.names:
-            text = f"{tag} is a user-defined tag, which nothing reads here: leave it out, or agree on its use"
+            text = f"{tag} is a user-defined tag that is not mapped: leave it out, or agree on its use"
             rule = Rule.UNKNOWN_FIELD if value else Rule.EMPTY
             self._findings.add(place + tag, value, rule, text)
             return
         label = self._dictionary.label(tag)
         if tag in self._top.members:
-            text = f"{label} stands in a group and belongs to the message itself: put it there"
+            text = f"{label} is inside a group, but belongs to the message body: move it there"
             self._findings.add(place + tag, value, Rule.STRUCTURE, text)
         elif tag in self._inside_groups:
-            text = f"{label} stands outside its group or after its end: put it into an entry of the group"
+            text = f"{label} is outside its group or after its end: put it into an entry of the group"
             self._findings.add(place + tag, value, Rule.STRUCTURE, text)
         else:
             text = f"{label} is not a field of this message in {self._dictionary.version}: leave it out"
@@ -187,7 +187,7 @@ def _check_sections(fields: Fields, dictionary: FixDictionary, findings: CappedP
         section = 0 if tag in header else 2 if tag in trailer else 1
         if section < reached:
             where = "before the body" if section == 0 else "before the trailer"
-            findings.add(tag, "", Rule.STRUCTURE, f"{dictionary.label(tag)} must stand {where}: move it")
+            findings.add(tag, "", Rule.STRUCTURE, f"{dictionary.label(tag)} must come {where}: move it")
         reached = max(reached, section)
 
 

@@ -79,24 +79,24 @@ def _codes(codes: str) -> frozenset[str]:
 
 _IDENTIFIED = (
     RequiredTagsRule(
-        "", {"48": ANY}, ("22",), "where SecurityID (48) is sent, to say what kind of code it is"
+        "", {"48": ANY}, ("22",), "when SecurityID (48) is sent, to say what kind of code it is"
     ),
 )
 
 _ORDERS = (
-    RequiredTagsRule("", {"857": _codes("1")}, ("73",), "where AllocNoOrdersType (857) is 1"),
+    RequiredTagsRule("", {"857": _codes("1")}, ("73",), "when AllocNoOrdersType (857) is 1"),
     RequiredTagsRule("73", {}, ("11",), 'in each order ("MANUAL" where there was none)'),
 )
 
 _BLOCK = (
-    RequiredTagsRule("", {"196": ANY}, ("197",), "where AllocLinkID (196) is sent"),
-    RequiredTagsRule("", {"893": _codes("N")}, ("892",), "where further fragments follow (893=N)"),
+    RequiredTagsRule("", {"196": ANY}, ("197",), "when AllocLinkID (196) is sent"),
+    RequiredTagsRule("", {"893": _codes("N")}, ("892",), "when further fragments follow (893=N)"),
     RequiredTagsRule("124", {}, ("32", "31"), "in each execution"),
     RequiredTagsRule("78", {}, ("79", "80"), "in each allocation"),
-    RequiredTagsRule("78", {"119": ANY}, ("120",), "where SettlCurrAmt (119) is sent"),
-    RequiredTagsRule("78", {"737": ANY}, ("736",), "where AllocSettlCurrAmt (737) is sent"),
-    RequiredTagsRule("78", {"736": ANY}, ("737",), "where AllocSettlCurrency (736) is sent"),
-    RequiredTagsRule("78", {"12": ANY}, ("13",), "where Commission (12) is sent"),
+    RequiredTagsRule("78", {"119": ANY}, ("120",), "when SettlCurrAmt (119) is sent"),
+    RequiredTagsRule("78", {"737": ANY}, ("736",), "when AllocSettlCurrAmt (737) is sent"),
+    RequiredTagsRule("78", {"736": ANY}, ("737",), "when AllocSettlCurrency (736) is sent"),
+    RequiredTagsRule("78", {"12": ANY}, ("13",), "when Commission (12) is sent"),
     RequiredTagsRule("78/136", {}, ("137", "139"), "in each fee"),
 )
 
@@ -106,13 +106,13 @@ def _settlement(group: str) -> tuple[RequiredTagsRule, ...]:
     inside = f"{group}/" if group else ""
     return (
         RequiredTagsRule(
-            group, {"780": _codes("2")}, ("172", "85"), "where the instructions are given in full (780=2)"
+            group, {"780": _codes("2")}, ("172", "85"), "when the instructions are given in full (780=2)"
         ),
         RequiredTagsRule(
             group,
             {"780": _codes("3")},
             ("169", "170"),
-            "where a standing-instruction database is named (780=3)",
+            "where an SSI database is named (780=3)",
         ),
         RequiredTagsRule(f"{inside}85", {}, ("165", "787"), "in each delivery instruction"),
         RequiredTagsRule(f"{inside}85/781", {}, ("782", "783", "784"), "in each settlement party"),
@@ -125,13 +125,13 @@ def _settlement(group: str) -> tuple[RequiredTagsRule, ...]:
 def _acknowledged(kind: str, to_intermediary: str) -> tuple[RequiredTagsRule, ...]:
     """Build the rules for P and AT. kind: the tag that holds the acknowledged message's type."""
     return (
-        RequiredTagsRule("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
-        RequiredTagsRule("", {"87": _codes("2")}, ("88|78",), "where accounts are rejected (87=2)"),
+        RequiredTagsRule("", {"87": _codes("1")}, ("88",), "when the block is rejected (87=1)"),
+        RequiredTagsRule("", {"87": _codes("2")}, ("88|78",), "when accounts are rejected (87=2)"),
         RequiredTagsRule(
             "",
             {kind: _codes(to_intermediary)},
             ("808",),
-            f"where the request goes to an intermediary ({kind}=8)",
+            f"when the request goes to an intermediary ({kind}=8)",
         ),
         RequiredTagsRule("78", {}, ("79", "776"), "in each account that is listed"),
     )
@@ -145,13 +145,13 @@ _NEEDS: Mapping[str, tuple[RequiredTagsRule, ...]] = {
             "",
             {"71": _codes("1 2")},
             ("72", "796"),
-            "where an instruction is replaced or cancelled (71=1, 71=2)",
+            "when an instruction is replaced or cancelled (71=1, 71=2)",
         ),
         RequiredTagsRule(
             "", {"71": _codes("0 1"), "626": _codes("1 2 8")}, ("78",), "except for cancel and ready-to-book"
         ),
         RequiredTagsRule(
-            "", {"626": _codes("8")}, ("808",), "where the request goes to an intermediary (626=8)"
+            "", {"626": _codes("8")}, ("808",), "when the request goes to an intermediary (626=8)"
         ),
         *_IDENTIFIED,
         *_ORDERS,
@@ -164,7 +164,7 @@ _NEEDS: Mapping[str, tuple[RequiredTagsRule, ...]] = {
             "",
             {"71": _codes("1 2")},
             ("795", "796", "72"),
-            "where a report is replaced or cancelled (71=1, 71=2)",
+            "when a report is replaced or cancelled (71=1, 71=2)",
         ),
         RequiredTagsRule(
             "",
@@ -172,9 +172,9 @@ _NEEDS: Mapping[str, tuple[RequiredTagsRule, ...]] = {
             ("78",),
             "except for cancel and warehouse recap",
         ),
-        RequiredTagsRule("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
+        RequiredTagsRule("", {"87": _codes("1")}, ("88",), "when the block is rejected (87=1)"),
         RequiredTagsRule(
-            "", {"794": _codes("8")}, ("808",), "where the request goes to an intermediary (794=8)"
+            "", {"794": _codes("8")}, ("808",), "when the request goes to an intermediary (794=8)"
         ),
         *_IDENTIFIED,
         *_ORDERS,
@@ -187,17 +187,17 @@ _NEEDS: Mapping[str, tuple[RequiredTagsRule, ...]] = {
             "",
             {"666": _codes("1 2")},
             ("772",),
-            "where a confirmation is replaced or cancelled (666=1, 666=2)",
+            "when a confirmation is replaced or cancelled (666=1, 666=2)",
         ),
-        RequiredTagsRule("", {"119": ANY}, ("120",), "where SettlCurrAmt (119) is sent"),
-        RequiredTagsRule("", {"12": ANY}, ("13",), "where Commission (12) is sent"),
+        RequiredTagsRule("", {"119": ANY}, ("120",), "when SettlCurrAmt (119) is sent"),
+        RequiredTagsRule("", {"12": ANY}, ("13",), "when Commission (12) is sent"),
         RequiredTagsRule("73", {}, ("11",), 'in each order ("MANUAL" where there was none)'),
         RequiredTagsRule("136", {}, ("137", "139"), "in each fee"),
         *_IDENTIFIED,
         *_settlement(""),
     ),
     "AU": (
-        RequiredTagsRule("", {"940": _codes("2")}, ("774",), "where the confirmation is rejected (940=2)"),
+        RequiredTagsRule("", {"940": _codes("2")}, ("774",), "when the confirmation is rejected (940=2)"),
     ),
 }
 

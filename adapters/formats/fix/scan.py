@@ -34,7 +34,7 @@ _HEAD = {"8": "BeginString", "9": "BodyLength", "35": "MsgType"}
 _LENGTH_DIGITS_MAX = 9
 _NUMBER_DIGITS_MAX = 9
 _TWICE = "the field occurs twice: send it once"
-_NO_ENTRY = "no entry follows: put the fields of the group behind this count, entry by entry"
+_NO_ENTRY = "no entry follows: put the fields of the group after this count, entry by entry"
 
 
 def split_pairs(
@@ -215,7 +215,7 @@ def _check_framing(raw: bytes, pairs: list[Pair], begin_string: str, findings: C
                 text = f"field {at + 1} must be {tag} ({name}): put it there"
                 findings.add(tag, "".join(head[at : at + 1]), Rule.STRUCTURE, text)
     if head[0] == "8" and pairs[0][2] != begin_string:
-        text = f"the session speaks {begin_string}: send that in BeginString (8)"
+        text = f"the session uses {begin_string}: send that in BeginString (8)"
         findings.add("8", pairs[0][2], Rule.UNSUPPORTED, text)
     trailer = raw.rfind(SOH + b"10=") + 1
     if pairs[-1][0] != "10" or not trailer:
@@ -228,7 +228,7 @@ def _check_counts(raw: bytes, trailer: int, pairs: list[Pair], findings: CappedP
     """Check CheckSum and BodyLength. trailer: the offset of "10=" in `raw`."""
     total = checksum(raw[:trailer])
     if pairs[-1][2] != f"{total:03d}":
-        text = f"CheckSum (10) must be {total:03d} for these bytes: compute it over all that stands before it"
+        text = f"CheckSum (10) must be {total:03d} for these bytes: compute it over all bytes before it"
         findings.add("10", pairs[-1][2], Rule.STRUCTURE, text)
     if len(pairs) > 1 and pairs[1][0] == "9":
         length = trailer - raw.find(SOH, raw.find(SOH) + 1) - 1

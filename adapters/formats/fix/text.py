@@ -97,7 +97,7 @@ def to_bytes(text: str, charset: str) -> bytes:
             continue
     if not is_text(text):  # data with an invalid length was read as plain text
         return text.encode("utf-8", "surrogateescape")
-    raise AssertionError(f"{charset} cannot say a text that was given to the FIX encoder")
+    raise AssertionError(f"{charset} cannot encode a text that was given to the FIX encoder")
 
 
 def can_encode(text: str, charset: str) -> bool:

@@ -135,7 +135,7 @@ class FixedWidthFormat:
         try:
             return raw.decode(encoding).encode(self._layout.encoding)
         except UnicodeError as error:
-            text = f"The file has characters that its mapping does not: save it in {self._layout.encoding}."
+            text = f"The file has characters outside the agreed encoding: save it in {self._layout.encoding}."
             raise RecordsRejectedError(Rule.UNDECODABLE, text) from error
 
     def _is_trimmed(self, raw: bytes) -> bool:
@@ -178,7 +178,7 @@ class FixedWidthFormat:
         role = self._role_of(record)
         if role is None:
             known = ", ".join(repr(each.starts) for each in self._layout.records)
-            text = f"Record {number} begins as none that is known; one begins with {known}."
+            text = f"Record {number} has an unknown record type; it must begin with {known}."
             raise RecordsRejectedError(Rule.STRUCTURE, text, number)
         read = ParsedRecord(number, role)
         for kind, start in self._places[role]:
@@ -249,7 +249,10 @@ class FixedWidthFormat:
         for name, value in self._sums(self._layout.record("parent"), below).items():
             stated = str(parent.fields[name])
             if stated not in ("", value):
-                text = f"The details behind this record give {value}: correct it, or send what is missing."
+                text = (
+                    f"The detail records after this record add up to {value}: correct it, or send what is "
+                    "missing."
+                )
                 yield build_problem(field=name, value=stated, rule=Rule.SUM, text=text, line=parent.number)
 
     def _unshared(self, read: ParsedRecord, first: ParsedRecord) -> Iterator[Problem]:
@@ -257,7 +260,7 @@ class FixedWidthFormat:
         for name in self._layout.shared:
             here, there = read.fields[name], first.fields[name]
             if here != there:
-                text = f"Record {first.number} of the same message says {there!r}; both must say the same."
+                text = f"Record {first.number} of the same message says {there!r}; the values must be equal."
                 value = shortened(str(here))
                 yield build_problem(field=name, value=value, rule=Rule.STRUCTURE, text=text, line=read.number)
 
@@ -276,7 +279,10 @@ class FixedWidthFormat:
         for name, value in told.items():
             stated = trailer.fields[name]
             if stated != value:
-                text = f"{name} of the trailer is {stated}, and the details give {value}: none was used."
+                text = (
+                    f"{name} of the trailer is {stated}, but the details give {value}: nothing was used. "
+                    "Correct the file."
+                )
                 if unread is not None:
                     text += f" Look at record {unread.line} first: its {unread.field} is {unread.value!r}."
                 raise RecordsRejectedError(Rule.SUM, text, trailer.number)
@@ -348,7 +354,7 @@ def build_misplaced_error(role: Role) -> RecordsRejectedError:
     """Build the error for a file whose header is not first, or whose trailer is not last."""
     where = "first" if role == "header" else "last"
     text = (
-        f"The {where} record must be the one {role}: the file may be cut off, or several may have been put "
+        f"The {where} record must be the only {role}: the file may be cut off, or several may have been put "
         "together, so none of it was used."
     )
     return RecordsRejectedError(Rule.STRUCTURE, text)

@@ -62,7 +62,7 @@ class RecordLayout(BaseModel):
         if absent := sorted(named - set(names)):
             raise ValueError(f"counts and totals name fields that the {self.role} lacks: {', '.join(absent)}")
         if self.role == "parent" and {*self.count_fields.values()} - {"detail"}:
-            raise ValueError("a parent counts its details alone")
+            raise ValueError("a parent can count only its details")
         list(self.places())
         return self
 
@@ -116,7 +116,9 @@ class FixedWidthLayout(BaseModel):
     def _is_coherent(self) -> Self:
         roles = [record.role for record in self.records]
         if roles.count("detail") != 1 or len(set(roles)) != len(roles):
-            raise ValueError("records are one detail, and at most one header, one parent and one trailer")
+            raise ValueError(
+                "records must have one detail, and at most one header, one parent and one trailer"
+            )
         if len(roles) > 1 and not all(record.starts for record in self.records):
             raise ValueError(
                 "where there are several kinds of records, each needs the text that it starts with"
@@ -128,9 +130,9 @@ class FixedWidthLayout(BaseModel):
         if "double" in kinds and self.encoding not in PAGES:
             raise ValueError(f"only {' and '.join(PAGES)} have fields of the kind double: choose text")
         if self.has_parents and self.group_by:
-            raise ValueError("the details behind a parent are its own: leave out group_by")
+            raise ValueError("details are already grouped by their parent: leave out group_by")
         if self.shared and not (self.group_by or self.has_parents):
-            raise ValueError("shared needs group_by: without groups there is nothing to share")
+            raise ValueError("`shared` needs group_by: without groups there is nothing to share")
         self._check_names()
         return self
 

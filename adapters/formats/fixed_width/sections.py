@@ -93,9 +93,7 @@ class SectionedFixedWidth(FixedWidthFormat):
         """Raises RecordsRejectedError where the file is wrong, or cannot be cut."""
         file.seek(0)
         if file.read(len(BOM_UTF8)) == BOM_UTF8 and not self._is_binary:
-            text = (
-                f"An editor has put a mark before the first record: save the file in {self._layout.encoding}."
-            )
+            text = f"The file begins with a byte order mark: save it in {self._layout.encoding}."
             raise RecordsRejectedError(Rule.STRUCTURE, text)
         size, end = self._size_and_line_end(file, size)
         look, around = _RecordSurvey(self._layout), dict[Role, ParsedRecord]()
@@ -148,7 +146,7 @@ class SectionedFixedWidth(FixedWidthFormat):
             self._check(trailer, told)
         if not look.keys.are_unique():
             by = ", ".join(self._layout.group_by)
-            text = f"In so large a file the records of one message must stand together: sort it by {by}."
+            text = f"In a file this large, the records of each message must be adjacent: sort it by {by}."
             raise RecordsRejectedError(Rule.STRUCTURE, text)
 
     def _size_and_line_end(self, file: BinaryIO, size: int) -> tuple[int, bytes]:
@@ -166,9 +164,7 @@ class SectionedFixedWidth(FixedWidthFormat):
         for end in (*sorted(ends, key=len, reverse=True), b""):
             if size % (record + len(end)) in (0, record):
                 return size, end
-        raise RecordsRejectedError(
-            Rule.STRUCTURE, f"Each record must have {record} bytes, and some have not."
-        )
+        raise RecordsRejectedError(Rule.STRUCTURE, f"Each record must have {record} bytes, and some do not.")
 
     def _records(self, file: BinaryIO, size: int, end: bytes) -> Iterator[bytes]:
         """Yield the records without their line ends."""
@@ -181,7 +177,7 @@ class SectionedFixedWidth(FixedWidthFormat):
                 is_torn = not end and not self._is_binary and self._line_end.search(found)
                 if raw[at + record : at + stride] not in (end, b"") or is_torn:
                     number = (start + at) // stride + 1
-                    text = f"Record {number} has not {record} bytes, as each must have."
+                    text = f"Record {number} has the wrong length; each must have {record} bytes."
                     raise RecordsRejectedError(Rule.STRUCTURE, text, number)
                 yield found
 

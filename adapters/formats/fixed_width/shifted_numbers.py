@@ -10,7 +10,9 @@ from typing import Final
 from adapters.formats.fixed_width.ebcdic import encode_field
 from adapters.formats.fixed_width.layout import FieldOfRecord
 
-SHIFTED: Final = "zeros and spaces in one number: before it a character is missing, or one too many"
+SHIFTED: Final = (
+    "zeros and spaces in one number: an earlier field is probably a character too short or too long"
+)
 
 
 def find_shifted(cells: Sequence[bytes], kind: FieldOfRecord, encoding: str) -> list[int]:

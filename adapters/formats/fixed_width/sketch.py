@@ -135,7 +135,7 @@ def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
     if lost := [name for name in names if name not in _named(records)]:
         remarks["records"] = f"the client's list has no length for {', '.join(lost)}"
     if encoding == _EBCDIC:
-        remarks["encoding"] = "EBCDIC; take cp939 or cp037 if small letters come out as katakana"
+        remarks["encoding"] = "EBCDIC; use cp939 or cp037 if lower-case letters come out as katakana"
     try:
         columns = _columns(raw, layout, _codes(described))
     except ValidationError as error:

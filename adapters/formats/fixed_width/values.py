@@ -35,7 +35,7 @@ def parse_field(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
     try:
         text = decode_field(OUT + raw + IN if kind.kind == "double" else raw, encoding)
     except UnicodeDecodeError:
-        raise ValueError(f"bytes that are no {encoding}: write the field in that") from None
+        raise ValueError(f"not valid {encoding}: write the field in that encoding") from None
     text = text.strip(" \u3000\0")
     if kind.kind in _TEXTS or not text:
         return text
@@ -88,7 +88,7 @@ def _signed(text: str) -> tuple[str, bool]:
     """Parse signed text into its digits and whether it is negative."""
     found = _SIGNED.fullmatch(text.replace(" ", ""))
     if found is None or (found["sign"] and found["behind"]):
-        raise ValueError("not a number: write digits alone, with a sign before or behind them")
+        raise ValueError("not a number: write only digits, with a sign before or after them")
     return found["digits"], "-" in (found["sign"], found["behind"])
 
 

@@ -135,7 +135,10 @@ class Iso20022Format:
         faults = 0
         for pair, one in zip(pairs, sent, strict=True):
             if faults > FAULTS_MAX:
-                said = f"behind {FAULTS_MAX} faults in this file: mend them, and send this message again"
+                said = (
+                    f"not read after {FAULTS_MAX} errors in this file: correct them, and send this message "
+                    "again"
+                )
                 at = pair.header if pair.document is None else pair.document
                 yield NativeMessage("", {}, (problem_at(at, "Document", Rule.TOO_LARGE, said),), _line(at))
                 continue
@@ -188,7 +191,7 @@ class Iso20022Format:
         """Read the header's fields. An unknown version is read as the newest known one."""
         version = get_message_type(header)
         if resolve_version(version) not in HEADERS:
-            said = f"not a header known here, read as {HEADERS[-1]}: send that"
+            said = f"unknown header version, read as {HEADERS[-1]}: send that version"
             namespace = etree.QName(header).namespace or ""
             fault = partial(problem_at, header, "AppHdr/@xmlns", Rule.UNSUPPORTED, said, namespace)
             faults.objections.append(fault)
@@ -322,7 +325,7 @@ def _unsupported(top: etree._Element) -> Problem:
 
 def _no_message(root: etree._Element) -> Problem:
     name = etree.QName(root)
-    said = f"no Document of ISO 20022 in it: send one of {', '.join(_newest())}"
+    said = f"no ISO 20022 Document found: send one of {', '.join(_newest())}"
     return problem_at(root, name.localname, Rule.STRUCTURE, said, name.namespace or "")
 
 

@@ -129,12 +129,16 @@ class DocumentReader:
         names = BIC_NAMES if name in BIC_NAMES else (name,)
         member = next((group.members[each] for each in names if each in group.members), None)
         if member is not None:
-            self.add_objection(child, Rule.UNKNOWN_FIELD, f"read as {member.name} of the message: send that")
+            self.add_objection(
+                child,
+                Rule.UNKNOWN_FIELD,
+                f"read as {member.name}: use that element, in the message's namespace",
+            )
         return member
 
     def _note_twice(self, child: etree._Element, *, differs: bool) -> None:
         note = self.add_doubt if differs else self.add_objection
-        note(child, Rule.STRUCTURE, "stands more than once: send it once")
+        note(child, Rule.STRUCTURE, "occurs more than once: send it once")
 
     def _add(self, found: Fields, child: etree._Element, member: GroupElement) -> None:
         """Append a repeating element to the fields; report and drop any beyond its maximum."""
@@ -142,7 +146,7 @@ class DocumentReader:
         several = found.setdefault(member.name, [])
         assert isinstance(several, list)
         if member.most is not None and len(several) >= member.most:
-            self.add_doubt(child, Rule.STRUCTURE, f"stands too often: send it at most {member.most} times")
+            self.add_doubt(child, Rule.STRUCTURE, f"occurs too often: send it at most {member.most} times")
         else:
             several.append({"#": value} if isinstance(value, str) else _part(value))
 
@@ -203,7 +207,11 @@ class DocumentReader:
             return {}
         [content] = element
         if node.namespace not in ("##any", etree.QName(content).namespace):
-            self.add_objection(content, Rule.UNKNOWN_FIELD, f"not of {node.namespace}: send an element of it")
+            self.add_objection(
+                content,
+                Rule.UNKNOWN_FIELD,
+                f"not in the namespace {node.namespace}: send an element of that namespace",
+            )
         return {"#xml": etree.tostring(content, encoding="unicode", with_tail=False)}
 
     def _check_plain(self, element: etree._Element, known: dict[str, SimpleType] | None = None) -> None:
@@ -242,7 +250,7 @@ class DocumentReader:
         """Report missing elements, except those already reported as unknown."""
         if group.is_choice:
             if group.required and not found and not astray:
-                self.add_objection(element, Rule.REQUIRED, f"nothing within: send one of {_named(group)}")
+                self.add_objection(element, Rule.REQUIRED, f"empty: send one of {_named(group)}")
             return
         for name in group.required:
             if name not in found and name not in astray:
@@ -261,7 +269,7 @@ class DocumentReader:
         space = etree.QName(child).namespace
         said = f"not known here: send one of {_named(group)}"
         if space != etree.QName(self._top).namespace:
-            said = f"of the namespace {shortened(space or 'none')}: send it in the message's own"
+            said = f"in the namespace {shortened(space or 'none')}: send it in the message's own namespace"
         return self._problem(child, Rule.UNKNOWN_FIELD, said, "", "")
 
     def add_doubt(
@@ -272,7 +280,7 @@ class DocumentReader:
         if len(doubts) < PROBLEMS_PER_MESSAGE_MAX:
             doubts.append(self._problem(element, rule, text, value, below))
         elif not self.faults.problems:  # an unrecorded objection might be the important one
-            said = f"more than {PROBLEMS_PER_MESSAGE_MAX} faults: mend these first"
+            said = f"more than {PROBLEMS_PER_MESSAGE_MAX} errors: correct these first"
             self.faults.problems.append(self._problem(self._top, Rule.STRUCTURE, said, "", ""))
 
     def add_objection(

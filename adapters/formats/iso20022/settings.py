@@ -26,12 +26,14 @@ def _element_name(wrapper: str) -> str:
     try:
         return etree.QName(wrapper).text if wrapper else ""
     except ValueError:
-        raise ValueError(f'{wrapper!r} is no name of an element: as in "Messages", or "" for none') from None
+        raise ValueError(
+            f'{wrapper!r} is not an element name: write one such as "Messages", or "" for none'
+        ) from None
 
 
 def _version_sent(version: str) -> str:
     if version not in SENT:
-        raise ValueError(f"{version} is not sent: name one of {', '.join(SENT)}")
+        raise ValueError(f"{version} cannot be sent: name one of {', '.join(SENT)}")
     return version
 
 

@@ -105,7 +105,7 @@ def _pair(signed: list[VerifyResult]) -> BusinessMessage | str:
     headers = [pair.header for pair in found if pair.header is not None]
     documents = [pair.document for pair in found if pair.document is not None]
     if len(headers) != 1 or len(documents) != 1:
-        return "the signature is of something else: sign the AppHdr and the Document"
+        return "the signature covers something else: sign the AppHdr and the Document"
     for emptied in headers[0].findall("{*}Sgntr"):
         headers[0].remove(emptied)
     return BusinessMessage(headers[0], documents[0])

@@ -27,7 +27,7 @@ def write(parent: etree._Element, fields: Fields, group: ElementGroup, where: st
 def _ordered(fields: Fields, group: ElementGroup, where: str) -> list[GroupElement]:
     unknown = [name for name in fields if name not in group.members]
     if unknown:
-        raise ValueError(f"{where}/{unknown[0]}: no such element; known are {', '.join(group.members)}")
+        raise ValueError(f"{where}/{unknown[0]}: no such element; expected one of {', '.join(group.members)}")
     return sorted((group.members[name] for name in fields), key=lambda member: member.order)
 
 
@@ -36,7 +36,7 @@ def _values(value: Value, member: GroupElement, where: str) -> list[Value]:
         return [value]  # mappings cannot address a list of strings
     if isinstance(value, list) != member.is_repeatable:
         wanted = "a list" if member.is_repeatable else "one value"
-        raise ValueError(f"{where}/{member.name}: {wanted} is wanted")
+        raise ValueError(f"{where}/{member.name}: {wanted} is expected")
     return list(value) if isinstance(value, list) else [value]
 
 
@@ -44,7 +44,7 @@ def _fill(element: etree._Element, value: Value, node: Node, where: str) -> None
     if isinstance(node, SimpleType):
         element.text = value if isinstance(value, str) else _only(value, "#", where)
     elif not isinstance(value, dict):
-        raise ValueError(f"{where}: a part is wanted, not a text or a list")
+        raise ValueError(f"{where}: a part is expected, not a text or a list")
     elif isinstance(node, ElementGroup):
         write(element, value, node, where)
     elif isinstance(node, TextWithAttributes):
@@ -58,7 +58,7 @@ def _fill_valued(element: etree._Element, value: Fields, node: TextWithAttribute
     for name in node.attributes:
         attribute = rest.pop(f"@{name}", None)
         if not isinstance(attribute, str):
-            raise ValueError(f"{where}/@{name}: a text is wanted")
+            raise ValueError(f"{where}/@{name}: a text is expected")
         element.set(name, attribute)
     element.text = _only(rest, "#", where)
 
@@ -77,5 +77,5 @@ def _only(value: Value, key: str, where: str) -> str:
     """Return the string under `key`, which must be the only key of `value`."""
     text = value.get(key) if isinstance(value, dict) and len(value) == 1 else None
     if not isinstance(text, str):
-        raise ValueError(f'{where}: a text under "{key}" is wanted')
+        raise ValueError(f'{where}: a text under "{key}" is expected')
     return text

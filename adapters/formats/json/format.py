@@ -45,7 +45,7 @@ class JsonFormat:
             said = f"The file has more than {VALUES_MAX:,} values; split it."
             return (self._layout.refused(Rule.TOO_LARGE, said),)
         if exceeds_depth(text, DEPTH_MAX):
-            said = f"Objects and lists stand in one another deeper than {DEPTH_MAX} levels; send fewer."
+            said = f"Objects and lists are nested deeper than {DEPTH_MAX} levels; reduce the nesting."
             return (self._layout.refused(Rule.TOO_LARGE, said),)
         reader = JsonReader(self._layout.places)
         found = tuple(islice(self._messages(text, reader), MESSAGES_MAX + 1))

@@ -158,7 +158,7 @@ class JsonReader:
         if isinstance(value, str):
             text = drop_surrogates(value)
             if len(text) != len(value):
-                said = "It has only half of a character; send whole ones."
+                said = "The text has an incomplete Unicode character; send whole characters."
                 found = build_problem(field=name, value=text, rule=Rule.MALFORMED, text=said)
                 self._odd.append(found)
             return text.strip()
@@ -181,7 +181,7 @@ class JsonReader:
 
 
 def _twice(name: str) -> Problem:
-    text = "This name stands twice in one object; give it once."
+    text = "This name occurs twice in one object; give it once."
     return build_problem(field=name, value=name, rule=Rule.STRUCTURE, text=text)
 
 

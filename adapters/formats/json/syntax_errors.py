@@ -9,10 +9,10 @@ _PYTHON = {"None": "null", "True": "true", "False": "false", "nan": "null", "und
 _QUOTES = "'‘’“”"
 _NO_NAME = "Expecting property name"
 _REMEDIES = {
-    "Expecting an object": "an object has to begin here: send the JSON alone, from its first bracket on",
+    "Expecting an object": "an object must begin here: send only the JSON, from its first bracket",
     "Expecting ':'": "a colon is missing before this",
     "Unterminated": "the text lacks its closing quotation mark",
-    "Invalid control": "a text goes over the end of its line: write it in one",
+    "Invalid control": "a string contains a line break: write it on one line",
     "Invalid \\": r"write each \ in a text as \\",
 }
 """By how the parser's word begins."""
@@ -26,14 +26,14 @@ def explain_syntax_error(error: JSONDecodeError) -> str:
     if not rest:
         return "the file ends before its last bracket is closed: it may be cut off, so send all of it"
     if rest[0] in "]}" and before.endswith(","):
-        return f"a comma stands before the {rest[0]}: leave it out"
+        return f"there is a comma before the {rest[0]}: leave it out"
     if rest[0].isdecimal() and error.msg.startswith(_NO_NAME):
-        return f"before {shown} stands a comma: write a number without commas between its digits"
+        return f"there is a comma before {shown}: write a number without commas between its digits"
     if rest[0] in _QUOTES or error.msg.startswith(_NO_NAME):
         return f'{shown}: write names and texts between plain double quotation marks (")'
     if error.msg.startswith("Expecting ','"):
-        return f"before {shown} a comma, a closing bracket or a quotation mark is missing"
+        return f"a comma, a closing bracket or a quotation mark is missing before {shown}"
     if word := next((word for word in _PYTHON if rest.startswith(word)), ""):
-        return f"{word} is no value of JSON: write {_PYTHON[word]}"
+        return f"{word} is not a JSON value: write {_PYTHON[word]}"
     remedy = next((text for fault, text in _REMEDIES.items() if error.msg.startswith(fault)), "")
-    return f"{shown}: {remedy or 'no value begins so: correct it'}"
+    return f"{shown}: {remedy or 'not a JSON value: correct it'}"

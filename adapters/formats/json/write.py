@@ -86,7 +86,7 @@ class _JsonWriter:
 
 def _part(fields: Fields) -> Fields:
     around = fields.get(ENCLOSING, {})
-    assert isinstance(around, dict), f"{ENCLOSING!r} is what stands around a message"
+    assert isinstance(around, dict), f"{ENCLOSING!r} must hold the fields that enclose a message"
     return around
 
 

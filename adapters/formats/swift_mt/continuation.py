@@ -32,7 +32,7 @@ def write_messages(message: str, fields: Fields) -> Iterator[str]:
         if all(len(text) <= room for text in written):
             yield from written
             return
-    raise ValueError(f"MT{message}: {len(whole)} characters: a network takes {CHARACTERS_MAX}")
+    raise ValueError(f"MT{message}: {len(whole)} characters: SWIFT accepts at most {CHARACTERS_MAX}")
 
 
 def _reasons(fields: Fields) -> Reasons:

@@ -81,12 +81,12 @@ def _decoded(found: MessageBlocks | NetworkReceipt) -> NativeMessage:
     fields: Fields = {"header": header} if header else {}
     if top is None:
         known = ", ".join(PREFIX + message for message in MESSAGES)
-        fault = "this message is not handled" if kind else "block 2 has to say which message it is"
+        fault = "this message is not handled" if kind else "block 2 must state the message type"
         notes.add_problem(
             "header/type", kind, Rule.UNSUPPORTED if kind else Rule.REQUIRED, f"{fault}: send one of {known}"
         )
     if found.acknowledgement is not None and found.acknowledgement.status is ReportStatus.REJECTED:
-        advice = "the network has refused this message, so nobody has it: correct it and send it again"
+        advice = "the network rejected this message, so it was not delivered: correct it and send it again"
         notes.add_problem("451", found.acknowledgement.code, Rule.NOT_ALLOWED, advice)
     if "4" not in found.blocks:
         notes.add_problem("text", "", Rule.REQUIRED, "block 4, the text of the message, is missing: send it")

@@ -81,11 +81,11 @@ def _same_net(fields: dict[str, Any], notes: MtFindings) -> None:
     for place, amount in _entries(fields, "SETDET/AMT") if net else ():
         other = amount.get("19SETT")
         if other and other != net:
-            advice = "E73: another settlement amount stands in CONFDET: send one of them"
+            advice = "E73: CONFDET has a different settlement amount: send one of them"
             notes.add_doubt(f"{place}/19SETT/amount", other.get("amount", ""), Rule.STRUCTURE, advice)
         elif other:
             notes.add_objection(
-                f"{place}/19SETT", "", Rule.STRUCTURE, "E73: stands in CONFDET too: send it once"
+                f"{place}/19SETT", "", Rule.STRUCTURE, "E73: also occurs in CONFDET: send it once"
             )
 
 
@@ -103,10 +103,10 @@ def _parties_once(fields: dict[str, Any], notes: MtFindings) -> None:
         seen: dict[str, Any] = {}
         for place, name, party in parties:
             if seen.setdefault(name, party) != party:
-                advice = "E84: this party stands in two entries with two names: send one of them"
+                advice = "E84: this party occurs in two entries with two names: send one of them"
                 notes.add_doubt(f"{place}/{name}", "", Rule.STRUCTURE, advice)
             elif seen[name] is not party:
-                notes.add_objection(f"{place}/{name}", "", Rule.STRUCTURE, "E84: stands twice: send it once")
+                notes.add_objection(f"{place}/{name}", "", Rule.STRUCTURE, "E84: occurs twice: send it once")
 
 
 def _one_previous(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -134,7 +134,7 @@ def _status_and_reason(fields: dict[str, Any], notes: MtFindings) -> None:
             if given == code:
                 continue
             if given in _REFUSALS and code not in _REFUSALS:
-                advice = f"E37: the reason is that of {given}: send the status that it belongs to"
+                advice = f"E37: the reason belongs to status {given}: send that status"
                 notes.add_doubt(f"{place}/{name}/code", code, Rule.STRUCTURE, advice)
                 break
             advice = f"E37: the status is {code}: send the reason as :24B::{code}"
@@ -162,7 +162,7 @@ def _rate_and_result(fields: dict[str, Any], notes: MtFindings) -> None:
     for place, amount in _entries(fields, "SETDET/AMT"):
         if ("92EXCH" in amount) != ("19RESU" in amount):
             missing = "19RESU" if "92EXCH" in amount else "92EXCH"
-            advice = "E62: an exchange rate and the resulting amount stand together: send both or none"
+            advice = "E62: an exchange rate and the resulting amount belong together: send both or none"
             notes.add_objection(f"{place}/{missing}", "", Rule.REQUIRED, advice)
 
 
@@ -172,7 +172,7 @@ def _whole_chains(fields: dict[str, Any], notes: MtFindings) -> None:
         first = next((number for number, party in enumerate(chain) if party in named), len(chain))
         for party in chain[first:]:
             if party not in named:
-                advice = f"E86: {chain[first]} is named, so {party} has to be: send it"
+                advice = f"E86: {chain[first]} is named, so {party} is required: send it"
                 notes.add_objection(f"SETDET/SETPRTY/95{party}", "", Rule.REQUIRED, advice)
 
 

@@ -24,14 +24,14 @@ def read_number(text: str) -> tuple[str, str]:
     if _SPACED.fullmatch(bare):
         bare = bare.replace(" ", "").replace("'", "")
     if _WRITTEN.fullmatch(bare):
-        return read_number(bare)[0], "T40: a number has no sign and no spaces"
+        return read_number(bare)[0], "T40: a number must have no sign and no spaces"
     if _WHOLE.fullmatch(bare):
-        return bare, "T43: a number has a decimal comma, also at its end"
+        return bare, "T43: a number needs a decimal comma, even if it is whole"
     if _NO_DIGIT_BEFORE.fullmatch(bare):
-        return f"0{bare.replace(',', '.')}", "T43: a number has a digit before its comma"
+        return f"0{bare.replace(',', '.')}", "T43: a number needs a digit before its comma"
     point = _POINT.fullmatch(bare)
     if point and not _GROUPS.fullmatch(bare):
-        return f"{point[1] or '0'}.{point[2]}", "T43: a number has a decimal comma, no point"
+        return f"{point[1] or '0'}.{point[2]}", "T43: a number needs a decimal comma, not a point"
     if point or bare.count(",") > 1:
         raise ValueError("T43: this can mean two numbers: write no separators but one decimal comma, 1234,5")
     raise ValueError("T40: not a number: write digits and one decimal comma, 1234,5")

@@ -64,7 +64,7 @@ def read_text(text: str, top: MtSequence, notes: MtFindings) -> tuple[Fields, bo
     before, *pieces = _FIELD_START.split(text) if _TEXT_LIKE_A_FIELD.search(text) else text.split("\n:")
     if before.strip():
         notes.add_objection(
-            "text", before, Rule.STRUCTURE, "no field: start each with a colon, its number and a colon"
+            "text", before, Rule.STRUCTURE, "not a field: start each with a colon, its number and a colon"
         )
     for piece in pieces:
         tag = piece[:4]
@@ -112,7 +112,7 @@ def _read_field(layout: MtSequence, piece: str) -> _Field | None:
     components, findings = read_value(tag, value)
     if tag[2:] not in place.options:
         findings += (
-            ComponentFault("", value, Rule.STRUCTURE, f"T13: option {tag[2:]} is not for this field"),
+            ComponentFault("", value, Rule.STRUCTURE, f"T13: option {tag[2:]} is not allowed for this field"),
         )
     part: Fields = {"option": tag[2:], **components} if components else {}
     return _Field(name, part, place.is_repeated, findings)
@@ -142,12 +142,12 @@ def _put(holder: _Open, found: _Field, notes: MtFindings) -> None:
     elif before is None and part:
         holder.fields[name] = part.copy()
     elif before == part:
-        notes.add_objection(where, "", Rule.STRUCTURE, "stands twice, and says the same: send it once")
+        notes.add_objection(where, "", Rule.STRUCTURE, "occurs twice with the same value: send it once")
     elif name[:2] == "36" and _is_face_and_amortised(before, part):
         _put_face_amount(holder, name, part, notes)
     elif part:
         second = " ".join(str(text) for component, text in part.items() if component != "option")
-        notes.add_doubt(where, second, Rule.STRUCTURE, "stands twice with two values: send one of them")
+        notes.add_doubt(where, second, Rule.STRUCTURE, "occurs twice with two values: send one of them")
     for finding in findings:
         notes.add(where, finding)
 
@@ -173,12 +173,12 @@ def _put_around(open_sequences: list[_Open], piece: str, notes: MtFindings) -> N
     for holder in reversed(open_sequences[:-1]):
         found = _read_field(holder.layout, piece) if holder.layout else None
         if found is not None:
-            advice = f"stands in {inner.name}: write it outside of it"
+            advice = f"is inside {inner.name}: move it out of that sequence"
             notes.add_objection(holder.place + found.name, "", Rule.STRUCTURE, advice)
             _put(holder, found, notes)
             return
     tag, name, value = _parted(piece)
-    advice = "no such field here (T13, T89): passed over unless agreed on"
+    advice = "no such field here (T13, T89): ignored unless agreed on"
     notes.add_objection(inner.place + name, value, Rule.UNKNOWN_FIELD, advice)
     components, findings = read_value(tag, value)
     part: Fields = {"option": tag[2:], **components} if components else {}
@@ -198,9 +198,7 @@ def _open(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
             open_sequences.append(_entry(holder, layout, notes))
             return
     if inner.layout:
-        notes.add_objection(
-            f"{inner.place}{name}", "", Rule.UNKNOWN_FIELD, "no such sequence here: passed over"
-        )
+        notes.add_objection(f"{inner.place}{name}", "", Rule.UNKNOWN_FIELD, "no such sequence here: ignored")
     if len(open_sequences) < DEPTH_MAX:
         open_sequences.append(_Open(name, None, {}, inner))
 
@@ -226,7 +224,7 @@ def _entry(holder: _Open, layout: MtSequence, notes: MtFindings) -> _Open:
     if before is None:
         holder.fields[name] = entry
     else:
-        notes.add_doubt(f"{holder.place}{name}", "", Rule.STRUCTURE, "stands more than once: send it once")
+        notes.add_doubt(f"{holder.place}{name}", "", Rule.STRUCTURE, "occurs more than once: send it once")
     return _Open(name, layout, entry, holder)
 
 
@@ -235,7 +233,9 @@ def _close(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
     depth = next((n for n in range(len(open_sequences) - 1, 0, -1) if open_sequences[n].name == name), 0)
     if not depth:
         place = f"{open_sequences[-1].place}{name}"
-        notes.add_objection(place, "", Rule.STRUCTURE, f"closed and not open: write :16R:{name} before it")
+        notes.add_objection(
+            place, "", Rule.STRUCTURE, f"closed but never opened: write :16R:{name} before it"
+        )
         return
     _end(open_sequences, depth + 1, notes)
     del open_sequences[depth]

@@ -77,7 +77,7 @@ def _otherwise(tag: str, form: FieldFormat, text: str) -> Value:
             advice = f"this is option {letter}: write {tag[:2]}{letter}"
             return {"option": letter, **parts}, (ComponentFault("", text, Rule.STRUCTURE, advice), *findings)
     name = next(part.name for part in reversed(form.components) if not part.is_optional)
-    advice = f"not as the standard has it: write {form.notation}"
+    advice = f"not in the standard's format: write {form.notation}"
     return {name: text.lstrip("/")}, (ComponentFault(name, text, Rule.MALFORMED, advice, doubtful=True),)
 
 
@@ -108,10 +108,10 @@ def _taken(part: FieldComponent, text: str, findings: list[ComponentFault], *, i
 
 def _loosely(part: FieldComponent, text: str, note: Callable[..., None]) -> str:
     if part.kind == "N":
-        note(Rule.MALFORMED, "a negative number has N before it, another one nothing")
+        note(Rule.MALFORMED, "write N before a negative number, and no sign before a positive one")
         return "" if text == "+" else NEGATIVE
     if _NO_TEXT.search(text):
-        note(Rule.UNDECODABLE, "bytes that are no text: send letters and digits", doubtful=True)
+        note(Rule.UNDECODABLE, "bytes that are not text: send letters and digits", doubtful=True)
         return text
     plain = text.upper() if part.kind in "acB" else text
     if part.name in ("date", "time"):
@@ -188,7 +188,7 @@ def _instrument(text: str) -> Value:
     if lines:
         parts["description"] = description = "\n".join(lines)
         if _NO_TEXT.search(description):
-            advice = "bytes that are no text: send letters and digits"
+            advice = "bytes that are not text: send letters and digits"
             findings.append(
                 ComponentFault("description", description, Rule.UNDECODABLE, advice, doubtful=True)
             )
@@ -218,13 +218,13 @@ def _time(text: str) -> Fault | None:
 def _currency(text: str) -> Fault | None:
     if text in MINOR_UNITS:
         return None
-    return Rule.UNKNOWN_CODE, "T52: not a currency: write its code of ISO 4217"
+    return Rule.UNKNOWN_CODE, "T52: not a currency: write its ISO 4217 code"
 
 
 def _slashes(text: str) -> Fault | None:
     if text[0] != "/" and text[-1] != "/" and "//" not in text:
         return None
-    return Rule.MALFORMED, "T26: no slash may stand at the start or end, and no two together"
+    return Rule.MALFORMED, "T26: must not start or end with a slash, or contain two in a row"
 
 
 _CHECKS: Mapping[str, Callable[[str], Fault | None]] = {

@@ -49,7 +49,7 @@ def write_message(message: str, fields: Fields) -> str:
     sender, receiver = _address(header, "sender", "A"), _address(header, "receiver", "X")
     reference = header.get("reference", "")
     if reference and not _REFERENCE.fullmatch(reference):
-        raise ValueError(f"header/reference: {reference!r} is none of 16 characters")
+        raise ValueError(f"header/reference: {reference!r} is not a valid reference of up to 16 characters")
     third = f"{{3:{{108:{reference}}}}}" if reference else ""
     blocks = f"{{1:F01{sender}0000000000}}{{2:I{message}{receiver}N}}{third}"
     return f"{blocks}{{4:{LINE_END}{lines}{LINE_END}-}}"
@@ -59,7 +59,7 @@ def _address(header: dict[str, Any], name: str, terminal: str) -> str:
     """Build the logical terminal address: the BIC with the terminal letter before the branch."""
     found = _BIC.fullmatch(str(header.get(name, "")))
     if found is None:
-        raise ValueError(f"header/{name}: {header.get(name)!r} is no BIC")
+        raise ValueError(f"header/{name}: {header.get(name)!r} is not a BIC")
     return f"{found[1]}{terminal}{found[2] or HEAD_OFFICE}"
 
 
@@ -69,15 +69,15 @@ def _sequence(fields: dict[str, Any], table: MtSequence, where: str) -> Iterator
     for name, value in fields.items():
         node = table.sequences.get(name) or table.place(name)
         if node is None:
-            raise ValueError(f"{where}{name}: does not stand there")
+            raise ValueError(f"{where}{name}: not allowed here")
         ranked.append((node.order, name, value, node))
     for _, name, value, node in sorted(ranked, key=itemgetter(0)):
         entries = value if isinstance(value, list) else [value]
         if len(entries) > 1 and not node.is_repeated:
-            raise ValueError(f"{where}{name}: stands there once")
+            raise ValueError(f"{where}{name}: allowed only once")
         for entry in entries:
             if not isinstance(entry, dict):
-                raise ValueError(f"{where}{name}: a part is wanted, not a text")
+                raise ValueError(f"{where}{name}: a part is expected, not a text")
             if isinstance(node, FieldInSequence):
                 yield _field(name, entry, node, where + name)
             else:
@@ -89,7 +89,7 @@ def _sequence(fields: dict[str, Any], table: MtSequence, where: str) -> Iterator
 def _field(name: str, part: dict[str, Any], place: FieldInSequence, where: str) -> str:
     """Render one field with its tag. Short ones are cached: sides, dates and parties repeat all day."""
     if not all(isinstance(text, str) for text in part.values()):
-        raise ValueError(f"{where}: its components are texts")
+        raise ValueError(f"{where}: its components must be texts")
     is_short = sum(map(len, part.values())) <= KEPT_CHARACTERS_MAX
     write = _written if is_short else _written.__wrapped__
     return write(name, tuple(part.items()), place, where)
@@ -120,7 +120,7 @@ def _option(name: str, given: dict[str, str], place: FieldInSequence, where: str
             names, needed = {"date", "time", "moment"}, {"moment"}
         if needed <= given.keys() <= names:
             return letter
-    raise ValueError(f"{where}: no option {'/'.join(place.options)} says {', '.join(given) or 'nothing'}")
+    raise ValueError(f"{where}: no option {'/'.join(place.options)} can hold {', '.join(given) or 'nothing'}")
 
 
 def _value(tag: str, given: dict[str, str], where: str) -> str:
@@ -166,7 +166,7 @@ def _component(part: FieldComponent, given: dict[str, str], where: str) -> str:
 def _parts_of_moment(moment: str, where: str) -> dict[str, str]:
     found = _MOMENT.fullmatch(moment)
     if found is None:
-        raise ValueError(f"{where}/moment: {moment!r} is no date and time of ISO 8601 with its offset")
+        raise ValueError(f"{where}/moment: {moment!r} is not an ISO 8601 date and time with an offset")
     parts = {"date": "".join(found.groups()[:3]), "time": "".join(found.groups()[3:6])}
     if found[7]:
         parts["decimals"] = found[7]
@@ -179,7 +179,7 @@ def _instrument(given: dict[str, str], where: str) -> str:
     """Render field 35B: the ISIN, local code and description on separate lines."""
     isin = given.get("isin", "")
     if isin and not _ISIN.fullmatch(isin):
-        raise ValueError(f"{where}/isin: {isin!r} is no ISIN")
+        raise ValueError(f"{where}/isin: {isin!r} is not an ISIN")
     lines = [f"ISIN {isin}"] if isin else []
     local = [f"/{given['issuer']}/{given['code']}"] if "code" in given and "issuer" in given else []
     if "description" in given:

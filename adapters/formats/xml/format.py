@@ -34,7 +34,7 @@ class XmlFormat:
         try:
             found = tuple(map(_decoded, islice(XmlReader(self._layout).messages(root), MESSAGES_MAX + 1)))
         except TooDeepError:
-            text = f"Elements stand in one another deeper than {DEPTH_MAX} levels; send fewer."
+            text = f"Elements are nested deeper than {DEPTH_MAX} levels; reduce the nesting."
             return (self._layout.refused(Rule.TOO_LARGE, text),)
         if len(found) > MESSAGES_MAX:
             return (self._layout.refused(Rule.TOO_LARGE, TOO_MANY),)

@@ -106,7 +106,10 @@ class XmlReader:
         """Report a repeated text-only element that is not a declared list: its value is ambiguous."""
         if name in self._layout.lists or any(len(child) or child.attrib for child in children):
             return
-        text, value = "It stands several times; give it once.", shortened(", ".join(map(_text, children[:8])))
+        text, value = (
+            "The element occurs several times; give it once.",
+            shortened(", ".join(map(_text, children[:8]))),
+        )
         found = build_problem(field=place, value=value, rule=Rule.STRUCTURE, text=text)
         self._doubts.append(found.model_copy(update={"line": children[1].sourceline}))
 

@@ -71,7 +71,7 @@ class _XmlWriter:
 
 def _around(fields: Fields) -> Fields:
     around = fields.get(ENCLOSING, {})
-    assert isinstance(around, dict), f"{ENCLOSING!r} is what stands around a message"
+    assert isinstance(around, dict), f"{ENCLOSING!r} must hold the fields that enclose a message"
     return around
 
 

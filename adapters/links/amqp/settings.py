@@ -127,7 +127,7 @@ class AmqpLinkSettings(LinkSettings):
         """A warning about unencrypted traffic to another machine."""
         if self.tls or _is_loopback(self.host):
             return ""
-        return f"trades and passwords travel to {self.address} in clear: remove `tls = false`"
+        return f"trades and passwords travel to {self.address} unencrypted: remove `tls = false`"
 
 
 def _is_loopback(host: str) -> bool:

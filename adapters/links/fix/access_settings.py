@@ -48,9 +48,11 @@ class FixTlsSettings(BaseModel):
     @model_validator(mode="after")
     def _knows_the_client(self) -> Self:
         if (self.authority_file is None) != (self.client_name is None):
-            raise ValueError("authority_file and client_name are given together or not at all")
+            raise ValueError("authority_file and client_name must be given together or not at all")
         if not self.client_sha256 and self.authority_file is None:
-            raise ValueError("give client_sha256, or authority_file with client_name: anybody could connect")
+            raise ValueError(
+                "give client_sha256, or authority_file with client_name: otherwise anybody could connect"
+            )
         return self
 
 
@@ -113,7 +115,7 @@ class FixAccessSettings(LinkSettings):
         except YakujoError as error:
             return str(error)
         if not is_key_pair(own, key):
-            return f"{self.tls.key_file} does not fit {self.tls.certificate_file}: put the right key there"
+            return f"{self.tls.key_file} does not match {self.tls.certificate_file}: put the right key there"
         ending = next((each for each in (own, *authorities) if expires_soon(each)), None)
         if ending is None:
             return ""

@@ -101,4 +101,4 @@ class Handover:
         """Wait for the condition. Abort only if the daemon stalls, as aborting ends all sessions."""
         while not condition():
             if not self._changed.wait(STORED_SECONDS_MAX) and not condition():
-                abort_engine("nothing of what arrived has been stored for too long", EXIT_NOT_STORED)
+                abort_engine("received messages have waited too long to be stored", EXIT_NOT_STORED)

@@ -58,6 +58,6 @@ def diagnose_client_rejection(answer: bytes) -> str | None:
     if tag_value(answer, 35) == "A":
         return None
     if not answer:
-        text = "ask it whether it knows our names, version, address and certificate"
-        return f"the client hung up on our logon without an answer: {text}"
-    return f"the client refuses our logon. It says: {sanitize_for_log(tag_value(answer, 58), _TEXT_MAX)}"
+        text = "ask it to check its settings for our CompIDs, FIX version, address and certificate"
+        return f"the client disconnected without answering our logon: {text}"
+    return f"the client rejected our logon: {sanitize_for_log(tag_value(answer, 58), _TEXT_MAX)}"

@@ -171,7 +171,7 @@ class FixLink:
         """
         child = self._child_of(client)
         if child is None:
-            raise SessionCommandError("it has no FIX session at this node: see `yakujo status`")
+            raise SessionCommandError("the client has no FIX session at this node: see `yakujo status`")
         if word == "log-off":
             self._held_off.add(client)  # also for an engine that replaces this one
         elif word == "log-on":

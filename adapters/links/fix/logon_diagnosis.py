@@ -48,10 +48,10 @@ def diagnose_engine_rejection(
     if numbers := TOO_LOW.search(text):
         reason = (
             f"its sequence number (tag 34) is {numbers[2]}, and {numbers[1]} is expected: ask the client to "
-            f"go on with {numbers[1]}, or to restart the numbers of both sides (141=Y)"
+            f"continue with {numbers[1]}, or to reset the numbers on both sides (141=Y)"
         )
     elif text:
-        reason = f"the FIX engine refuses it: {sanitize_for_log(text, _TEXT_MAX)}"
+        reason = f"the FIX engine rejected the logon: {sanitize_for_log(text, _TEXT_MAX)}"
     elif _seconds_off(logon) > latency_seconds_max:
         reason = (
             f"its clock (tag 52) is more than {latency_seconds_max} seconds from ours: ask the client to set "
@@ -59,11 +59,14 @@ def diagnose_engine_rejection(
         )
     elif is_double:
         reason = (
-            "it is logged on already over another connection, which answers: find out which engine that is, "
-            "and have the client stop one of the two"
+            "it is already logged on over another live connection: find out which engine that is, and have "
+            "the client stop one of the two"
         )
     else:
-        reason = "it is outside the hours in its file: correct them there, or tell the client when to connect"
+        reason = (
+            "the logon is outside the session hours in the client's file: correct them there, or tell the "
+            "client when to connect"
+        )
         if kind == "5":
             answer = add_logout_text(answer, "outside the session's hours")
     return LogonRejection(reason, answer)
@@ -80,16 +83,16 @@ def diagnose_sequence_logout(message: bytes, session: FixSession) -> str | None:
     text = tag_value(message, 58) if _LOGOUT in message[:HEAD_BYTES_MAX] else ""
     if "too low" not in text:
         return None
-    too_low = "our sequence number (tag 34) is too low for it"
+    too_low = "our sequence number (tag 34) is too low for the client"
     if "logon" not in session.reset_on:
-        return f"{too_low}: ask the client to restart the numbers of both sides (141=Y)"
+        return f"{too_low}: ask the client to reset the numbers on both sides (141=Y)"
     if TOO_LOW.search(text):
         return (
-            f"{too_low}: it counts on, and gets in at its next logon. Take reset_on out of its file, or ask "
-            "the client to restart its own numbers at each logon (141=Y)"
+            f"{too_low}: it did not reset its numbers, but its next logon will succeed. Remove reset_on "
+            "from its file, or ask the client to reset its own numbers at each logon (141=Y)"
         )
     what = "its own numbers at each logon (141=Y), as reset_on in its file says"
-    return f"{too_low}: ask the client to restart {what}"
+    return f"{too_low}: ask the client to reset {what}"
 
 
 def _seconds_off(logon: Logon) -> float:

@@ -343,7 +343,7 @@ class FixProxy:
         await self._engines[session].wait_ready()
         if not await asyncio.to_thread(owns_local_port, self._engines[session].pid, connection.port):
             raise LogonRejectedError(
-                "it is a program on this machine, not the FIX engine: find out which one"
+                "the connection is from a program on this machine, not the FIX engine: find out which one"
             )
         connection.peer = session.host
         client = await connect_to_client(session)

@@ -56,7 +56,7 @@ class FixStreamSplitter:
         end = find_message_end(found.string, found)
         whole, limit = end - found.start(), LOGON_BYTES_MAX if found[2] else self._message_bytes_max
         if whole > limit:
-            raise MessageTooLongError(f"a message of {whole} bytes; at most {limit} are taken")
+            raise MessageTooLongError(f"a message of {whole} bytes; at most {limit} are accepted")
         return end
 
 

@@ -79,8 +79,8 @@ class LostMessageLog:
         for client, noted in [*self._by_client.items()]:
             self._by_client[client] = [each for each in noted if each[0] > since]
         return {
-            f"{client}/left out": f"client {client}: its {_shown(noted)} never arrived, "
-            "and its engine keeps no messages: ask the client to send anew what has had no answer"
+            f"{client}/left out": f"client {client}: its {_shown(noted)} never arrived, and its engine keeps "
+            "no messages: ask the client to resend all unanswered messages"
             for client, noted in self._by_client.items()
             if noted
         }

@@ -107,34 +107,40 @@ class SessionCommands:
         live = self._session.lookup()
         if live.isLoggedOn():
             if self._answers(SIGN_SECONDS_MAX):
-                raise CommandRejectedError("its other connection answers")
+                raise CommandRejectedError("the client's other connection is still alive")
             live.disconnect()
             _until(lambda: not self._session.is_connected(), LOGOUT_SECONDS_MAX)
-        return "it can log on"
+        return "the client can log on"
 
     def _log_off(self) -> str:
         was_there = self._session.lookup().isLoggedOn()
         self._held_off = True
-        self._end("logged off by the service provider")
+        self._end("logged off by the provider")
         return (
-            "logged off; it cannot log on until you allow it"
+            "logged off; the client cannot log on until you allow it"
             if was_there
-            else "it cannot log on until you allow it"
+            else "the client cannot log on until you allow it"
         )
 
     def _log_on(self) -> str:
         self._held_off = False
         if self._book.opened() is None:
-            return "it can log on when its hours begin"
+            return "the client can log on when its hours begin"
         self._session.lookup().logon()
-        return "it can log on" if self._book.settings.role == "acceptor" else "it is being connected"
+        return (
+            "the client can log on" if self._book.settings.role == "acceptor" else "connecting to the client"
+        )
 
     def _reset(self) -> str:
         self._confirm()
         self._end("the sequence numbers restart at 1")
         repeated = self._restart_numbers()
         self._let_in()
-        told = f"; {repeated} messages that it may not have received are sent again then" if repeated else ""
+        told = (
+            f"; {repeated} messages that the client may not have received will then be resent"
+            if repeated
+            else ""
+        )
         return f"the sequence numbers of both directions restart at 1 with the next logon{told}"
 
     def _resend(self, number: int) -> str:
@@ -152,13 +158,13 @@ class SessionCommands:
 
     def _test(self) -> str:
         if not self._session.lookup().isLoggedOn():
-            raise CommandRejectedError("it is not logged on")
+            raise CommandRejectedError("the client is not logged on")
         began = time.monotonic()
         if not self._answers(ANSWER_SECONDS_MAX):
             raise CommandRejectedError(
-                f"it has not answered a test request within {ANSWER_SECONDS_MAX:.0f} seconds"
+                f"the client has not answered a test request within {ANSWER_SECONDS_MAX:.0f} seconds"
             )
-        return f"it has answered a test request after {(time.monotonic() - began) * 1000:.0f} ms"
+        return f"the client answered a test request after {(time.monotonic() - began) * 1000:.0f} ms"
 
     def _answers(self, seconds: float) -> bool:
         """Send a TestRequest and return whether it is answered, which confirms all earlier messages."""

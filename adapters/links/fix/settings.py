@@ -36,7 +36,7 @@ def _time_zone(text: str) -> str:
     try:
         ZoneInfo(text)
     except (ZoneInfoNotFoundError, ValueError, OSError) as error:
-        raise ValueError(f"{text} is no time zone: give its name, such as Asia/Tokyo") from error
+        raise ValueError(f"{text} is not a time zone: give its name, such as Asia/Tokyo") from error
     return text
 
 
@@ -111,7 +111,7 @@ class FixLinkSettings(FixAccessSettings):
     @model_validator(mode="after")
     def _times_together(self) -> Self:
         if (self.start_time is None) != (self.end_time is None):
-            raise ValueError("start_time and end_time are given together or not at all")
+            raise ValueError("start_time and end_time must be given together or not at all")
         if self.start_time is None and (self.time_zone or self.holidays or self.days != WEEKDAYS):
             raise ValueError("time_zone, days and holidays need start_time and end_time")
         return self
@@ -182,9 +182,9 @@ class FixLinkSettings(FixAccessSettings):
         if self.role == "initiator" or self.is_protected or is_loopback(self.host):
             return ""
         return (
-            f"{self.host or 'each address'} can be reached from other machines, where anybody can write the "
-            "client's names: give allowed_addresses, password_file or [link.tls], or listen on 127.0.0.1. If "
-            "only a VPN or a private line leads there, write protected_by_network = true"
+            f"{self.host or 'each address'} can be reached from other machines, where anybody can use the "
+            "client's CompIDs: give allowed_addresses, password_file or [link.tls], or listen on "
+            "127.0.0.1. If only a VPN or a private line leads there, write protected_by_network = true"
         )
 
     @property

@@ -87,7 +87,7 @@ class TlsStream:
                 await self._flush()  # send the TLS alert
                 raise TlsError(_reason(error)) from error
             if not await self._feed():
-                raise TlsError("the other side hung up")
+                raise TlsError("the peer closed the connection")
         await self._flush()
         own = self._tls.get_peer_certificate(as_cryptography=True)
         chain = self._tls.get_peer_cert_chain(as_cryptography=True) or []
@@ -164,4 +164,4 @@ def build_tls_context(certificates: tuple[Certificate, ...], key: Any, *, accept
 def _reason(error: SSL.Error) -> str:
     """Extract OpenSSL's reason, such as "no shared cipher"."""
     told = [str(part[-1]) for part in error.args[0]] if error.args and isinstance(error.args[0], list) else []
-    return ", ".join(filter(None, told)) or "the other side hung up"
+    return ", ".join(filter(None, told)) or "the peer closed the connection"

@@ -103,7 +103,7 @@ def check_unchanged(opened: BinaryIO, expected: FileIdentity) -> None:
 
 def _check_written(descriptor: int) -> None:
     if _is_being_written(descriptor):
-        raise FileChangingError("somebody still writes it")
+        raise FileChangingError("it is still being written")
 
 
 def _is_being_written(descriptor: int) -> bool:

@@ -155,7 +155,7 @@ class FolderLink:
             await asyncio.to_thread(write_atomically, folder, answer_name(delivery, client), delivery.raw)
         except OSError as error:
             fault = f"cannot write to {folder} of {client.client}: {_reason(error)}"
-            self._unwritten[client.client] = f"answers wait: {fault}"
+            self._unwritten[client.client] = f"answers cannot be delivered: {fault}"
             if isinstance(error, UnsyncedRenameError):
                 raise DeliveryInDoubtError(fault) from error
             raise ClientUnreachableError(fault) from error
@@ -198,7 +198,7 @@ def check_folders(clients: Sequence[FolderClient]) -> None:
         folder = client.in_folder.resolve()
         if (other := owners.setdefault(folder, client.client)) != client.client:
             both = f"{other} and {client.client}"
-            raise ValueError(f"clients {both} have the same folder in, {folder}: give each client its own")
+            raise ValueError(f"clients {both} have the same in_folder, {folder}: give each client its own")
         if len({folder.resolve() for folder in client.folders}) != len(client.folders):
             names = "in_folder, out_folder, error_folder and archive_folder"
             raise ValueError(f"client {client.client}: {names} must be four different folders")
@@ -285,9 +285,9 @@ class _Inbox:
 
         for file in self._late.grown_files():
             yield (
-                f"a program went on writing {legible_name(file.name)} after a pause, when the node had "
-                f"taken it, and the end is not read: move it from {normpath(file.parent)} to {self._shown} "
-                "when it is complete"
+                f"a program continued writing {legible_name(file.name)} after a pause, when the node had "
+                f"already read it, so the end was not read: move it from {normpath(file.parent)} to "
+                f"{self._shown} when it is complete"
             )
 
     @property
@@ -387,9 +387,9 @@ class _Inbox:
         if name == _FOLDER:
             reason = f"{normpath(error.filename or self.client.in_folder)}: {reason}"
         if isinstance(error, PermissionError):
-            reason += ": let the node's user read and write there, by owner or mode"
+            reason += ": give the node's user read and write access"
         elif isinstance(error, FileNotFoundError | FileExistsError | NotADirectoryError) and name == _FOLDER:
-            reason += ": make that folder, or name another one under [link]"
+            reason += ": create that folder, or name another one under [link]"
         if self._trouble.get(name) != reason:
             self._trouble[name] = reason
             _log.warning("folder_held_up", client=self.client.client, file=legible_name(name), reason=reason)

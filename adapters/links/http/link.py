@@ -58,9 +58,7 @@ class IntakeClosure:
     seconds: int
 
 
-NO_ROOM = IntakeClosure(
-    "the service provider has no room now: send it later, or through another service provider", 60
-)
+NO_ROOM = IntakeClosure("the provider has no capacity now: send it later, or through another provider", 60)
 
 
 class Mailbox(Protocol):

@@ -243,11 +243,9 @@ class HttpServer(Reconfigurable):
             headers = {"Allow": error.headers["Allow"]} if "Allow" in error.headers else {}
             reply = http_error(error.status, _library_words(error.status), headers=headers).reply
         except Exception as error:  # noqa: BLE001 whatever it is, one request must not stop the node
-            log.error("a request failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 its text may quote the request
+            log.error("http_request_failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 its text may quote the request
             self._on_error(f"{request.method} {_route(request)}", error)
-            text = (
-                "an error at the service provider: try again, and contact the service provider if it persists"
-            )
+            text = "an error at the service provider: try again, and contact the provider if it persists"
             reply = http_error(500, text).reply
         finally:
             self._connections.end(request.transport)
@@ -320,10 +318,10 @@ class HttpServer(Reconfigurable):
 
 
 _NAMES = {JSON: "JSON", FORM: "a form"}
-_NONE_SHOWN = "it sent the API no token: nothing to do, unless a client reports it"
+_NONE_SHOWN = "an API request had no token: nothing to do, unless a client reports it"
 _UNKNOWN = (
-    "the API does not know its token: if this is a client, make a new one with `yakujo keys api`, put what "
-    "that prints into the client's file, and run `yakujo reload`"
+    "an API request had an unknown token: if this is a client, make a new one with `yakujo keys api`, put "
+    "the printed digest into the client's file, and run `yakujo reload`"
 )
 
 

@@ -68,7 +68,7 @@ class ResponseStreams:
                 await response.write_eof()
             return
         if error is not None and not isinstance(error, ConnectionError | TimeoutError):
-            log.error("a stream of events failed", error=type(error).__name__)
+            log.error("event_stream_failed", error=type(error).__name__)
         _abort(request)
 
     async def _send(self, response: web.StreamResponse, events: Events) -> None:

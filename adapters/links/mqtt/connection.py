@@ -38,7 +38,7 @@ _ADVICE: Final = {
     "Bad user name or password": "check `user` and `password_file`",
     "Session taken over": "another program uses the same `identifier`: give each its own",
     "Unsupported protocol version": 'set version = "3.1.1"',
-    "Packet too large": "let the broker take larger messages",
+    "Packet too large": "raise the broker's maximum message size",
 }
 
 
@@ -98,7 +98,7 @@ class MqttConnection:
         except MqttError as error:
             raise MqttBrokerError(_reason(error)) from error
         if getattr(granted, "value", granted) >= _REFUSED_FROM:
-            raise MqttBrokerError(f"it does not let this user subscribe to {topic}")
+            raise MqttBrokerError(f"this user is not allowed to subscribe to {topic}")
 
     async def batches(self) -> AsyncIterator[list[MqttMessage]]:
         """Yield incoming messages in order, in batches of those that are waiting."""
@@ -111,7 +111,9 @@ class MqttConnection:
                 yield lot
         except MqttError as error:
             why = error.__cause__
-            raise MqttBrokerError(_reason(why) if isinstance(why, MqttError) else "it has hung up") from error
+            raise MqttBrokerError(
+                _reason(why) if isinstance(why, MqttError) else "the broker closed the connection"
+            ) from error
 
     def acknowledge(self, message: MqttMessage) -> None:
         """Acknowledge a message, so that the broker does not redeliver it."""
@@ -133,12 +135,12 @@ class MqttConnection:
         finally:
             del self._asked[sent.mid]
         if not done or answer.cancelled():
-            raise UnacknowledgedError("it has not said that it has the message")
+            raise UnacknowledgedError("the message was not acknowledged")
         reason = answer.result()
         if reason.value == _NOBODY_LISTENS and not retain:
             raise NoSubscribersError(f"nobody has subscribed to {topic}")
         if reason.value >= _REFUSED_FROM:
-            raise MqttBrokerError(f"it does not take a message to {topic}: {_advised(str(reason))}")
+            raise MqttBrokerError(f"a message to {topic} was rejected: {_advised(str(reason))}")
 
     def _arrived(self, paho: Any, data: Any, message: Any) -> None:
         """Forward a message, unless it is a redelivery of one that is still being stored."""

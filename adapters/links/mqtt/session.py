@@ -142,7 +142,9 @@ class MqttSession:
         try:
             await self._publish(connection, delivery)
         except MqttBrokerError as error:
-            self._note(f"an answer waits, because the broker at {self._settings.address} says: {error}")
+            self._note(
+                f"an answer cannot be delivered through the MQTT broker at {self._settings.address}: {error}"
+            )
             if isinstance(error, UnacknowledgedError):
                 raise DeliveryInDoubtError(self.fault) from error
             raise ClientUnreachableError(self.fault) from error

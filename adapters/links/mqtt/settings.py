@@ -64,7 +64,7 @@ class MqttLinkSettings(LinkSettings):
         if self.in_topic == self.out_topic:
             raise ValueError("in_topic and out_topic must differ: the node would read its own answers")
         if self.host and self.password_file and not self.user:
-            raise ValueError("password_file needs user: name the one that it belongs to")
+            raise ValueError("password_file needs user: set the user name")
         if bool(self.certificate_file) != bool(self.key_file):
             raise ValueError("certificate_file and key_file belong together: give both or none")
         if not self.host and (self.ca_file or self.tls):
@@ -126,7 +126,7 @@ class MqttLinkSettings(LinkSettings):
             self.host or self.listen
         )
         what = "tls or ca_file" if self.host else "certificate_file and key_file"
-        return f"trades and passwords travel to {self.address} in clear: give {what}" if is_open else ""
+        return f"trades and passwords travel to {self.address} unencrypted: give {what}" if is_open else ""
 
 
 def load_endpoint(settings: MqttLinkSettings) -> MqttEndpoint:

@@ -383,7 +383,10 @@ class RemotePoller:
             elif not await self._archive(connection, name, read, self._settings.archive_folder):
                 return False
         except RemoteFileError as error:
-            reason = f"it is received, but the server refuses to {self._settings.after_receipt} it ({error})"
+            reason = (
+                f"it was received, but the server does not allow the node to {self._settings.after_receipt} "
+                f"it ({error})"
+            )
             raise RemoteFileError(
                 f"{reason}: ask the client to allow that, or change after_receipt"
             ) from error

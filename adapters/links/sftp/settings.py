@@ -72,7 +72,7 @@ class SftpLinkSettings(FileTransferSettings):
         if self.key_file is None and self.password_file is None:
             raise ValueError("give key_file or password_file, with which the node logs in")
         if (self.after_receipt == "move") != (self.archive_folder is not None):
-            raise ValueError('archive_folder and after_receipt = "move" are given together or not at all')
+            raise ValueError('archive_folder and after_receipt = "move" must be given together or not at all')
         if self._is_in_folder(self.archive_folder):
             raise ValueError("archive_folder must be a folder of its own, or the node would read files again")
         if self._shares_in_folder and not all(map(self._differs_from_answers, self.patterns)):

@@ -81,7 +81,9 @@ class DownloadSpool:
         make_folder(self.folder)
         earlier = self.list_downloads()
         if sum(one.name == name for one in earlier) >= COPIES_MAX:
-            raise RemoteFileError(f"{COPIES_MAX} doubtful downloads of it wait in {self.folder}")
+            raise RemoteFileError(
+                f"{COPIES_MAX} possibly incomplete downloads of this file await review in {self.folder}"
+            )
         number = int(earlier[-1].path.stem) + 1 if earlier else 1
         path = self.folder / f"{number:06}.{DownloadState.PART}"
         os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, FILE_MODE))

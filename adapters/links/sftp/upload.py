@@ -66,7 +66,9 @@ class FileUpload:
         written, size = await connection.stat(self._temporary), len(self._raw)
         if written is not None and written.size not in {None, size}:
             self._is_closed = False
-            raise RemoteFileError(f"it kept {written.size} of {size} bytes; try parallel_requests = 1")
+            raise RemoteFileError(
+                f"the server stored {written.size} of {size} bytes; try parallel_requests = 1"
+            )
         try:
             await connection.replace(self._temporary, self.path)
         except SftpConnectionError:

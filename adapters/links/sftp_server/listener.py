@@ -74,7 +74,7 @@ class _LoginHandler(asyncssh.SSHServer):
         """Forget the connection, and record why it never logged in."""
         self._admission.visitors.discard(self._visitor)
         if self._visitor.mailbox is None:
-            reason = sanitize_for_log(str(exc or "it hung up"), 60)
+            reason = sanitize_for_log(str(exc or "it closed the connection"), 60)
             refusal = self._refusal or LogonRejectedError(CodedText("sftp_logon_none", reason=reason))
             self._admission.refusals.record(self._visitor.peer, refusal)
 

@@ -176,7 +176,7 @@ class SftpMailbox:
             if len(inbox.uploads) >= OPEN_UPLOADS_MAX:
                 raise OSError(errno.EMFILE, f"{OPEN_UPLOADS_MAX} uploads are open already")
             if len(sizes) >= WAITING_FILES_MAX * (2 if is_trigger(self.settings.trigger, name) else 1):
-                raise OSError(errno.EDQUOT, f"{WAITING_FILES_MAX} files wait in /in already")
+                raise OSError(errno.EDQUOT, f"{WAITING_FILES_MAX} files are already waiting in /in")
             self._waiting_bytes = sum(sizes)
             return inbox.open(name, mode)
 
@@ -198,12 +198,12 @@ class SftpMailbox:
     def _check_room(self, upload: StagedUpload, end: int) -> None:
         size_max = self.settings.sectioned_bytes_max
         if end > size_max:
-            raise OSError(errno.EFBIG, f"a file may have {size_max} bytes: split it")
+            raise OSError(errno.EFBIG, f"a file may have at most {size_max} bytes: split it")
         others = self._waiting_bytes + sum(
             one.size for one in tuple(self._inbox.uploads) if one is not upload
         )
         if others + end > max(WAITING_BYTES_MIN, 2 * size_max):
-            raise OSError(errno.EDQUOT, "the files that wait in /in take too much room")
+            raise OSError(errno.EDQUOT, "the files waiting in /in use too much disk space")
 
     async def finish_upload(self, upload: StagedUpload) -> None:
         """Keep an upload that the client has closed, if it is complete."""
@@ -297,4 +297,4 @@ class SftpMailbox:
 
 def _check_name(name: str) -> None:
     if len(os.fsencode(name)) > UPLOAD_NAME_BYTES_MAX:
-        raise OSError(errno.ENAMETOOLONG, f"a name may have {UPLOAD_NAME_BYTES_MAX} bytes")
+        raise OSError(errno.ENAMETOOLONG, f"a name may have at most {UPLOAD_NAME_BYTES_MAX} bytes")

@@ -210,7 +210,7 @@ def test_a_nak_is_not_attached_to_an_unrelated_message(nak: bytes):
         (signed(ONE).replace(b"{S:", b"\r\n{S:"), ["White space"]),
         (signed(ONE).replace(b"{S:", b"{5:{CHK:0A1B2C3D4E5F}}{S:"), ["leaves out block 5"]),
         (ack() + signed(ONE), ["leaves out the ACK"]),
-        (signed(ONE, KEY.upper()), ["capital letters"]),
+        (signed(ONE, KEY.upper()), ["upper case"]),
         (signed(ONE, b"another key"), ["No known variant"]),
         (ONE, ["no signature"]),
         (prefixed(mt_pdu(ONE), RIGHT + LEFT), ["swapped"]),

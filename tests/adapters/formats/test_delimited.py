@@ -50,7 +50,7 @@ def test_a_row_whose_group_is_in_doubt_refuses_the_file() -> None:
     """No block goes on while a row that may be its own was misread."""
     (refused,) = DelimitedFormat(GROUPED).decode(b"price,ref,fund\n10,B1,F1\n1,000,B1,F2\n")
     assert refused.fields == {}
-    assert "send all again" in refused.problems[-1].text
+    assert "resend the whole file" in refused.problems[-1].text
 
 
 @pytest.mark.parametrize("delimiter", ["|", "\t", "~", "："])

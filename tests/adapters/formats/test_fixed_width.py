@@ -77,15 +77,15 @@ def test_any_line_end_and_none(codec: FixedWidthFormat, end: bytes):
 @pytest.mark.parametrize(
     ("records", "rule", "cause"),
     [
-        ([HEADER, FIRST, TRAILER], Rule.SUM, "records of the trailer is 2, and the details give 1"),
+        ([HEADER, FIRST, TRAILER], Rule.SUM, "records of the trailer is 2, but the details give 1"),
         (
             [HEADER, FIRST.replace(b"000020000", b"0000200OO"), SECOND, TRAILER],
             Rule.SUM,
             "Look at record 2 first: its quantity is '0000200OO'",
         ),
-        ([HEADER, FIRST, SECOND], Rule.STRUCTURE, "last record must be the one trailer"),
-        ([FIRST, SECOND, TRAILER], Rule.STRUCTURE, "first record must be the one header"),
-        ([HEADER, FIRST, b"X" * 60, TRAILER], Rule.STRUCTURE, "Record 3 begins as none that is known"),
+        ([HEADER, FIRST, SECOND], Rule.STRUCTURE, "last record must be the only trailer"),
+        ([FIRST, SECOND, TRAILER], Rule.STRUCTURE, "first record must be the only header"),
+        ([HEADER, FIRST, b"X" * 60, TRAILER], Rule.STRUCTURE, "Record 3 has an unknown record type"),
         ([HEADER, FIRST + b"7", SECOND, TRAILER], Rule.STRUCTURE, "Record 2 has 61 bytes; each must have 60"),
         ([], Rule.EMPTY, "no details"),
     ],
@@ -119,7 +119,7 @@ def prices(*cells: str, encoding: str = "cp932") -> list[str]:
 def test_a_number_that_has_moved_is_no_number(text: str, encoding: str):
     """An editor has taken a character out before it, or put one in, and cut or filled up the record."""
     assert prices(text, "00284550", "     050", "284550  ", encoding=encoding) == [
-        "Zeros and spaces in one number: before it a character is missing, or one too many.",
+        "Zeros and spaces in one number: an earlier field is probably a character too short or too long.",
         *("2845.5", "0.5", "2845.5"),
     ]
 
@@ -180,7 +180,7 @@ def test_binary_numbers(number: str):
     [
         ({"record_bytes": 40}, "record_bytes is 40"),
         ({"group_by": ["reference"]}, "no field reference"),
-        ({"shared": ["price"], "group_by": []}, "shared needs group_by"),
+        ({"shared": ["price"], "group_by": []}, "`shared` needs group_by"),
     ],
 )
 def test_a_layout_that_is_at_odds_says_so(layout: dict, change: dict, cause: str):
@@ -258,14 +258,14 @@ def test_bytes_that_imitate_a_section_are_rejected(families: tuple):
     body = raw[section.start : section.end]
     for known, content in (({}, b""), ({}, body[:5]), ({}, raw), ({"between": -99}, body)):
         [message] = codec.decode_section(section.model_copy(update={"known": section.known | known}), content)
-        assert message.problems[0].text == "This is no section of a file."
+        assert message.problems[0].text == "This is not a section of a file."
 
 
 @pytest.mark.parametrize(
     ("lost", "cause"),
     [
-        (b"FF2      000010000", "funds of the trailer is 3, and the details give 2"),
-        (b"BA20261120-2", "blocks of the trailer is 2, and the details give 1"),
+        (b"FF2      000010000", "funds of the trailer is 3, but the details give 2"),
+        (b"BA20261120-2", "blocks of the trailer is 2, but the details give 1"),
     ],
 )
 def test_a_file_of_blocks_that_lacks_a_record_is_refused(families: tuple, lost: bytes, cause: str):

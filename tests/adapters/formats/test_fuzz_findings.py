@@ -27,7 +27,7 @@ def test_a_fixed_width_field_that_cannot_be_added_up_fails_the_trailer(field: st
     net = raw.index(b"\nD") + 1 + 189  # the offset of "net" in the first detail record
     raw = raw[:net] + field.rjust(13).encode() + raw[net + 13 :]
     [message] = codec(name).decode(raw)
-    assert "the details give 28486300: none was used" in message.problems[0].text
+    assert "the details give 28486300: nothing was used" in message.problems[0].text
     assert not codec(name).survey(io.BytesIO(raw)).sections
 
 
@@ -46,4 +46,4 @@ def test_a_problem_that_quotes_long_values_is_cut_to_fit():
     [message] = reader.decode(b"A" + b"x" * 600 + b"\nA" + b"y" * 600)
     [problem] = message.problems
     assert problem.text.startswith("Record 1 of the same message says 'xxx")
-    assert problem.text.endswith("xxx'; both must say the same.")
+    assert problem.text.endswith("xxx'; the values must be equal.")

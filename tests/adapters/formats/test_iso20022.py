@@ -219,7 +219,7 @@ def test_foreign_content_is_kept() -> None:
     ("fields", "said"),
     [
         ({"Id": {"TxId": "A"}, "Colour": "red"}, "/Colour: no such element"),
-        ({"Id": {"TxId": "A"}, "Refs": {"Ref": {"BlckId": "K"}}}, "/Refs: a list is wanted"),
+        ({"Id": {"TxId": "A"}, "Refs": {"Ref": {"BlckId": "K"}}}, "/Refs: a list is expected"),
         ({"Id": {"TxId": "A"}}, "Refs missing"),
         ({"Id": {"TxId": "A" * 36}, "Refs": [{"Ref": {"BlckId": "K"}}]}, "Id/TxId 36 characters"),
     ],

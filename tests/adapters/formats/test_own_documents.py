@@ -78,7 +78,7 @@ def test_few_characters_that_may_be_of_two_sets_are_not_guessed():
     raw = '{"trades": {"name": "ﾄﾖﾀｼ"}}'.encode("cp932")
     assert fields(codec("json", encoding="cp932").decode(raw)) == [{"name": "ﾄﾖﾀｼ"}]
     [message] = codec("json").decode(raw)
-    assert "may be those of CP932 or EUC-JP: save it as UTF-8" in message.problems[0].text
+    assert "may be CP932 or EUC-JP: save it as UTF-8" in message.problems[0].text
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp932", "euc_jp"])
@@ -113,10 +113,10 @@ def test_numbers_of_json_are_exact(number: str, text: str):
         ("json", "", Rule.EMPTY, "no message at trades"),
         ("json", '{"trades": []}', Rule.EMPTY, "no message at trades"),
         ("json", '{"trades": [{"a": 1},', Rule.STRUCTURE, "not valid JSON: the file ends before"),
-        ("json", '{"trades": [{"a": 1}], "sent": 1, "sent": 2}', Rule.STRUCTURE, "stands twice"),
-        ("json", '{"trades": [{"a": 1, "a": 1}]}', Rule.STRUCTURE, "stands twice"),
+        ("json", '{"trades": [{"a": 1}], "sent": 1, "sent": 2}', Rule.STRUCTURE, "occurs twice"),
+        ("json", '{"trades": [{"a": 1, "a": 1}]}', Rule.STRUCTURE, "occurs twice"),
         ("json", '{"trades": ["A1"]}', Rule.STRUCTURE, "must be an object"),
-        ("json", '{"trades": [{"a": "\\ud83d"}]}', Rule.MALFORMED, "half of a character"),
+        ("json", '{"trades": [{"a": "\\ud83d"}]}', Rule.MALFORMED, "incomplete Unicode character"),
         ("json", '{"trades": [{"a": ' + "[" * 40 + "]" * 40 + "}]}", Rule.TOO_LARGE, "32 levels"),
         ("json", "[" + "1," * 2_000_000 + "1]", Rule.TOO_LARGE, "more than 2,000,000 values"),
         ("xml", "<Trades/>", Rule.EMPTY, "no message at Trades/Trade"),
@@ -138,15 +138,19 @@ def test_what_cannot_be_used_is_refused_with_its_cause(kind: str, raw: str, rule
 @pytest.mark.parametrize(
     ("typed", "line", "remedy"),
     [
-        ('[{"a": "1",\n "b": "2",}]', 2, "a comma stands before the }: leave it out"),
-        ('[{"a": "1",\n "b": "2"},\n]', 3, "a comma stands before the ]: leave it out"),
+        ('[{"a": "1",\n "b": "2",}]', 2, "there is a comma before the }: leave it out"),
+        ('[{"a": "1",\n "b": "2"},\n]', 3, "there is a comma before the ]: leave it out"),
         ("[{'a': 1}]", 1, "between plain double quotation marks"),
         ("[{“a”: 1}]", 1, "between plain double quotation marks"),
-        ('[{"a": 1\n "b": 2}]', 2, "before '\"b\": 2}]' a comma"),
+        (
+            '[{"a": 1\n "b": 2}]',
+            2,
+            "a comma, a closing bracket or a quotation mark is missing before '\"b\": 2}]'",
+        ),
         ('[{"a": 1,000}]', 1, "without commas between its digits"),
-        ('[{"a": None}]', 1, "None is no value of JSON: write null"),
+        ('[{"a": None}]', 1, "None is not a JSON value: write null"),
         ('[{"a": "C:\\keys"}]', 1, "write each"),
-        ('// of today\n[{"a": 1}]', 1, "send the JSON alone"),
+        ('// of today\n[{"a": 1}]', 1, "send only the JSON"),
     ],
 )
 def test_a_slip_in_json_is_told_at_its_line_with_what_to_write(typed: str, line: int, remedy: str):

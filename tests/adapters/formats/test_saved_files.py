@@ -86,7 +86,7 @@ CHANGES: dict[str, Callable[[Table], Table]] = {
     "a row of totals": lambda rows: [*rows, ["合計", *[""] * (len(rows[0]) - 2), "85,458,901"]],
     "averages": lambda rows: [*rows, ["平均", *sums(rows)[1:]], ["", "Average", *sums(rows)[2:]]],
     "empty columns": lambda rows: [[*row[:9], "", *row[9:], "", "", ""] for row in rows],
-    "columns in another order": lambda rows: [row[::-1] for row in rows],
+    "columns in another column order": lambda rows: [row[::-1] for row in rows],
     "names with spaces, in half width": lambda rows: [
         [" 取引 参照番号", *(name.replace("ファンドコード", "ﾌｧﾝﾄﾞｺｰﾄﾞ\n") for name in rows[0][1:])],
         *rows[1:],
@@ -189,10 +189,10 @@ def test_one_damaged_character_spoils_its_own_trade(encoding: str):
 
 BELOW: dict[str, tuple[Callable[[Table], list[str]], str]] = {
     "numbers that are no sums": (lambda rows: [*sums(rows)[:-1], "1"], "not the sums of their columns"),
-    "more rows than there are": (lambda _: ["件数", "3"], "counts 3 rows, and above it are 2"),
-    "a trailer with more rows": (lambda _: ["TRL", "7"], "counts 7 rows, and above it are 2"),
+    "more rows than there are": (lambda _: ["件数", "3"], "counts 3 rows, but there are 2 above it"),
+    "a trailer with more rows": (lambda _: ["TRL", "7"], "counts 7 rows, but there are 2 above it"),
     "a trailer with one more row": (lambda _: ["T", "3"], "If it counts the header or itself too, tell"),
-    "other columns": (lambda rows: rows[0][::-1], "in another order"),
+    "other columns": (lambda rows: rows[0][::-1], "in another column order"),
     "thousands of yen": (lambda rows: ["", *["千円"] * (len(rows[0]) - 1)], "figures in thousands"),
     "footnote with a unit": (lambda _: ["※数量は千株単位"], "figures in thousands"),
 }
@@ -354,7 +354,7 @@ def test_a_column_with_the_name_of_another_and_other_values_is_refused():
     [message] = read(
         saved([[*row, row[1 - len(row)]] if n else [*row, "数量"] for n, row in enumerate(rows)])
     )
-    assert [(one.field, "other values" in one.text) for one in message.problems] == [("数量", True)]
+    assert [(one.field, "different values" in one.text) for one in message.problems] == [("数量", True)]
 
 
 def test_a_line_with_a_code_alone_may_be_a_trade_that_was_cut_off():
@@ -376,7 +376,7 @@ def test_trades_above_the_names_of_the_columns_are_never_lost(at: int):
     taken_back = [[f"A{n}", "取消", *["", "19999"], *[""] * (len(HEADER) - 4)] for n in range(2)]
     for list_ in (rows, [taken_back[0], HEADER, taken_back[1]]):
         [message] = read(saved(list_))
-        assert (message.fields, "put the names above" in message.problems[0].text) == ({}, True)
+        assert (message.fields, "put the header above" in message.problems[0].text) == ({}, True)
 
 
 def test_a_second_list_behind_the_last_row():

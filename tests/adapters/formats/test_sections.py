@@ -188,8 +188,8 @@ def test_fixed_width_that_cannot_be_cut(monkeypatch: pytest.MonkeyPatch):
     causes = {
         "sort it by trade": records("\n", "DT00000B000000000"),
         "count of the trailer": records("\n").replace("T000300", "T000299"),
-        "the one trailer": records("\n").replace("T000300", "D000300"),
-        "begins as none": records("\n", "X"),
+        "the only trailer": records("\n").replace("T000300", "D000300"),
+        "has an unknown record type": records("\n", "X"),
         "24 bytes": records("\n").replace("DT00001", "DT0001", 1),
         "count: Not a number": records("\n").replace("T000300", "T00030x"),
     }
@@ -272,7 +272,7 @@ def test_a_closing_line_counts_the_rows_alone_unless_the_mapping_says_otherwise(
     head, trailer = f"{','.join(COLUMNS)}\n", f"TRL,{len(lines)}\n"
     short = f"{head}{''.join(lines[:-2])}{trailer}".encode()
     [refused] = codec(counted=True).decode(short)
-    assert "counts 300 rows, and above it are 298" in refused.problems[0].text
+    assert "counts 300 rows, but there are 298 above it" in refused.problems[0].text
     assert codec(counted=True).survey(io.BytesIO(short)).sections == ()
     besides = f"{head}{ROWS}TRL,{len(lines) + 2}\n".encode()
     assert assert_says_the_same(codec(counted=True, counted_besides=2), besides).rows == len(lines)
@@ -294,4 +294,4 @@ def test_a_file_without_a_header_can_end_with_its_count() -> None:
         assert (refused.fields, "may be cut off" in refused.problems[0].text) == ({}, True)
         assert made.survey(io.BytesIO(cut.encode())).sections == ()
     [refused] = made.decode(f"{ROWS}TRL,301\n".encode())
-    assert "counts 301 rows, and above it are 300" in refused.problems[0].text
+    assert "counts 301 rows, but there are 300 above it" in refused.problems[0].text

@@ -163,7 +163,7 @@ def test_network_rules_of_trades(old: str, new: str, place: str, code: str) -> N
     [
         (RULES[1][0], RULES[1][1].replace("300", "301"), "SETDET/AMT[4]/19SETT/amount", "E73"),
         ("95R::DEAG/JASDEC/1234567", "95P::SELL//OTHRJPJT", "SETDET/SETPRTY[3]/95SELL", "E84"),
-        ("//BUYI", "//BUYI\r\n:22H::BUSE//SELL", "CONFDET/22BUSE", "stands twice with two values"),
+        ("//BUYI", "//BUYI\r\n:22H::BUSE//SELL", "CONFDET/22BUSE", "occurs twice with two values"),
     ],
 )  # fmt: skip
 def test_what_is_said_with_two_values_is_doubted(old: str, new: str, place: str, code: str) -> None:

@@ -44,7 +44,7 @@ def test_a_cell_beside_the_list_is_named():
     [first, second] = read(saved(put("H2", "checked")))
     [problem] = first.problems
     assert (problem.line, problem.value, second.problems) == (2, "checked", ())
-    assert "right of the list" in problem.text
+    assert "outside the table" in problem.text
 
 
 def test_a_hidden_sheet_does_not_count():

@@ -54,7 +54,7 @@ def test_wrong_settings_are_explained(changes: dict[str, object], expected: str)
 
 def test_tls_is_the_default_and_its_absence_is_a_warning():
     assert (settings().address, settings().caution) == ("mq.example:5671", "")
-    assert "mq.example:5672 in clear" in settings(tls=False).caution
+    assert "mq.example:5672 unencrypted" in settings(tls=False).caution
     assert settings(tls=False, host="127.0.0.1").caution == ""
 
 

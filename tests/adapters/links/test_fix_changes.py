@@ -90,7 +90,7 @@ async def test_what_a_client_may_have_missed_comes_again_after_a_restart(tmp_pat
         await hung_up()
         assert await visited((141, "Y")) == [("ONE", "2", "Y")]
         await hung_up()
-        assert "1 messages that it may not have received" in await sp.order("BRK", "reset", 0)
+        assert "1 messages that the client may not have received" in await sp.order("BRK", "reset", 0)
         assert await visited() == [("ONE", "2", "Y")]
         client.write(client.framed("5"))  # who logs out has had everything
         await until(lambda: client.closed)

@@ -328,8 +328,8 @@ async def test_before_a_real_engine(tmp_path: Path) -> None:
         await first.connect(plain)
         second = BareClient("LOW")
         await second.connect(plain)
-        await until(lambda: "logged on already" in sp.refused_logons()[0].reason)
-        assert "another connection, which answers" in sp.refused_logons()[0].reason
+        await until(lambda: "already logged on" in sp.refused_logons()[0].reason)
+        assert "another live connection" in sp.refused_logons()[0].reason
         await first.close()
         await until(lambda: not sp.connected("LOW"))
         for client, words, text in (
@@ -339,7 +339,7 @@ async def test_before_a_real_engine(tmp_path: Path) -> None:
                 "its clock (tag 52) is more than 120 seconds from ours",
                 "",
             ),
-            (BareClient("LATE"), "outside the hours", "outside the session's hours"),
+            (BareClient("LATE"), "outside the session hours", "outside the session's hours"),
         ):
             connecting = asyncio.create_task(client.connect(plain))
             await until(lambda words=words: words in sp.refused_logons()[0].reason)

@@ -125,7 +125,7 @@ async def test_a_client_that_counts_on_where_its_file_says_that_it_restarts(tmp_
                 await until(lambda now=int(number): len(heard.arrivals) == len(answered.arrivals) == now)
         [refused] = sp.refused_logons()
     assert (heard.references(), answered.references()) == (["R1", "R2"], ["A1", "A2"])
-    assert "Take reset_on out of its file" in refused.reason
+    assert "Remove reset_on from its file" in refused.reason
 
 
 @pytest.mark.process

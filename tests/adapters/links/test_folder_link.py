@@ -376,7 +376,7 @@ def test_folders_that_would_mix_files_up_are_refused_at_the_start(tmp_path: Path
     one = client_in(tmp_path)
     with pytest.raises(ValueError, match="same name"):
         FolderLink([one, one], never_too_large)
-    with pytest.raises(ValueError, match="same folder in"):
+    with pytest.raises(ValueError, match="same in_folder"):
         FolderLink([one, client_in(tmp_path, "other", in_folder=one.in_folder)], never_too_large)
 
 
@@ -410,4 +410,4 @@ async def test_clients_come_and_go_while_a_large_file_is_read(
         await until(lambda: len(offered) == 2)
         assert offered[0] == offered[1]
         twice = {**settings, "third": settings["comes"]}
-        assert "same folder in" in (await link.prepare(twice))[0]
+        assert "same in_folder" in (await link.prepare(twice))[0]

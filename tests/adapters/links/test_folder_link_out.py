@@ -75,7 +75,7 @@ async def test_a_delivery_that_cannot_be_written_stays_queued(tmp_path: Path) ->
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
     assert names(client.out_folder) == []
-    assert "answers wait: cannot write to" in link.faults()["client fund house"]
+    assert "answers cannot be delivered: cannot write to" in link.faults()["client fund house"]
     await link.send(Delivery("r-1", "fund house", "result", b"matched"))
     assert link.faults() == {}
 
@@ -90,7 +90,7 @@ async def test_a_folder_that_is_gone_is_told_before_an_answer_needs_it(tmp_path:
             client.out_folder.rmdir()
             await until(link.faults)
             [fault] = link.faults().values()
-            assert f"{client.out_folder}: No such file or directory: make that folder" in fault
+            assert f"{client.out_folder}: No such file or directory: create that folder" in fault
             drop(client, "a.csv", b"trades")
             await until(lambda: store.arrivals)
             client.out_folder.mkdir()

@@ -29,7 +29,7 @@ class Asked(BaseModel):
         ("limit", "500", "too large: give at most 100"),
         ("before", "10", "too large: give less than 10"),
         ("limit", "many", "not a whole number: give digits"),
-        ("status", "matched", "not a known word: write 'PEND' or 'MISM'"),
+        ("status", "matched", "not an allowed value: write 'PEND' or 'MISM'"),
         ("text", "too long", "too long: give at most 5 characters"),
         ("awaited", "perhaps", "neither true nor false: write one of them, without quotation marks"),
         ("page", "2", "this request has no such parameter: leave it out"),

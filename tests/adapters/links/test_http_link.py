@@ -104,7 +104,7 @@ async def test_where_there_is_no_room_nothing_is_taken():
     async with linked(mailbox) as server:
         status, problem = await post(server, b"{}")
         assert "retry-after" in server.head.lower()
-    assert (status, "another service provider" in problem["detail"]) == (503, True)
+    assert (status, "another provider" in problem["detail"]) == (503, True)
     assert mailbox.stored == []
 
 

@@ -173,7 +173,7 @@ def test_what_is_wrong_with_a_certificate_or_its_key(tmp_path: Path):
     wrong = {
         (key, certificate): f"{key} holds no certificate",
         (certificate, certificate): f"{certificate} holds no private key",
-        (certificate, another): f"{another} does not fit",
+        (certificate, another): f"{another} does not match",
         (certificate, tmp_path / "none"): "none cannot be read",
     }
     for (first, second), told in wrong.items():

@@ -189,7 +189,7 @@ async def test_a_file_that_cannot_be_deleted_is_stored_once_and_reported(
         async with running(link := link_to(server, node), node.receive):
             await polled()
     assert node.submissions == 1
-    assert "refuses to delete it (Permission denied)" in link.faults()["client fund"]
+    assert "does not allow the node to delete it (Permission denied)" in link.faults()["client fund"]
 
 
 @pytest.mark.parametrize("reads_sections", [False, True])
@@ -283,7 +283,7 @@ async def test_check_logs_in_and_names_a_missing_folder(server: Sshd):
         ({"after_receipt": "move"}, "archive_folder"),
         ({"out_folder": "./in/"}, "a folder of its own"),
         ({"trigger": ".done"}, "{name}.done"),
-        ({"host": "sftp://example.com"}, "a name or an address alone"),
+        ({"host": "sftp://example.com"}, "only a host name or address"),
     ],
 )
 def test_wrong_settings_are_refused_with_a_remedy(tmp_path: Path, change: dict[str, object], message: str):

@@ -74,7 +74,7 @@ def test_what_does_not_belong_is_passed_over_and_told(
         ("80=600", "80=600|80=500", "78[1]/80", Rule.STRUCTURE, "twice"),
         ("6=500|", "6=5e2|", "6", Rule.MALFORMED, "6 (AvgPx) must be a number"),
         ("79=F2|", "", "78[2]/79", Rule.REQUIRED, "79 (AllocAccount) is required in each allocation"),
-        ("71=0|", "71=1|", "72", Rule.REQUIRED, "72 (RefAllocID) is required where an"),
+        ("71=0|", "71=1|", "72", Rule.REQUIRED, "72 (RefAllocID) is required when an"),
         ("64=20261117", "64=20261131", "64", Rule.MALFORMED, "64 (SettlDate) must be a date that exists"),
     ],
 )
@@ -110,4 +110,4 @@ def test_nothing_is_read_from_what_is_only_sent():
     """A client's file may name such a mapping under [reads]: the client hears that, not of an error here."""
     decoded = codec("fix44/Q").decode(fix_bytes("35=Q|49=A|56=B|34=2|52=20261120-06:30:00|17=E1|127=A|"))
     told = [problem.text for problem in read_native(mapping("fix44/Q"), decoded, GIVEN).problems]
-    assert told == ["nothing is read from Q, which is only sent to you: send it no more"]
+    assert told == ["Q is only sent to you, and is not accepted from you: stop sending it"]

@@ -20,7 +20,7 @@ CASES = {
     "leaves_out": (EXTENDS + "leaves_out = [573]", "put it in quotes"),
     "rules": (EXTENDS + '[field]\nat = "58"', r"begin each one with \[\[field\]\]"),
     "rule's place": (EXTENDS + '[[field]]\nat = 58\nto = "remarks"', "put it in quotes"),
-    "constant": (EXTENDS + '[[constant]]\nat = ["58"]\nvalue = "x"', "one place"),
+    "constant": (EXTENDS + '[[constant]]\nat = ["58"]\nvalue = "x"', "exactly one field"),
     "where": (EXTENDS + '[[constant]]\nat = "58"\nwhere = 1', "not a table"),
     "brackets": (PLAIN + "echo = " + "[" * 5000, "levels deep"),
     "dots": (PLAIN + "a." * 2000 + "a = 1", "levels deep"),

@@ -51,10 +51,10 @@ def test_what_is_not_said_stays(tmp_path: Path):
 @pytest.mark.parametrize(
     ("old", "new", "told"),
     [
-        ("573", "574", "fix44/AU: leaves_out: no rule there is for 574"),
+        ("573", "574", "fix44/AU: leaves_out: the base mapping has no rule for 574"),
         ("fix44/AU", "fix44/AX", "AX.toml"),
-        ("fix44/AU", "own", "no circle"),
-        ('"9001"\nto = "remarks"', '"774"\nto = "reason"', "774: two rules change the same one"),
+        ("fix44/AU", "own", "must not form a cycle"),
+        ('"9001"\nto = "remarks"', '"774"\nto = "reason"', "774: two rules change the same inherited rule"),
         ("leaves_out", "leave_out", "leave_out"),
     ],
 )

@@ -117,7 +117,7 @@ def test_text_that_could_not_go_on_is_told_at_load(tmp_path: Path, old: str, new
     assert old in text
     file = tmp_path / "own.toml"
     file.write_text(text.replace(old, new, 1), encoding="utf-8")
-    with pytest.raises(MappingError, match="to be continued"):
+    with pytest.raises(MappingError, match="with continuation"):
         load_mapping(file)
 
 

@@ -374,7 +374,7 @@ def test_ignoring_one_mt_amount_leaves_the_others_checked(tmp_path: Path):
 def test_leaving_out_a_check_of_an_earlier_release_still_works(tmp_path: Path):
     rules = own_mapping(tmp_path, 'extends = "mt/MT515"\nleaves_out = ["CONFDET/22PAYM/code"]')
     assert_taken(mt515(("APMT", "FREE"), rules=rules))
-    with pytest.raises(MappingError, match="no rule there is for CONFDET"):
+    with pytest.raises(MappingError, match="the base mapping has no rule for CONFDET"):
         own_mapping(tmp_path, 'extends = "mt/MT515"\nleaves_out = ["CONFDET"]')
 
 

@@ -94,7 +94,7 @@ def test_a_long_reference_is_never_cut(chosen: str) -> None:
     assert f":20C::SEME//{make_alias(UUID)}\r\n" in raw
     assert raw.count(UUID) == raw.count(f":20U::TRRF//{UUID}\r\n") == len(chosen)
     lost = [loss[1:] for loss in find_losses(mapping("mt/MT515"), confirmation, beside, codec("mt/MT515"))]
-    assert (UUID, f"stands there as {make_alias(UUID)}") in lost
+    assert (UUID, f"is shortened to {make_alias(UUID)}") in lost
     assert any(value == UUID and text.startswith("is left out") for value, text in lost)
 
 

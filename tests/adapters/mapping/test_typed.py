@@ -165,7 +165,7 @@ def test_the_cause_is_told_where_it_is_plain(text: str, cause: str):
 def test_a_price_in_dollars_may_have_parts_of_32_behind_an_apostrophe():
     """Dealers in bonds write 110'165 for 110 and 16.5/32."""
     dollars = RuleOptions(currency="USD")
-    with pytest.raises(ConversionError, match="an apostrophe, before thousands or parts of 32"):
+    with pytest.raises(ConversionError, match="an apostrophe, for thousands or 32nds"):
         CONVERTERS["grouped_price"].decode("110'165", dollars)
     assert CONVERTERS["grouped_price"].decode("1'110.5", dollars)["value"] == Decimal("1110.5")
     assert CONVERTERS["grouped_money"].decode("110'165", dollars)["amount"] == Decimal(110165)

@@ -118,7 +118,7 @@ def test_a_pattern_that_takes_no_file(folder: Path, pattern: str):
     edit(folder / "clients" / "manager-cp932.toml", '["*.csv", "*.txt", "*.xlsx"]', json.dumps(pattern))
     assert errors(folder) == []
     [told] = warnings(folder)
-    assert told.startswith(f'pattern "{pattern}" takes no file')
+    assert told.startswith(f'pattern "{pattern}" matches no file')
 
 
 @pytest.mark.parametrize(("number", "meant"), [("2.30", "00:00:02"), ("3", "00:00:03")])
@@ -239,7 +239,7 @@ def test_nothing_is_made_twice(folder: Path):
         ("node.toml", "[ledger]", "[ledger", "is not TOML"),
         ("node.toml", "routes = []", 'routes = ["sp2.example"]', "'sp2.example' is not host:port"),
         ("node.toml", "full_percent = 85", 'full_percent = "85%"', "not a whole number: write only digits"),
-        ("node.toml", 'host = "127.0.0.1"', 'host = "http://127.0.0.1"', "a name or an address alone"),
+        ("node.toml", 'host = "127.0.0.1"', 'host = "http://127.0.0.1"', "only a host name or address"),
         ("network.toml", 'role = "broker"', 'role = "brokr"', "role"),
         ("network.toml", 'time_zone = "Asia/Tokyo"', 'time_zone = "Asia/Tokio"', "time"),
         ("network.toml", 'time_zone = "Asia/Tokyo"', 'time_zone = "Asia/Seoul"', "compare the networks' ids"),
@@ -250,7 +250,7 @@ def test_nothing_is_made_twice(folder: Path):
         ("clients/broker-files.toml", "broker-files/out", "broker-files/in", "four different folders"),
         ("clients/manager-cp932.toml", "confirmation =", "confirm =", "copies.confirm: "),
         ("clients/manager-cp932.toml", 'name = "manager-cp932"', 'name = "a/b"', "write up to 64 letters"),
-        ("clients/manager-cp932.toml", "manager-cp932/", "broker-files/", "same folder in"),
+        ("clients/manager-cp932.toml", "manager-cp932/", "broker-files/", "same in_folder"),
         ("clients/manager-cp932.toml", 'name = "manager-cp932"', 'name = "broker-files"', "same name"),
     ],
 )

@@ -19,7 +19,7 @@ def test_a_folder_on_a_disk_that_is_mounted_for_reading(tmp_path: Path, monkeypa
     monkeypatch.setattr(os, "access", lambda _, mode: not mode & os.W_OK)
     monkeypatch.setattr(os, "statvfs", lambda _: read_only)
     told = {check["subject"]: check["text"] for check in as_data("check", folder)}
-    assert f"{folder} lies on a disk that is mounted for reading alone" in told["data"]
+    assert f"{folder} is on a read-only file system" in told["data"]
 
 
 def test_a_full_disk_under_the_keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -131,5 +131,5 @@ def test_a_file_of_another_user_is_named(tmp_path: Path, monkeypatch: pytest.Mon
     with closing(open_store(store)):
         monkeypatch.setattr(os, "access", lambda path, _: path != wal_path(store))
         error = as_store_error(store, "opened", sqlite3.OperationalError("unable to open database file"))
-    remedy = "Permission denied. Let this user read and write there: change the owner or mode"
+    remedy = "Permission denied. Give this user read and write access: change the owner or mode"
     assert str(error) == f"{wal_path(store)}: {remedy}"

@@ -132,7 +132,7 @@ WRONG_LISTS = {
     "isin,japan_code\n\nJP3435000009,Sony\n": "line 3, japan_code: Sony is not .*such as 7203",
     "isin,japan_code\nJP3435000008,6758\n": "line 2, isin: ISIN has a wrong check digit",
     "isin\nJP3435000009\nJP3435000009\n": "line 3: JP3435000009 stands in line 2 already",
-    "isin,japan_code\nJP3435000009,6.7E+03\n": "line 2, japan_code: a power of ten",
+    "isin,japan_code\nJP3435000009,6.7E+03\n": "line 2, japan_code: scientific notation",
     "isin,japan_cod\nJP3435000009,6758\n": "line 1, japan_cod: .*\nThe columns may be isin, jap",
     "isin,japan_code\n": "has a header but no rows",
     "isin\n" + "JP3435000009\n" * 201: "line 3: JP3435000009 stands in line 2 already",

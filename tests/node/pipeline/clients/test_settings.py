@@ -214,7 +214,7 @@ def test_an_unreadable_file_is_told(tmp_path: Path, content: bytes | None, text:
     [
         (
             CLIENT.format(name="other").replace("../other/in", "../broker/in"),
-            "broker and other have the same folder in",
+            "broker and other have the same in_folder",
         ),
         (CLIENT.format(name="other").replace("../other/error", "../other/in"), "four different folders"),
     ],

@@ -79,7 +79,7 @@ async def test_a_broker_on_fix_and_a_manager_on_mt(scene: Scene):
         [order] = [loss for loss in lost if loss.text.startswith("is left out")]  # nobody knows its alias
         assert order.value == UUID
         told_as = {(loss.value, loss.text) for loss in lost - {order}}
-        assert told_as == {(n, f"stands there as {a}") for n, a in short}
+        assert told_as == {(n, f"is shortened to {a}") for n, a in short}
         heard_of = {name: about(name, told(scene.sp2, "mt")) for name in ("A-1", "A-3", "E-1", "E-2", "E-3")}
         assert {name: found("25D::MTCH", said)[-1] for name, said in heard_of.items() if name < "B"} == {
             "A-1": "MACH",
