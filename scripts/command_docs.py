@@ -141,7 +141,7 @@ def _index(found: list[Command], subjects: dict[str, None]) -> str:
 
 def _shared(shared: list[Parameter]) -> str:
     lines = "\n".join(one.line for one in shared)
-    head = "## What many commands take\n\nThe first line of each command names those that it takes."
+    head = "## Common options\n\nEach command's usage line shows which of these it accepts."
     return f"{head}\n\n{lines}\n"
 
 

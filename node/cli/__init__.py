@@ -37,7 +37,7 @@ COMMAND_MODULES = {
 """The module of each command that has no module of its own name."""
 
 
-PURPOSE = "Trade confirmation between brokers and institutional investors over a shared, encrypted ledger."
+PURPOSE = "Trade confirmation between brokers and asset managers over a shared, encrypted ledger."
 
 
 def _tell(wanted: bool) -> None:  # noqa: FBT001 - the form of a callback

@@ -46,7 +46,7 @@ def send_test_alarm(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     receivers = build_senders(settings.alarms, load_network(network).time_zone if network.exists() else "UTC")
     if not receivers:
         raise SettingsError(
-            f"{folder / NODE_FILE} names nobody to tell of alarms: add [alarms.webhook] or [alarms.mail]"
+            f"{folder / NODE_FILE} has no alarm recipients: add [alarms.webhook] or [alarms.mail]"
         )
     found = asyncio.run(_try(settings.sp, receivers))
     if as_json:
@@ -58,7 +58,7 @@ def send_test_alarm(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
 
 async def _try(sp: str, receivers: dict[str, Send]) -> list[AlarmTestResult]:
-    text = "a person asked for this notice, and nothing is wrong"
+    text = "this is a test alarm from an operator; nothing is wrong"
     notice, found = build_notice(sp, "test", "test", text, current_time()), []
     for name, send in receivers.items():
         try:

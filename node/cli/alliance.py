@@ -51,7 +51,9 @@ def check_file(
     client: ClientName,
     file: Annotated[
         Path,
-        typer.Argument(metavar="FILE", dir_okay=False, help="As Alliance wrote it.", show_default=False),
+        typer.Argument(
+            metavar="FILE", dir_okay=False, help="The file, as Alliance wrote it.", show_default=False
+        ),
     ],
     folder: Folder = HERE,
     *,
@@ -126,4 +128,4 @@ def _find_client(settings: NodeSettings, name: str) -> ClientSettings:
         if client.name == name:
             return client
     names = ", ".join(sorted(client.name for client in settings.clients)) or "none"
-    raise SettingsError(f"{name} is no client of this node: there are {names}")
+    raise SettingsError(f"{name} is not a client of this node: its clients are {names}")

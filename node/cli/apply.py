@@ -27,7 +27,7 @@ def apply(
         typer.Option(
             "--identity",
             metavar="IDENTITY",
-            help="For an institution's own data: the folder of its identity, which signs.",
+            help="For a firm's own data: the folder of its identity, which signs.",
             show_default=False,
         ),
     ] = None,
@@ -41,7 +41,7 @@ def apply(
 ) -> None:
     """Merge a file into the master data, after showing what it changes and which trades it touches.
 
-    A calendar, market, new institution or list of securities becomes this member's vote. An institution's
+    A calendar, market, new firm or list of securities becomes this member's vote. A firm's
     name, codes and funds need --identity, and apply at once. The files are those of
     `yakujo propose master-data` and `yakujo propose own-data`. Values that a file leaves out are kept.
 
@@ -58,8 +58,7 @@ def apply(
         acts = load_own_changes(file, who, state.genesis, state.next_number(who.lei), merger)
     elif is_own_data(file):
         raise SetupError(
-            f"{file} has an institution's own data: give --identity, or have it signed with "
-            "`yakujo propose own-data`"
+            f"{file} has a firm's own data: give --identity, or have it signed with `yakujo propose own-data`"
         )
     else:
         acts = load_votes(file, None, state, review)

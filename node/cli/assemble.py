@@ -42,12 +42,10 @@ def assemble(
     if network.replicas > len(cards):
         given = ", ".join(member.sp for member in network.members)
         raise SetupError(
-            f"{plan} has replicas = {network.replicas}, and only {given} gave cards: give all members' cards"
+            f"{plan} has replicas = {network.replicas}, but only {given} gave cards: give all members' cards"
         )
     if faults := [f"{plan}: {fault}" for fault in plan_faults(network)]:
         raise SetupError("\n".join(faults))
     write_toml(output, network)
-    make_console().print(
-        f"{output}: {len(network.members)} members, {len(network.institutions)} institutions"
-    )
+    make_console().print(f"{output}: {len(network.members)} members, {len(network.institutions)} firms")
     make_console().print(f"network id {network.id.hex()}")

@@ -39,7 +39,9 @@ from node.reporting.audit.report import AuditFinding, AuditReport, RelationshipA
 Archive = Annotated[
     Path | None,
     typer.Option(
-        metavar="FILE", help="Another store, such as a copy of another SP's yakujo.db.", show_default=False
+        metavar="FILE",
+        help="Another store, such as a copy of another provider's yakujo.db.",
+        show_default=False,
     ),
 ]
 Keys = Annotated[
@@ -59,7 +61,9 @@ def _day_option(name: str, text: str) -> object:
 FirstDay = Annotated[
     datetime | None, _day_option("--from", "Check only the ledger, from this day on. Needs no keys.")
 ]
-LastDay = Annotated[datetime | None, _day_option("--to", "The same, up to and including this day.")]
+LastDay = Annotated[
+    datetime | None, _day_option("--to", "Check only the ledger, up to and including this day.")
+]
 
 
 def audit(
@@ -102,7 +106,7 @@ def audit(
         else:
             found = asyncio.run(audited(path, network, reads, watcher))
     if (first or last) and found.first_sequence > found.sequence:
-        raise SettingsError(f"{path} has no ledger block of those days, by the clock of {network.time_zone}")
+        raise SettingsError(f"{path} has no ledger block for those days (time zone {network.time_zone})")
     if as_json:
         print_json(found)
     else:
@@ -161,9 +165,9 @@ def _lines(network: Network, found: AuditReport) -> Iterator[tuple[str, str]]:
         yield "audited", f"blocks {found.first_sequence:,} to {found.sequence:,}"
     yield "root", found.root
     yield "keys", found.keys
-    yield "right", _counted(found.checked)
+    yield "verified", _counted(found.checked)
     yield "entries", _counted(found.entries)
-    yield "passed over", _counted(found.passed_over)
+    yield "skipped", _counted(found.passed_over)
     for one in found.relationships:
         if one.replayed == "whole":
             yield "replayed", _parties(network, one)
@@ -177,7 +181,7 @@ def _not_checked(network: Network, found: AuditReport) -> Iterator[str]:
     yield from found.not_checked
     for one in found.relationships:
         if one.replayed != "whole":
-            how = "the contract" if one.replayed == "not" else "all of the contract"
+            how = "matching" if one.replayed == "not" else "part of the matching"
             yield f"{how} for {_parties(network, one)}: {one.reason}"
 
 

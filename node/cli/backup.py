@@ -115,10 +115,12 @@ def _print_taken(taken: BackupReport, target: Path) -> None:
     for fault in taken.days_lacking:
         make_console().print(f"! an archived day is not backed up: {fault}", style="bold red", soft_wrap=True)
     if taken.forgotten:
-        print_prose(f"{taken.forgotten} older backups are deleted")
+        print_prose(f"{taken.forgotten} older backups were deleted")
     if taken.elsewhere:
         names = ", ".join(taken.elsewhere)
-        print_prose(f"not in it, as they lie outside the node's folder: {names}. Keep copies of them")
+        print_prose(
+            f"not backed up, because they are outside the node's folder: {names}. Keep copies of them"
+        )
 
 
 @backup.command("list")
@@ -139,7 +141,7 @@ def list_all(
         print(f"{target} holds no backup yet")
         return
     clock = _clock_of(vault, lists[-1][1])
-    print(f"times by the clock of {clock.time_zone}")
+    print(f"times are in {clock.time_zone}")
     for one in found:
         print(f"{one.backup}  {clock.at(one.at)}  {one.sp}, {one.files} files, up to block {one.sequence:,}")
 
@@ -206,9 +208,12 @@ def _next_steps(folder: Path) -> tuple[str, ...]:
     with closing(read_store(folder / "data" / STORE_FILE)) as connection:
         members = load_network_state(connection, load_network(folder / NETWORK_FILE)).now.members
     if len(members) > 1:
-        return (f"yakujo restore {folder}    fetches what came after the backup", f"yakujo run {folder}")
+        return (
+            f"yakujo restore {folder}    fetches the ledger blocks since the backup",
+            f"yakujo run {folder}",
+        )
     return (
-        f"yakujo rebuild {folder} --propose statement.toml    nobody else has the ledger",
+        f"yakujo rebuild {folder} --propose statement.toml    no other member has the ledger",
         f"yakujo rebuild {folder} --apply statement.toml",
         f"yakujo run {folder}",
     )
@@ -223,7 +228,9 @@ def _print(restored: BackupRestoreReport, steps: tuple[str, ...]) -> None:
     for finding in restored.findings:
         make_console().print(f"! {finding}", style="bold red")
     if not restored.findings:
-        print_prose("Its ledger is what the members have signed. Next, where its old folder is out of use:")
+        print_prose(
+            "The ledger matches the members' signatures. Make sure that the old node is stopped, then:"
+        )
         for step in steps:
             print(f"  {step}")
 

@@ -44,7 +44,7 @@ def make(
     Public holidays come from libraries (the extra yakujo[calendars]). The result is a draft: compare it with
     the published calendar. A running node never uses the libraries.
     """
-    text = format_calendar(draft_calendar(name, first, last))
+    text = format_calendar(draft_calendar(name.upper(), first, last))
     if output is None:
         typer.echo(text, nl=False)
     else:

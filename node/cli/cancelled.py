@@ -36,7 +36,7 @@ def cancelled(
 ) -> None:
     """Record that a custodian has cancelled an instruction without answering the cancellation message.
 
-    The institution's other SPs are informed too. The replacement instruction is then sent.
+    The firm's other providers are informed too. The replacement instruction is then sent.
     """
     refuse_on_standby(folder)
     settings = load_node_settings(folder)
@@ -44,5 +44,5 @@ def cancelled(
         entries = build_phone_cancellation(view, reference, person)
     landed = submit_entries(settings, entries, 0 if no_wait else wait)
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
-    make_console().print(f"{reference} is cancelled, says {person}: {where}")
+    make_console().print(f"{reference} is cancelled, as confirmed by {person}: {where}")
     raise typer.Exit(0 if landed or no_wait else FOUND)

@@ -61,8 +61,8 @@ def review_change(
         raise typer.Exit
     if not review.replace and (omitted := [one.text for one in preview.differences if one.omitted]):
         raise ActSubmissionError(
-            f"this would remove {join_briefly(omitted)}. If that is meant, give --replace. Otherwise propose "
-            "its file again with a node's folder or snapshot, which keeps what the file leaves out"
+            f"this would remove {join_briefly(omitted)}. If that is intended, give --replace. Otherwise "
+            "propose its file again with a node's folder or snapshot, which keeps what the file leaves out"
         )
     if review.asks and sys.stdin.isatty():
         typer.confirm("Submit this change?", abort=True, err=True)

@@ -31,7 +31,7 @@ from node.reporting.inspection.store_reader import load_current_state
 
 client = typer.Typer(
     name="client",
-    help="Add a client from a sample, with one signature of its institution.",
+    help="Add a client from a sample, with one signature of its firm.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -51,7 +51,7 @@ def sign(
     passphrase_file: PassphraseFile = None,
     yes: Yes = False,
 ) -> None:
-    """Show a provider's request, and sign it as the institution, on the institution's own machine.
+    """Show a provider's request, and sign it as the firm, on the firm's own machine.
 
     Compare the request's fingerprint with the provider over another channel. The command writes
     CLIENT.signed.json, for the provider.
@@ -59,7 +59,7 @@ def sign(
     request, digest = read_request(file)
     output = Path(f"{ClientFiles(Path(), request.client).name}.signed.json")
     if any((one / NODE_FILE).exists() for one in (identity / KEY_FILE).resolve().parents):
-        raise SetupError(f"{identity} is in a node's folder: keep the identity at the institution")
+        raise SetupError(f"{identity} is in a node's folder: keep the identity at the firm")
     for line in (*describe_request(request), f"Fingerprint of the request: {digest[:FINGERPRINT_DIGITS]}"):
         print_prose("".join(one if one.isprintable() else " " for one in line))
     request.check_approver(approved_by)
@@ -93,7 +93,7 @@ def activate(
     refuse_on_standby(folder)
     settings = load_owner_settings(folder)
     if not is_running(settings.data_folder):
-        raise SetupError(f"the node does not run: start it with `yakujo run {folder}`")
+        raise SetupError(f"the node is not running: start it with `yakujo run {folder}`")
     signed = [one for one in clients if one.endswith(".json")]
     enrolments = [_load_enrolment(folder, settings, Path(one), wait) for one in signed]
     names = [*(one.request.client for one in enrolments), *(one for one in clients if one not in signed)]

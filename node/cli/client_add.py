@@ -72,7 +72,9 @@ def add(
     firm = _choose_firm(institution, known, {"name": name, "role": role, "bic": bic, "codes": codes})
     needs_request = firm.lei not in {*state.served_by(settings.sp), *requested.keys() - state.now.by_lei}
     if not needs_request and (counterparty or funds or ssis):
-        raise SetupError("--counterparty, --funds and --ssis go with a firm's first client: leave them out")
+        raise SetupError(
+            "--counterparty, --funds and --ssis are only for a firm's first client: leave them out"
+        )
     others = _choose_counterparties(firm, counterparty or (), known, state)
     proposals = propose_first_data(firm, funds, ssis, prepared_by, print_remark)
     session = {"sender": sender, "host": host, "port": port, "allowed_addresses": allow}
@@ -100,7 +102,9 @@ def _choose_firm(lei: str, known: dict[str, Institution], options: dict[str, Any
     base = firm.model_dump() if firm else {"lei": lei, "identity_key": ""}
     stated = validate_model(Institution, base | given, SetupError)
     if firm is not None and (other := [key for key in given if getattr(stated, key) != getattr(firm, key)]):
-        raise SetupError(f"{firm.name} is known with other values for {', '.join(other)}: leave them out")
+        raise SetupError(
+            f"{firm.name} is already registered with different values for {', '.join(other)}: leave them out"
+        )
     return stated
 
 
@@ -111,7 +115,9 @@ def _choose_counterparties(
     check_names(firm.name, leis)
     for lei in leis:
         if lei == firm.lei or (lei in known and known[lei].role is firm.role):
-            raise SetupError(f"--counterparty {lei} has the role {firm.role.value} too: name the other side")
+            raise SetupError(
+                f"--counterparty {lei} has the role {firm.role.value} too: name a firm with the opposite role"
+            )
     related = {lei for sides in state.now.first_rules if firm.lei in sides for lei in sides}
     return tuple(sorted(set(leis) - related))
 

@@ -43,8 +43,8 @@ LISTED = {
         "shadow": "Compare a node with the system that it will replace",
     },
     "Found a network": {
-        "identity": "Create an institution's identity (its signing key)",
-        "delegate": "Authorize an SP to act for an institution",
+        "identity": "Create a firm's identity (its signing key)",
+        "delegate": "Authorize a provider to act for a firm",
         "assemble": "Build the network file from the founders' cards",
         "sign": "Sign the network file as a founder",
         "invite": "Write an invitation for another provider",
@@ -58,15 +58,15 @@ LISTED = {
         "propose": "Propose rules, master data, a correction and more",
         "approve": "Approve a pending proposal",
         "withdraw": "Withdraw a vote from a pending proposal",
-        "document": "Show a document agreed between two institutions",
+        "document": "Show a document agreed between two firms",
         "rules": "Show, check, compare and try matching rules",
         "calendar": "Draft or extend a market's business days",
-        "admit": "Vote to admit an SP as a member",
+        "admit": "Vote to admit a provider as a member",
         "remove": "Vote to remove a member",
         "relocate": "Move a former member's ledger replica",
         "replace-key": "Vote to replace a member's signing key",
-        "submit": "Put an institution's signed statement on the ledger",
-        "revoke": "Write a statement that revokes an SP's delegation",
+        "submit": "Put a firm's signed statement on the ledger",
+        "revoke": "Write a statement that revokes a provider's delegation",
         "replace-identity": "Write a statement that replaces an identity",
     },
     "Keys, proofs and audits": {
@@ -86,7 +86,7 @@ LISTED = {
         "downgrade": "Convert the store for an earlier release",
     },
     "Demos and benchmarks": {
-        "demo": "Confirm a day's trades through three SPs on this machine",
+        "demo": "Confirm a day's trades through three providers on this machine",
         "drill": "Inject a fault and check that the guarantees hold",
         "bench": "Benchmark a node from raw message to native result",
     },
@@ -105,8 +105,8 @@ def _in_words(fault: str) -> str:
     told = fault.removeprefix("Value error, ")
     if forms := _FORMS.search(told):
         examples = re.findall(r"'([^']+)'", _EXAMPLE.strftime(forms[1]))
-        return f"{told[: forms.start()]}cannot be: write it as {' or '.join(examples)}"
-    numbers = {"valid integer": "write a whole number, as digits alone", "valid number": "write a number"}
+        return f"{told[: forms.start()]}is invalid: write it as {' or '.join(examples)}"
+    numbers = {"valid integer": "write a whole number, with digits only", "valid number": "write a number"}
     return next((remedy for word, remedy in numbers.items() if word in told), told)
 
 

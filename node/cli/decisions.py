@@ -1,5 +1,6 @@
 """`yakujo decisions`, `yakujo approve` and `yakujo withdraw`."""
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated
 
@@ -59,8 +60,8 @@ AsInstitution = Annotated[
     typer.Option(
         "--identity",
         metavar="IDENTITY",
-        help="Write the statement of the institution whose identity is in this folder, instead of "
-        "voting as a member.",
+        help="Write the statement of the firm whose identity is in this folder, instead of voting as a "
+        "member.",
         show_default=False,
     ),
 ]
@@ -69,7 +70,7 @@ AsInstitution = Annotated[
 def decisions(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """List proposals and decisions: who voted, how many votes are needed, and when each takes effect.
 
-    It also shows which matching version (contract) applies to which entries, what each member has installed,
+    It also shows which matching version applies to which entries, what each member has installed,
     how many members must vote for each kind of decision, the network's deadlines and its markets. It shows
     the ledger as far as this node has applied it. `yakujo prove decision:ID` exports the proofs.
     """
@@ -94,7 +95,7 @@ def approve(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Approve a pending proposal: as this member, or with --identity as an institution.
+    """Approve a pending proposal: as this member, or with --identity as a firm.
 
     Read the proposal first with `yakujo decisions`, and the document that it names with `yakujo document`.
     Exit code 1: the approval does not count, or is not on the ledger yet.
@@ -107,7 +108,7 @@ def approve(
         proposal = find_proposal(register, name, pending=True)
     if isinstance(proposal.act, JointStatement) != (identity is not None):
         who = (
-            "its two institutions to approve: give --identity"
+            "its two firms to approve: give --identity"
             if identity is None
             else "members to approve: leave out --identity"
         )
@@ -138,7 +139,7 @@ def withdraw(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Withdraw the vote of this member, or with --identity of an institution, from a pending proposal."""
+    """Withdraw the vote of this member, or with --identity of a firm, from a pending proposal."""
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
         register = load_network_state(view.connection, view.network)
@@ -156,26 +157,30 @@ def _next_number(register: NetworkState, identity: InstitutionIdentity) -> int:
 
 def print_decisions(found: DecisionReport, console: Console) -> None:
     """Print the proposals, matching versions, quorums, deadlines and markets as text."""
-    names, rows = ("id", "what", "said by", "state", "holds from"), []
+    names, rows = ("id", "proposal", "voted by", "state", "from entry"), []
     for one in found.decisions:
         said = ", ".join(f"{word.by} at {word.position}" for word in one.said) or "-"
         since = str(one.effective_from) if one.effective_from is not None else "-"
         rows.append((one.id[:SHORT_DIGITS], shorten_description(one.act), said, _state(one), since))
     if rows:  # never wrap fingerprints: users compare them before they vote
         print_wide_table(console, names, rows, words=len(names), again=1)
+    for line in _list_settings(found):
+        console.print(line, soft_wrap=not console.is_terminal)  # redirected output keeps its lines
+
+
+def _list_settings(found: DecisionReport) -> Iterator[str]:
     for choice in found.contracts:
         contract = (
             short_contract(choice.contract) if choice.contract is not None else "no matching version: stopped"
         )
-        console.print(f"entries from number {choice.since} on: {contract}")
+        yield f"entries from number {choice.since} on: {contract}"
     for sp, ids in found.installed.items():
-        console.print(f"{sp} has {', '.join(map(short_contract, ids)) or 'no contract'}", soft_wrap=True)
+        yield f"{sp} has {', '.join(map(short_contract, ids)) or 'no matching version'}"
     for kind, quorum in found.quorums.items():
-        console.print(f"{kind} needs {quorum}")
+        yield f"{kind} needs {quorum}"
     for deadlines in found.deadlines:
-        console.print(f"deadlines of the network: {deadlines}", soft_wrap=True)
-    for market in found.markets:
-        console.print(market, soft_wrap=True)
+        yield f"deadlines of the network: {deadlines}"
+    yield from found.markets
 
 
 def _state(one: ProposalInfo) -> str:

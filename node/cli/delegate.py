@@ -26,7 +26,7 @@ from node.operations.governance.statements import sign_delegation, sign_revocati
 def delegate(
     identity: IdentityFolder,
     card: Annotated[
-        Path, typer.Argument(metavar="CARD", help="The SP's card, SP.member.toml.", show_default=False)
+        Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.", show_default=False)
     ],
     *,
     founding: Annotated[
@@ -50,10 +50,11 @@ def delegate(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Authorize an SP to read and send an institution's messages.
+    """Authorize a provider to read and send a firm's messages.
 
-    Compare the card's fingerprint with the SP over another channel. With --founding the command signs the
-    card and rewrites it, for `yakujo assemble`. With --network it writes a statement, for `yakujo submit`.
+    Compare the card's fingerprint with the provider over another channel. With --founding the command signs
+    the card and rewrites it, for `yakujo assemble`. With --network it writes a statement, for `yakujo
+    submit`.
     """
     own = load_identity(identity, read_secret(passphrase_file))
     last = until.date() if until else None
@@ -69,16 +70,16 @@ def delegate(
 
 def revoke(
     identity: IdentityFolder,
-    sp: Annotated[str, typer.Argument(metavar="SP", help="The SP's name.", show_default=False)],
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The provider's name.", show_default=False)],
     *,
     network: NetworkFile,
     number: Number = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write an institution's statement that an SP no longer acts for it.
+    """Write a firm's statement that a provider no longer acts for it.
 
-    `yakujo submit` puts it on the ledger. From that entry on the SP cannot send messages for the institution
+    `yakujo submit` puts it on the ledger. From that entry on the provider cannot send messages for the firm
     and gets no new keys for reading. It can still read what it could before.
     """
     own = load_identity(identity, read_secret(passphrase_file))

@@ -45,9 +45,9 @@ def document(
         ),
     ] = None,
 ) -> None:
-    """Show the document that two institutions agree on: rules as TOML, or a correction as it was given.
+    """Show the document that two firms agree on: rules as TOML, or a correction as it was given.
 
-    Only the nodes of the two institutions' SPs can read it. With --opening the file also holds the document's
+    Only the nodes of the two firms' providers can read it. With --opening the file also holds the document's
     key. Anyone with that file can compute the id that the ledger shows: SHA-256 over network, sides, kind,
     text and key.
     """
@@ -63,7 +63,7 @@ def document(
         elif drafts and opening is None:
             text = _NEXT_DOCUMENT.join(map(format_rules, drafts))
         else:
-            raise SetupError("members vote on this in the open, without a document: see `yakujo decisions`")
+            raise SetupError("this proposal is a public vote, and has no document: see `yakujo decisions`")
     if output is not None:
         write_private(output, text)
         make_console().print(f"{output}: the document", soft_wrap=True)

@@ -18,7 +18,8 @@ def downgrade(folder: Folder = HERE) -> None:
     is_clustered = isinstance(ledger, EmbeddedLedger) and ledger.routes
     if is_clustered and load_network(settings.network_file).lone_founder:
         raise SettingsError(
-            "this network has begun to grow from one member, which no earlier release can follow"
+            "cannot downgrade: this network has begun to grow from one member, which earlier releases do "
+            "not support"
         )
     aside = downgraded(settings.data_folder)
     make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)

@@ -92,7 +92,7 @@ def log(
     elif not found:
         make_console().print("no messages")
     elif not raw:
-        make_console().print(f"times by the clock of {clock.time_zone}", style="dim")
+        make_console().print(f"times are in {clock.time_zone}", style="dim")
     for message in () if as_json else found:
         _print(message, client, clock, raw=raw)
 
@@ -159,9 +159,7 @@ def learn(
     sender: Annotated[
         str, typer.Option(metavar="COMPID", help="The client's CompID (49), if the log has several clients.")
     ] = "",
-    institution: Annotated[
-        str, typer.Option(metavar="LEI", help="The institution that the client sends for.")
-    ] = "",
+    institution: Annotated[str, typer.Option(metavar="LEI", help="The firm that the client sends for.")] = "",
     output: Annotated[
         Path | None,
         typer.Option(metavar="FILE", help="Write the draft to this file. By default it is printed."),
@@ -187,12 +185,14 @@ def _print(message: LoggedMessage, client: str, clock: MarketClock, *, raw: bool
     """Print one message: raw on one line, or as a heading and one line per field."""
     console = make_console()
     told = (
-        ", waits for the client" if message.waits else clock.format_ready_since(message.queued, message.time)
+        ", waiting for the client"
+        if message.waits
+        else clock.format_ready_since(message.queued, message.time)
     )
     if raw:
         console.print(f"{clock.at(message.time)} {message.direction.value} {message.raw}", soft_wrap=True)
         return
-    name = f"{message.message.type} {message.message.name}".strip() or "no FIX message"
+    name = f"{message.message.type} {message.message.name}".strip() or "not a FIX message"
     number = f", number {message.number}" if message.number is not None else ""
     head = f"{clock.at(message.time)} {WAYS[message.direction]} {client}: {name}{number} ({message.id}{told})"
     console.print(head, style="bold", soft_wrap=True)

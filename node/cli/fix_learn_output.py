@@ -18,11 +18,11 @@ def print_log_analysis(console: Console, found: FixLogAnalysis, *, is_written: b
     """Print the conventions, rejections and drafts. is_written: the client's file was saved, so omit it."""
     only = f", of which the first {found.read} were read" if found.read < found.sent else ""
     console.print(
-        f"{found.messages} messages, {found.sent} of them business messages of {found.client}{only}"
+        f"{found.messages} messages, {found.sent} of them business messages from {found.client}{only}"
     )
     for lines, fault in (
-        (found.cut, "messages that end in the middle"),
-        (found.mended, "messages with a wrong length or checksum, which are read all the same"),
+        (found.cut, "truncated messages"),
+        (found.mended, "messages with a wrong length or checksum, which are read anyway"),
     ):
         if lines:
             more = " …" if len(lines) > _LINES_SHOWN_MAX else ""
@@ -40,7 +40,10 @@ def print_log_analysis(console: Console, found: FixLogAnalysis, *, is_written: b
     if not is_written:
         console.print(f"\n{found.file}", soft_wrap=True)
     if found.dialect:
-        text = "Codes of its own. Save what follows as mappings, and name their full paths under [reads]:"
+        text = (
+            "The client has its own codes. Save the text below as mappings, and name their full paths "
+            "under [reads]:"
+        )
         console.print(f"\n{text}")
     for draft in found.dialect:
         console.print(f"\n# {draft.name}\n{draft.text}", soft_wrap=True)

@@ -28,7 +28,9 @@ def fund_management(
     identity: IdentityFolder,
     *,
     network: NetworkFile,
-    withdraw: Annotated[bool, typer.Option("--withdraw", help="End the right. The funds stay.")] = False,
+    withdraw: Annotated[
+        bool, typer.Option("--withdraw", help="Revoke the permission. Existing funds are kept.")
+    ] = False,
     output: Annotated[Path, typer.Option(metavar="FILE", help="The file to write.")] = Path(
         "fund-management.json"
     ),
@@ -36,15 +38,15 @@ def fund_management(
 ) -> None:
     """Write an asset manager's statement that its staff may add, change and close its funds.
 
-    One of its SPs submits it. From then on one person proposes a change on the page or through the API, and
-    another approves it. The identity key is not needed again.
+    One of its providers submits it. From then on one person proposes a change on the page or through the API,
+    and another approves it. The identity key is not needed again.
     """
     who = load_identity(identity, read_secret(passphrase_file))
     grant = sign_grant(who, load_signing_base(network).network.id, allows=not withdraw)
     if output.exists():
         raise SetupError(f"{output} exists and is not overwritten: name another file with --output")
     output.write_bytes(canonical_bytes(grant) + b"\n")
-    print_prose(f"{output}: {_describe(grant)}. Give it to one of its SPs, for `yakujo submit`.")
+    print_prose(f"{output}: {_describe(grant)}. Give it to one of its providers, for `yakujo submit`.")
 
 
 def read_grant_file(path: Path) -> FundGrant | None:
@@ -67,7 +69,7 @@ def submit_grant(
         print_json(ActOutcome(act=_describe(grant), in_effect=has_landed))
     else:
         state = "not submitted" if dry_run else "in the outbox, not on the ledger yet"
-        print_prose(f"{_describe(grant)}: {'in effect' if has_landed else state}")
+        print_prose(f"{_describe(grant)}: {'in force' if has_landed else state}")
     raise typer.Exit(0 if has_landed or dry_run or not wait_seconds else FOUND)
 
 

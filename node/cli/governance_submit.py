@@ -85,4 +85,4 @@ def _warn(settings: NodeSettings, act: GovernanceAct) -> None:
     for text in texts:
         make_console(stderr=True).print(text)
     if is_own and sys.stdin.isatty():
-        typer.confirm("Vote for it all the same?", abort=True, err=True)
+        typer.confirm("Vote for it anyway?", abort=True, err=True)

@@ -23,19 +23,17 @@ def identity(
         ),
     ],
     *,
-    institution: Annotated[str, typer.Option(metavar="LEI", help="The institution.", show_default=False)],
+    institution: Annotated[str, typer.Option(metavar="LEI", help="The firm.", show_default=False)],
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Create an institution's identity: the key with which it authorizes SPs to act for it.
+    """Create a firm's identity: the key with which it authorizes providers to act for it.
 
-    The identity stays with the institution, not with its SPs. It is not needed from day to day: keep it
+    The identity stays with the firm, not with its providers. It is not needed from day to day: keep it
     offline, and keep a copy. An existing identity is never overwritten.
     """
     made = create_identity(folder, institution, read_secret(passphrase_file))
     make_console().print(f"Made the identity of {made.lei} in {folder}: {fingerprint(made.public_text)}")
-    make_console().print(
-        f"{folder / CARD_FILE} is its public part. {folder} itself stays with the institution."
-    )
+    make_console().print(f"{folder / CARD_FILE} is its public part. {folder} itself stays with the firm.")
 
 
 def replace_identity(
@@ -51,9 +49,9 @@ def replace_identity(
     passphrase_file: PassphraseFile = None,
     successor_passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write the statement that replaces an institution's identity.
+    """Write the statement that replaces a firm's identity.
 
-    The old identity signs it. An institution that has lost the old identity must ask the members to found the
+    The old identity signs it. A firm that has lost the old identity must ask the members to found the
     network again. `yakujo submit` puts the statement on the ledger. Then destroy the old identity.
     """
     old = load_identity(identity, read_secret(passphrase_file))

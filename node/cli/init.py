@@ -15,7 +15,9 @@ from node.consortium.setup.trial import FIRST_PORT, make_trial, write_example_fi
 
 Alone = Annotated[bool, typer.Option("--alone", help="Found a production network with one member.")]
 Name = Annotated[str | None, typer.Option(help="With --alone: the network's name.")]
-TimeZone = Annotated[str | None, typer.Option(help="With --alone: of trade dates, such as Asia/Tokyo.")]
+TimeZone = Annotated[
+    str | None, typer.Option(help="With --alone: the time zone of trade dates, such as Asia/Tokyo.")
+]
 Host = Annotated[str | None, typer.Option(help="With --alone: where later members reach this machine.")]
 FirstPort = Annotated[
     int,
@@ -41,12 +43,14 @@ def init(
     name: Name = None,
     time_zone: TimeZone = None,
     host: Host = None,
-    sp: Annotated[str, typer.Option(help="The service provider's name: a-z, 0-9 and -.")] = "sp1",
+    sp: Annotated[str, typer.Option(help="The provider's name: a-z, 0-9 and -.")] = "sp1",
     institution: Annotated[
         list[str] | None,
-        typer.Option(metavar="LEI", help="With --member: an institution that will use this SP. Repeatable."),
+        typer.Option(metavar="LEI", help="With --member: a firm that will use this provider. Repeatable."),
     ] = None,
-    bic: Annotated[str | None, typer.Option(help="The SP's BIC; not in a trial.", show_default=False)] = None,
+    bic: Annotated[
+        str | None, typer.Option(help="The provider's BIC; not in a trial.", show_default=False)
+    ] = None,
     passphrase_file: Annotated[
         Path | None,
         typer.Option(metavar="FILE", help="The passphrase that encrypts the keys.", show_default=False),
@@ -55,15 +59,15 @@ def init(
 ) -> None:
     """Create a node's folder with keys and, with --trial or --alone, a ready-to-run configuration.
 
-    --trial sets up one SP, a broker that sends FIX messages as files, an asset manager that sends CSV files,
-    and a web page. --member creates keys/ and SP.member.toml, the card that institutions sign and that the
+    --trial sets up one provider, a broker that sends FIX messages as files, an asset manager that sends CSV
+    files, and a web page. --member creates keys/ and SP.member.toml, the card that firms sign and that the
     founders or members of a network need; member.toml is the same file. It also writes plan.toml and
     node.toml as examples to edit. Existing keys and settings are never overwritten. --alone founds a
-    production network without institutions, and asks at a terminal for missing values.
+    production network without firms, and asks at a terminal for missing values.
     """
     if alone:
         if member or institution:
-            raise SetupError("--alone takes neither --member nor --institution: add institutions later")
+            raise SetupError("--alone cannot be combined with --member or --institution: add firms later")
         bic = ask_if_missing(bic, "--bic", "this provider's BIC")
         _found(folder, NewProvider(sp, bic, host or "127.0.0.1", port, passphrase_file), name, time_zone)
     elif name or time_zone or host:
@@ -71,7 +75,7 @@ def init(
     elif member:
         _make_member(folder, sp, institution or [], passphrase_file, bic)
     elif institution or bic:
-        raise SetupError("--institution and --bic need --member: a trial has its own institutions")
+        raise SetupError("--institution and --bic need --member: a trial has its own firms")
     else:
         make_trial(folder, sp, port, passphrase_file)
         print_prose(_WHAT_NEXT.format(folder=folder))
@@ -100,15 +104,15 @@ def _make_member(
 
 _MEMBER_NEXT = """\
 Made {folder}/keys and {card}.
-Next: its institutions sign the card (`yakujo delegate`). Then the founders put the card into their \
-network file (`yakujo assemble`), or the members of a running network vote for it (`yakujo admit`).
+Next: its firms sign the card (`yakujo delegate`). Then the founders put the card into their network \
+file (`yakujo assemble`), or the members of a running network vote for it (`yakujo admit`).
 Edit {folder}/node.toml, and to found a network {folder}/plan.toml with the others."""
 
 _WHAT_NEXT = """\
-Made a network of one in {folder}. Next:
+Made a trial network in {folder}. Next:
   yakujo check {folder}
   yakujo run {folder}         in this terminal; the rest in another one
-  yakujo page trial {folder}  prints the address of a page that shows it all
+  yakujo page trial {folder}  prints a sign-in link for the web page
   cp {folder}/samples/report.fix {folder}/exchange/broker-files/in/
   cp {folder}/samples/allocations.csv {folder}/exchange/manager-cp932/in/
   ls {folder}/exchange/*/out

@@ -32,9 +32,11 @@ def install(
     """
     is_system = root == SYSTEM
     if is_system and os.geteuid() != 0:
-        raise SettingsError("to install a service takes root: use sudo, or write the files below --root")
+        raise SettingsError("installing a service requires root: use sudo, or write the files below --root")
     if is_system and shutil.which("systemctl") is None:
-        raise SettingsError("there is no systemd on this machine: run `yakujo run` under what it has instead")
+        raise SettingsError(
+            "there is no systemd on this machine: run `yakujo run` under its own service manager"
+        )
     for path in write_service_files(root, folder.absolute(), user):
         print(f"written: {path}", file=sys.stderr)
     if is_system:

@@ -13,7 +13,7 @@ from node.reporting.inspection.store_reader import open_reader
 
 
 def instructing(
-    institution: Annotated[str, typer.Argument(metavar="LEI", help="The institution.", show_default=False)],
+    institution: Annotated[str, typer.Argument(metavar="LEI", help="The firm.", show_default=False)],
     folder: Folder = HERE,
     *,
     begins: Annotated[
@@ -23,9 +23,9 @@ def instructing(
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Stop or resume an institution's settlement instructions to its custodians.
+    """Stop or resume a firm's settlement instructions to its custodians.
 
-    The change applies to trades agreed from then on, at all SPs of the institution. Earlier trades are
+    The change applies to trades agreed from then on, at all providers of the firm. Earlier trades are
     unaffected: their changes and cancellations still reach the custodian, so keep its file until they have
     settled. Instructing first starts automatically once a node has a custodian's file.
     """
@@ -37,5 +37,5 @@ def instructing(
     landed = submit_entries(settings, [entry], 0 if no_wait else wait)
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
     what = "instructs custodians again" if begins else "no longer instructs custodians"
-    make_console().print(f"{name} {what}, for what is agreed from now on: {where}")
+    make_console().print(f"{name} {what}, for trades agreed from now on: {where}")
     raise typer.Exit(0 if landed or no_wait else FOUND)

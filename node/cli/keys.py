@@ -51,7 +51,7 @@ from node.reporting.inspection.store_reader import open_reader
 DAY = ["%Y-%m-%d"]
 FROM: Any = typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False)
 TO: Any = typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
-Institution = Annotated[str, typer.Option(metavar="LEI", help="The institution.", show_default=False)]
+Institution = Annotated[str, typer.Option(metavar="LEI", help="The firm.", show_default=False)]
 Day = Annotated[
     datetime,
     typer.Argument(
@@ -86,19 +86,19 @@ def grant(
     ] = None,
     sp: Annotated[
         str | None,
-        typer.Option(metavar="SP", help="Another SP that acts for the institution.", show_default=False),
+        typer.Option(metavar="SP", help="Another provider that acts for the firm.", show_default=False),
     ] = None,
     first: Annotated[datetime | None, FROM] = None,
     last: Annotated[datetime | None, TO] = None,
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Let an auditor, a trust bank or another SP read an institution's messages.
+    """Let an auditor, a trust bank or another provider read a firm's messages.
 
-    Everybody sees that access was granted; only the recipient sees to what. A grant to another SP must cover
-    all days, and that SP takes part immediately. --from and --to are for auditors and other readers. The
-    grant includes the documents that the institution has agreed on with others, such as rules. A grant cannot
-    be revoked.
+    Everybody sees that access was granted; only the recipient sees to what. A grant to another provider must
+    cover all days, and that provider takes part immediately. --from and --to are for auditors and other
+    readers. The grant includes the documents that the firm has agreed on with others, such as rules. A grant
+    cannot be revoked.
     """
     refuse_on_standby(folder)
     settings = load_node_settings(folder)
@@ -137,7 +137,7 @@ def announce(
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Publish this SP's public keys for past days, before another SP grants it access to those days.
+    """Publish this provider's public keys for past days, before another provider grants it those days.
 
     Access granted to a daily key ends when that day's key is destroyed. Access granted to the long-lived key
     does not. The node itself publishes the keys for future days.
@@ -158,7 +158,7 @@ def rotate(
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Encrypt an institution's messages with new keys from now on.
+    """Encrypt a firm's messages with new keys from now on.
 
     Use it if one of today's keys may be compromised. Each relationship gets a new key with its next message.
     """
@@ -179,9 +179,9 @@ def shred(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write the statement that makes an institution's nodes destroy its message keys for one day.
+    """Write the statement that makes a firm's nodes destroy its message keys for one day.
 
-    `yakujo submit` puts it on the ledger. After that nobody can read that day with what the institution's SPs
+    `yakujo submit` puts it on the ledger. After that nobody can read that day with what the firm's providers
     hold. All proofs stay valid. The counterparty keeps its own keys until it makes the same statement.
     """
     own = load_identity(identity, read_secret(passphrase_file))

@@ -46,7 +46,7 @@ NEXT_CARD_FILE = "member.next.toml"
 def key_list(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """List a node's keys and the days whose messages it can read.
 
-    Keys are shown as fingerprints. Compare them with those that the members and institutions have received.
+    Keys are shown as fingerprints. Compare them with those that the members and firms have received.
     """
     settings = load_owner_settings(folder)
     wrapping = load_key_protection(settings)
@@ -63,12 +63,12 @@ def add(
     folder: Folder = HERE,
     *,
     institution: Annotated[
-        str, typer.Option(metavar="LEI", help="An institution of the network.", show_default=False)
+        str, typer.Option(metavar="LEI", help="A firm of the network.", show_default=False)
     ],
 ) -> None:
-    """Create keys for another institution and add them to the SP's card, so that it can delegate.
+    """Create keys for another firm and add them to the provider's card, so that it can delegate.
 
-    Then the institution runs `yakujo delegate`, and any member runs `yakujo submit`. A running node loads the
+    Then the firm runs `yakujo delegate`, and any member runs `yakujo submit`. A running node loads the
     keys with that delegation, or with `yakujo reload`.
     """
     refuse_on_standby(folder)
@@ -89,7 +89,7 @@ def add_keys(folder: Path, settings: NodeSettings, institution: str) -> MemberCa
 
 
 def renew(folder: Folder = HERE) -> None:
-    """Create the SP's next signing key, and the card that the members vote on.
+    """Create the provider's next signing key, and the card that the members vote on.
 
     Restart the node before the vote, so that it has both keys. It signs with the old key until more than half
     of the members have run `yakujo replace-key`, and then with the new one. When you run this command again
@@ -148,7 +148,7 @@ def protect(
     for keys_folder in (settings.keys_folder, settings.keys_folder / NEXT_FOLDER):
         if (keys_folder / KEY_FILE).exists():
             _rewrap(keys_folder, old, new)
-    make_console().print(f"The keys in {settings.keys_folder} are protected as {folder / NODE_FILE} says.")
+    make_console().print(f"The keys in {settings.keys_folder} are protected as set in {folder / NODE_FILE}.")
 
 
 def _rewrap(folder: Path, old: Protection, new: Protection) -> None:
@@ -205,7 +205,7 @@ def _promote(settings: NodeSettings) -> None:
 def _print(found: KeyList) -> None:
     console = make_console()
     for one in found.signing:
-        state = "in use" if one.in_use else "the members know another key"
+        state = "in use" if one.in_use else "the ledger has a different key"
         if one.is_next and not one.in_use:
             state = "the next key, not voted for yet"
         console.print(f"{found.sp} signs with {one.key}: {state}")
@@ -219,12 +219,12 @@ def _print(found: KeyList) -> None:
         )
         for own in found.institutions
     ]
-    names = ("institution", "keys", "delegated", "days announced until", "name")
+    names = ("firm", "keys", "delegated", "days announced until", "name")
     print_wide_table(console, names, rows, words=len(names), again=1)
     console.print(f"{found.secrets} day secrets are held")
     for chain in found.chains:
-        state = "read from the beginning" if chain.complete else "earlier days are not granted yet"
+        state = "readable from the beginning" if chain.complete else "earlier days are not granted yet"
         if chain.granted:
             state = "access starts with the next message"
         retired = ", retired" if chain.retired else ""
-        console.print(f"{chain.broker} with {chain.investor}: last of {chain.day}{retired}; {state}")
+        console.print(f"{chain.broker} with {chain.investor}: latest key {chain.day}{retired}; {state}")

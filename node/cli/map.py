@@ -170,8 +170,8 @@ def try_(
         mappings = find_fitting_mappings(raw)
         if not mappings:
             text = (
-                "no shipped mapping reads it. Give --mapping with one that should, to see what is wrong; "
-                "or write one with `yakujo map new`"
+                "no shipped mapping reads this file. Give --mapping with one that should, to see what is "
+                "wrong; or write one with `yakujo map new`"
             )
             raise NoMappingError(f"{file}: {text}")
     settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None

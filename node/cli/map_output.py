@@ -36,7 +36,7 @@ def print_mapping_trial(console: Console, found: MappingTrial, shown_max: int) -
 
 def _head(message: MappingTrialMessage) -> str:
     where = f"line {message.line}: " if message.line else ""
-    says = "says nothing" if message.silent else ", ".join(message.kinds) or "not understood"
+    says = "has no trade data" if message.silent else ", ".join(message.kinds) or "not understood"
     rejected = ", would be rejected" if message.rejected else ""
     return f"{where}{message.message} {message.reference}: {says}{rejected}".replace(" : ", ": ")
 
@@ -80,16 +80,16 @@ def print_new_mapping(
     console.print(f"written: {', '.join(map(str, files))}", soft_wrap=True)
     print_mapping_findings(console, faults)
     if found.unsure:
-        console.print("\nCheck what the sample does not tell for sure:", style="yellow")
+        console.print("\nCheck these guesses:", style="yellow")
     for guess in found.unsure:
-        console.print(f"  {guess.at} is taken for {guess.to}: {guess.why}", soft_wrap=True, markup=False)
+        console.print(f"  {guess.at} is read as {guess.to}: {guess.why}", soft_wrap=True, markup=False)
     if found.unused:
         console.print(
-            "\nConfirm that these fields say nothing of the trade: no rule reads them", style="yellow"
+            "\nConfirm that these fields do not affect the trade: no rule reads them", style="yellow"
         )
         console.print(f"  {', '.join(found.unused)}", soft_wrap=True, markup=False)
     if found.undecided:
-        console.print("\nSettle each entry of `undecided` in the mapping, and delete it.", style="yellow")
+        console.print("\nResolve each entry of `undecided` in the mapping, and delete it.", style="yellow")
     console.print(f"\nNext: yakujo map try {sample} --mapping {files[0]}", soft_wrap=True)
 
 
@@ -110,7 +110,7 @@ def print_difference(console: Console, found: MappingDifference) -> None:
         console.print(f"\n{file.file}", style="bold", soft_wrap=True)
         console.print(_changes(file.changes, "old", "new"))
     same = found.compared - len(found.files)
-    console.print(f"\nfiles compared: {found.compared}, of which {same} are read and written alike")
+    console.print(f"\nfiles compared: {found.compared}, of which {same} are read and written identically")
 
 
 def _changes(found: Sequence[ChangedValue], before: str, after: str) -> Table:

@@ -52,7 +52,7 @@ def print_membership(found: Membership, console: Console) -> None:
     )
     _print_table(
         console,
-        ("institution", "identity", "next statement", "SPs", "name"),
+        ("firm", "identity", "next statement", "providers", "name"),
         [
             (
                 one.lei,
@@ -88,4 +88,4 @@ def _print_table(console: Console, names: tuple[str, ...], rows: list[tuple[str,
 def _state(act: GovernanceActInfo) -> str:
     if act.fault:
         return f"does not count: {act.fault}"
-    return "in effect" if act.in_effect else "a vote"
+    return "in force" if act.in_effect else "a vote"

@@ -51,9 +51,7 @@ Folder = Annotated[
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 IdentityFolder = Annotated[
     Path,
-    typer.Argument(
-        metavar="IDENTITY", help="The institution's folder, from `yakujo identity`.", show_default=False
-    ),
+    typer.Argument(metavar="IDENTITY", help="The firm's folder, from `yakujo identity`.", show_default=False),
 ]
 PassphraseFile = Annotated[
     Path | None,
@@ -86,7 +84,7 @@ Until = Annotated[
     typer.Option(
         metavar="DAY",
         formats=["%Y-%m-%d"],
-        help="The last business day on which the SP acts for the institution.",
+        help="The last business day on which the provider acts for the firm.",
         show_default=False,
     ),
 ]

@@ -175,16 +175,16 @@ def password(name: Name, folder: Folder = HERE) -> None:
     refuse_on_standby(folder)
     file = user_file(folder, name)
     load_settings_file(file, PersonSettings)
-    text = typer.prompt("New password", hide_input=True, confirmation_prompt="The same again")
+    text = typer.prompt("New password", hide_input=True, confirmation_prompt="Repeat the password")
     if not CHARACTERS_MIN <= len(text) <= CHARACTERS_MAX:
         raise SettingsError(
-            f"a password has {CHARACTERS_MIN} to {CHARACTERS_MAX} characters: choose another one"
+            f"a password must have {CHARACTERS_MIN} to {CHARACTERS_MAX} characters: choose another one"
         )
     line = f'password = "{hash_password(text, DEFAULT_COST)}"\n'
     others = re.sub(r"(?m)^password\s*=.*\n?", "", file.read_text(encoding="utf-8"))
     write_private(file, f"{others.rstrip()}\n{line}".encode())
     make_console().print(
-        f"{file} has the new password. It counts after `yakujo reload {folder}`.", soft_wrap=True
+        f"{file} has the new password. It applies after `yakujo reload {folder}`.", soft_wrap=True
     )
 
 
@@ -197,13 +197,13 @@ def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
         print_json(found)
         return
     table = Table(box=None, pad_edge=False)
-    for heading in ("name", "full name", "reads as", "roles", "password", ""):
+    for heading in ("name", "full name", "sees trades of", "roles", "password", ""):
         table.add_column(heading, overflow="fold")
     for one in found:
         told = "removed" if one.is_removed else "" if one.is_known else "after `yakujo reload`"
         has = "yes" if one.has_password else "no"
         table.add_row(one.name, one.full_name, one.reads, ", ".join(one.roles), has, told)
-    make_console().print(table if found else "Nobody may open the page: `yakujo page add` lets people in.")
+    make_console().print(table if found else "The page has no users: add one with `yakujo page add`.")
 
 
 def _list_users(settings: NodeSettings) -> Iterator[UserListEntry]:
@@ -234,7 +234,7 @@ def _list_users(settings: NodeSettings) -> Iterator[UserListEntry]:
 
 @page.command()
 def remove(name: Name, folder: Folder = HERE) -> None:
-    """End the sign-in of a firm's user, also of one whom the firm has added on the page.
+    """Revoke the access of a firm's user, including one whom the firm added on the page.
 
     Use it when the firm has no second administrator to approve. The firm sees the removal in Audit.
     """
@@ -270,7 +270,7 @@ def acts(
         str | None,
         typer.Option(
             metavar="LEI",
-            help="The users' institution; required if the node serves several.",
+            help="The users' firm; required if the node serves several.",
             show_default=False,
         ),
     ] = None,
@@ -283,7 +283,7 @@ def acts(
     ],
     as_json: AsJson = False,
 ) -> None:
-    """Export the actions and trade notes of an institution's users, by name, for an auditor.
+    """Export the actions and trade notes of a firm's users, by name, for an auditor.
 
     The output is CSV that spreadsheets open: `yakujo page acts --from DAY --to DAY > acts.csv`. Days whose
     keys were destroyed are not included.
@@ -334,8 +334,8 @@ def _invite(name: str, folder: Path) -> None:
 
 def _why_unknown(name: str, folder: Path) -> str:
     if user_file(folder, name).exists():
-        return f"the running node does not know {name} yet: run `yakujo reload {folder}` first"
-    return f"there is no {user_file(folder, name)}: `yakujo page add {name} {folder}` makes it"
+        return f"the running node has not loaded {name} yet: run `yakujo reload {folder}` first"
+    return f"there is no {user_file(folder, name)}: `yakujo page add {name} {folder}` creates it"
 
 
 _RELOAD = """\

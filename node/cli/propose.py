@@ -118,7 +118,7 @@ def contract(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Vote to activate a matching version (contract), by default right after the vote.
+    """Vote to activate a matching version, by default right after the vote.
 
     As many members must have installed it as must vote for it. If matching is stopped, the version processes
     all entries since the stop. Exit code 1: the vote does not count, or is not on the ledger yet.
@@ -154,8 +154,8 @@ def takeover(
 ) -> None:
     """Vote to let each member's standby take over from its active host.
 
-    The network needs at least three members, and all must run a release that knows takeover. After the vote
-    no member can go back to an earlier release. Members without a standby work as before.
+    The network needs at least three members, and all must run a release that supports takeover. After the
+    vote no member can go back to an earlier release. Members without a standby work as before.
     """
     submit_and_exit(load_node_settings(folder), EnableTakeover(), 0 if no_wait else wait, as_json=as_json)
 
@@ -244,12 +244,12 @@ def rules(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write an institution's statement that a rules document applies between it and a counterparty.
+    """Write a firm's statement that a rules document applies between it and a counterparty.
 
     The rules apply once both sides have made the same statement, to trades from the document's trade date on.
     That date must then still be in the future. The command writes the statement and, next to it, the document
-    with its own key. An SP of the institution submits both. On the ledger only the SPs of the two sides can
-    read the document.
+    with its own key. A provider of the firm submits both. On the ledger only the providers of the two sides
+    can read the document.
     """
     who = load_identity(identity, read_secret(passphrase_file))
     said, made = sign_rules_agreement(who, load_rules(document), *prepare_signing(network, who.lei, number))
@@ -278,7 +278,7 @@ def master_data(
 ) -> None:
     """Vote on master data that all members share. Each file holds one of four kinds.
 
-    [institution] with its [[relationships]]: a new institution, which then delegates to its SPs itself.
+    [institution] with its [[relationships]]: a new firm, which then delegates to its providers itself.
     [[securities]]: new securities, or more identifiers for known ones. [calendar]: a market's business days,
     as `yakujo calendar make` drafts them. [market]: a market's time zone, deadlines, settlement days and
     required details, as in conf/markets.
@@ -308,9 +308,9 @@ def own_data(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write an institution's statement of its own master data, which applies as soon as it is on the ledger.
+    """Write a firm's statement of its own master data, which applies as soon as it is on the ledger.
 
-    name, bic and [[codes]]: how messages name the institution. [[funds]]: its accounts. [[closed]]: its
+    name, bic and [[codes]]: how messages name the firm. [[funds]]: its accounts. [[closed]]: its
     closed accounts. `yakujo submit` puts the statement on the ledger.
 
     A list of funds has the column account and optionally alias, bic, jasdec, omgeo and dtcc: the codes by
@@ -340,14 +340,17 @@ def own_data(
 def relationship(
     identity: IdentityFolder,
     *,
-    broker: Annotated[str, typer.Option(metavar="LEI", help="One side.", show_default=False)],
-    investor: Annotated[str, typer.Option(metavar="LEI", help="The other side.", show_default=False)],
+    broker: Annotated[str, typer.Option(metavar="LEI", help="The broker.", show_default=False)],
+    investor: Annotated[str, typer.Option(metavar="LEI", help="The asset manager.", show_default=False)],
     network: NetworkFile,
     number: Number = None,
     end: Annotated[
         datetime | None,
         typer.Option(
-            metavar="DAY", formats=["%Y-%m-%d"], help="End it: the last trade date.", show_default=False
+            metavar="DAY",
+            formats=["%Y-%m-%d"],
+            help="End the relationship after this trade date.",
+            show_default=False,
         ),
     ] = None,
     output: Output = None,
@@ -358,7 +361,7 @@ def relationship(
     The relationship starts once both sides have made the statement. Until they agree on rules, all figures
     are compared exactly and nothing is calculated.
 
-    With --end, one side alone ends the relationship. Trades up to that day can still be completed, corrected
+    With --end, one side can end the relationship. Trades up to that day can still be completed, corrected
     and cancelled, and their instructions stay live. Messages about later trades are rejected.
     """
     who = load_identity(identity, read_secret(passphrase_file))
@@ -379,8 +382,8 @@ def correction(
     position: Annotated[
         int, typer.Option(min=0, help="The number of the entry to correct.", show_default=False)
     ],
-    broker: Annotated[str, typer.Option(metavar="LEI", help="One side.", show_default=False)],
-    investor: Annotated[str, typer.Option(metavar="LEI", help="The other side.", show_default=False)],
+    broker: Annotated[str, typer.Option(metavar="LEI", help="The broker.", show_default=False)],
+    investor: Annotated[str, typer.Option(metavar="LEI", help="The asset manager.", show_default=False)],
     network: NetworkFile,
     number: Number = None,
     output: Output = None,
@@ -388,9 +391,9 @@ def correction(
 ) -> None:
     """Write one side's statement that a document replaces the content of a ledger entry.
 
-    The correction applies once the other side has approved it. The entry itself stays. The command writes the
-    statement and, next to it, the document with its own key. An SP of the institution submits both. On the
-    ledger only the SPs of the two sides can read the document.
+    The correction applies once the counterparty has approved it. The entry itself stays. The command writes
+    the statement and, next to it, the document with its own key. A provider of the firm submits both. On the
+    ledger only the providers of the two sides can read the document.
     """
     who = load_identity(identity, read_secret(passphrase_file))
     sides = (broker, investor)
@@ -411,7 +414,7 @@ def details(
     folder: Folder = HERE,
     *,
     institution: Annotated[
-        str, typer.Option(metavar="LEI", help="The institution that the SSIs belong to.", show_default=False)
+        str, typer.Option(metavar="LEI", help="The firm that the SSIs belong to.", show_default=False)
     ],
     person: Annotated[
         str,
@@ -424,7 +427,7 @@ def details(
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Propose an institution's SSIs. Another of its users approves them on the web page.
+    """Propose a firm's SSIs. Another of its users approves them on the web page.
 
     The columns are account, market, currency, security, since, place, agent, participant and safekeeping, and
     optionally account_name, cash_agent and cash_account. A row whose first four columns are empty applies to
@@ -434,7 +437,7 @@ def details(
         load_node_settings(folder), file, institution, person, 0 if no_wait else wait
     )
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
-    make_console().print(f"standing details proposed: {count}, {where}")
+    make_console().print(f"SSIs proposed: {count}, {where}")
 
 
 propose.command()(fund_management)
@@ -475,7 +478,7 @@ def _contract_id(name: str) -> str:
         return known.get(name, name)
     if ":" in name:
         raise SetupError(
-            f"{name} is no matching version's id: write matching/2, a colon and 64 hexadecimal digits"
+            f"{name} is not a matching version id: write matching/2, a colon and 64 hexadecimal digits"
         )
     raise SetupError(f"this release has no matching version {name}: it has {', '.join(sorted(known))}")
 

@@ -110,7 +110,7 @@ def prove(
     settings = load_node_settings(folder)
     if terms:
         if disclose or without_keys:
-            raise SettingsError("--terms does not go with --disclose or --without-keys")
+            raise SettingsError("--terms cannot be combined with --disclose or --without-keys")
         _export_terms(name, settings, output, as_json=as_json)
         return
     if disclose and without_keys:

@@ -135,7 +135,7 @@ def _warn_of_lost_archive() -> None:
     """Warn that signing without an archive may lose blocks. At a terminal, ask for confirmation."""
     make_console(stderr=True).print(_LOST)
     if sys.stdin.isatty():
-        typer.confirm("Sign it all the same?", abort=True, err=True)
+        typer.confirm("Sign it anyway?", abort=True, err=True)
 
 
 def _looked(settings: NodeSettings) -> RebuildStatus:
@@ -170,7 +170,7 @@ def _signing(folder: Path, file: Path, done: RebuildStatus) -> str:
     if (lacking := (done.needed or 0) - len(done.signed_by)) > 0:
         others = join_names([sp for sp in done.members if sp not in done.signed_by])
         return f"Next: {lacking} more of {others} must sign.\n  yakujo rebuild FOLDER --sign {file}"
-    return f"Next, at every node: enough have signed.\n  yakujo rebuild {folder} --apply {file}"
+    return f"Enough members have signed. Next, at every node:\n  yakujo rebuild {folder} --apply {file}"
 
 
 def _starting(settings: NodeSettings, folder: Path, done: RebuildStatus) -> str:
@@ -194,7 +194,7 @@ _OWN_SERVER = """\
 You run its nats-server yourself: stop it, move its JetStream store_dir aside, give the cluster another name,
 the same at all members, and start it empty."""
 _START = """\
-Next. The stream is made when as many servers run as it has replicas; nodes whose archive is whole fill it:
+Next, start the node. Once each replica's server runs, the stream is created and filled from the archives:
   yakujo run {folder}"""
 
 
@@ -208,7 +208,7 @@ def _print(done: RebuildStatus, following: str) -> None:
         ("root", done.root),
     ]
     if done.statement is not None:
-        signed = f"{join_names(done.signed_by)}; {done.needed} of {join_names(done.members)} must"
+        signed = f"{join_names(done.signed_by)}; {done.needed} of {join_names(done.members)} must sign"
         rows += [
             ("statement", f"{done.statement} (compare it with the other members)"),
             ("signed by", signed),

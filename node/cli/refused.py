@@ -35,15 +35,17 @@ def refused(
         clock = MarketClock(view.network.time_zone)
     names = sorted(each.name for each in settings.clients)
     if client is not None and not found and client not in names:
-        raise SettingsError(f"{client} is no client of this node: there are {', '.join(names) or 'none'}")
+        raise SettingsError(
+            f"{client} is not a client of this node: its clients are {', '.join(names) or 'none'}"
+        )
     if as_json:
         print_json(found)
         return
     console = make_console()
     if not found:
-        console.print("nothing was refused")
+        console.print("nothing was rejected")
         return
-    console.print(f"times by the clock of {clock.time_zone}", style="dim")
+    console.print(f"times are in {clock.time_zone}", style="dim")
     for one in found:
         came = f" in {one.came_as}" if one.came_as != one.reference else ""
         untold = "" if one.answered else ", which got no answer"

@@ -16,7 +16,7 @@ from node.operations.backup.settings_copy import FETCHED_FILE, SettingsCopy
 
 FAILED = "nothing has changed: correct this, and run `yakujo reload` again"
 PARTLY_FAILED = "nothing else has changed: correct this, and run `yakujo reload` again"
-NOTHING_NEW = "nothing has changed: the node knows its settings as they are"
+NOTHING_NEW = "nothing has changed: the node already uses these settings"
 
 
 def reload(
@@ -89,7 +89,7 @@ def _report(
         for text in outcome.done or (() if outcome.refused else (nothing,)):
             show(text)
         for text in outcome.refused:
-            print_prose(f"refused: {text}", stderr=True)
+            print_prose(f"rejected: {text}", stderr=True)
         if outcome.refused and failed:
             print_prose(PARTLY_FAILED if outcome.changes else failed, stderr=True)
     raise typer.Exit(FOUND if outcome.refused else 0)

@@ -72,7 +72,7 @@ def _print_tally(console: Console, name: str, tally: ReplayCounts) -> None:
         "read": tally.read,
         "rejected": tally.refused,
         "copies for information": tally.noted,
-        "say nothing for the ledger": tally.silent,
+        "have nothing for the ledger": tally.silent,
         "parts whose other parts are missing": tally.incomplete,
     }
     told = ", ".join(f"{n} {what}" for what, n in counts.items() if n or what in ("read", "rejected"))
@@ -98,8 +98,8 @@ def _some(values: tuple[str, ...]) -> str:
 
 def _print_changes(console: Console, found: CandidateComparison) -> None:
     console.print(
-        f"The candidate reads {found.same} alike and {found.changed} otherwise, accepts {found.accepted} "
-        f"that are rejected today, and rejects {found.refused} that are read today."
+        f"The candidate reads {found.same} identically and {found.changed} differently, accepts "
+        f"{found.accepted} that are rejected today, and rejects {found.refused} that are read today."
     )
     if not found.changes:
         return

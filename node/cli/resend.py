@@ -51,7 +51,9 @@ def resend(
     failed.
     """
     if arrived and (not reference or since):
-        raise typer.BadParameter("it needs --reference, and takes no --since", param_hint="--arrived")
+        raise typer.BadParameter(
+            "--arrived needs --reference, and cannot be combined with --since", param_hint="--arrived"
+        )
     zone = ZoneInfo(load_network(load_node_settings(folder).network_file).time_zone)
     start = since or datetime.combine(current_time(zone).date(), time())
     first = 0 if reference and since is None else round(start.replace(tzinfo=zone).timestamp() * 1_000_000)

@@ -31,23 +31,23 @@ from node.reporting.inspection.possible_loss import add_last_block, describe_pos
 
 SILENT_SECONDS = 30.0
 _SILENCE = (
-    "Nothing comes from the ledger: more than half of the members' nodes must run. It goes on by itself once "
-    "they do. `yakujo status` at another member names who is away."
+    "No ledger blocks are arriving: more than half of the members' nodes must be running. The restore "
+    "continues automatically once they are. `yakujo status` at another member shows who is offline."
 )
 _NAMED = 20  # on the screen; --json has all
 
 _WORDS = {
-    "raw": "messages of clients",
-    "submission": "what was submitted for them",
+    "raw": "client messages",
+    "submission": "submissions",
     "delivery": "answers and copies",
     "unwritten": "answers that could not be written",
-    "refused": "refusals",
-    "sealed_day": "old days in files",
+    "refused": "rejections",
+    "sealed_day": "archived days",
     "part": "parts of messages",
     "waiting_message": "messages that wait for a code",
     "outbox": "entries to publish",
     "set_aside": "work that is set aside",
-    "lapsed_approval": "lapsed approvals",
+    "lapsed_approval": "expired approvals",
     "swift_message": "messages handed to SWIFT",
     "flight": "block in flight",
     "second_flight": "second block in flight",
@@ -157,7 +157,8 @@ def _catch_up(settings: NodeSettings) -> tuple[LedgerHead, float]:
 def _print_head(at: LedgerHead, seconds: float) -> None:
     console = make_console()
     console.print(
-        f"Has all {at.sequence:,} blocks, {at.size:,} entries, after {seconds:.1f} s; root {at.root}."
+        f"The store has all {at.sequence:,} blocks, {at.size:,} entries, after {seconds:.1f} s; root "
+        f"{at.root}."
     )
     console.print("Next: `yakujo run` serves its clients again.")
 
@@ -218,9 +219,9 @@ def _lost(one: TableSalvageReport) -> str:
     if one.broken and not one.lost_rows:
         said.append(f"{one.broken:,} that cannot be read")
     if one.gaps:
-        said.append(f"the contents of {one.gaps} places")
+        said.append(f"{one.gaps} unreadable ranges")
     if one.may_lack_newest:
-        said.append("perhaps the newest")
+        said.append("perhaps the newest rows")
     return "; ".join(said)
 
 

@@ -151,7 +151,7 @@ def sign(
     """Sign a rule change that the page has prepared. It needs no node and no network.
 
     The command prints all rules and the changes, and at a terminal asks before it writes the signed file.
-    Upload that file on the page, or give it to your SP for `yakujo submit`.
+    Upload that file on the page, or give it to your provider for `yakujo submit`.
     """
     found = read_signing_request(request)
     signed = sign_request(load_identity(identity, read_secret(passphrase_file)), found)
@@ -159,7 +159,7 @@ def sign(
     console = make_console()
     _print_rules(document)
     if found.replaced is not None:
-        console.print("\nChanges from the current rules, as your SP has them:")
+        console.print("\nChanges from the current rules, as your provider has them:")
         _print_differences(diff_rules(found.replaced, document))
     if sys.stdin.isatty():
         typer.confirm(f"Sign these rules as {found.institution}?", abort=True, err=True)
@@ -172,7 +172,7 @@ def sign(
 
 def _print_rules(document: RulesDocument) -> None:
     console = make_console()
-    console.print(f"broker {document.broker}, investor {document.investor}")
+    console.print(f"broker {document.broker}, asset manager {document.investor}")
     console.print(f"version {document.version}, for trades from {document.from_trade_date} on")
     console.print(build_rules_table(describe_document(document).rules))
 

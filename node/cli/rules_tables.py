@@ -20,7 +20,7 @@ _WHOLE_NUMBER = re.compile(r"(?<![\d.])\d{4,}")
 def build_rules_table(rules: Sequence[RuleDescription]) -> Table:
     """Build a table of all rules, marking those that are defaults."""
     table = Table(box=None, pad_edge=False)
-    for name in ("rule", "what holds", ""):
+    for name in ("rule", "setting", ""):
         table.add_column(name, overflow="fold")
     for rule in group_compare_rules(rules):
         table.add_row(

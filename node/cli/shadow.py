@@ -84,7 +84,9 @@ def init(
     """
     clients = create_shadow(folder, load_node_settings(of), client or (), port, plan)
     console = make_console()
-    console.print(f"Made {folder}, in a network of its own. It answers nobody. Next:", soft_wrap=True)
+    console.print(
+        f"Made {folder}, in a network of its own. It sends nothing to clients. Next:", soft_wrap=True
+    )
     console.print(f"  yakujo run {folder}", soft_wrap=True)
     for one in clients:
         console.print(f"  {one.name}: {one.link.description}", soft_wrap=True)

@@ -17,11 +17,11 @@ def print_shadow_report(console: Console, found: ShadowReport) -> None:
     figured = ([str(value) for value in one.model_dump().values()] for one in found.clients)
     console.print(build_plain_table(figures, figured))
     if found.differences:
-        console.print("\nBoth answer, and not alike:")
+        console.print("\nThe two systems answer differently:")
         rows = [_difference(one) for one in found.differences]
         console.print(build_plain_table(_DIFFERENCES, map(_unrepeated, rows, [(), *rows])))
     if found.alone:
-        console.print("\nOne system alone answers:")
+        console.print("\nOnly one system answers:")
         console.print(build_plain_table(_ALONE, map(_lone, found.alone)))
     for one in found.unread:
         fault = f"{one.files} files of the {one.system} system cannot be read"

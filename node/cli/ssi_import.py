@@ -30,14 +30,16 @@ def propose_details(
         raise SetupError(f"{file}, {error}") from error
     with open_reader(settings) as view:
         if institution not in view.register.now.served_by(view.settings.sp):
-            raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
+            raise SetupError(
+                f"{settings.sp} does not act for {institution}: run this at one of that firm's providers"
+            )
         has_chain = any(one.has_chain for one in details)
         if has_chain and not supports_chains(view.connection, view.register, institution):
-            text = "a chain needs matching/6, in force and installed at all the firm's SPs"
+            text = "a settlement chain needs matching/6, in force and installed at all the firm's providers"
             raise SetupError(f"{file}: {text}: until then, state one agent and one account")
         if unknown := SsiFunds(view.register, institution).list_unknown(details):
             make_console(stderr=True).print(
-                f"warning: nobody can approve this until these are codes of funds: {', '.join(unknown)}"
+                f"warning: nobody can approve this until these fund codes exist: {', '.join(unknown)}"
             )
         name, full_name = _identify(settings, institution, person)
         parts = [details[first : first + DETAILS_MAX] for first in range(0, len(details), DETAILS_MAX)]
@@ -64,7 +66,7 @@ def _identify(settings: NodeSettings, institution: str, typed: str) -> tuple[str
         return found[0]
     matches = "several people" if found else "nobody"
     make_console(stderr=True).print(
-        f'warning: --person "{typed}" matches {matches} of {institution} in `yakujo page people`. If the name'
-        " is misspelt, the proposer can approve this alone: have it turned down, and propose it again"
+        f'warning: --person "{typed}" matches {matches} of {institution} in `yakujo page people`. If the '
+        "name is misspelt, the proposer can approve this alone: have it rejected, and propose it again"
     )
     return typed, typed

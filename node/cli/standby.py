@@ -69,7 +69,7 @@ def standby(
     until it takes over. Exit code 1: the backup is invalid; delete the folder, and take another backup.
     """
     if not HOST_NAME.fullmatch(host):
-        raise SettingsError("--host: write up to 24 small letters, digits and -, such as osaka")
+        raise SettingsError("--host: write up to 24 lower-case letters, digits and -, such as osaka")
     own = StandbySettings(host=host, primary=primary, takeover_after_seconds=takeover_after)
     vault = _opened(target, key, passphrase_file)
     _check_name(vault, own)
@@ -105,10 +105,10 @@ def _print(report: StandbySetupReport) -> None:
 
 
 def takeover(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
-    """Make this running standby its member's active host, whether the other host is dead or alive.
+    """Make this running standby its member's active host, whether the other host is down or running.
 
     From the takeover on, no block of the other host counts. This host starts to serve clients once that
     host's lease has expired, within 17 seconds. If the other host runs or returns, it becomes the standby. To
-    fail back, run the command there. Exit code 1: the takeover is refused, or not yet on the ledger.
+    fail back, run the command there. Exit code 1: the takeover is rejected, or not yet on the ledger.
     """
     run_operator_order(folder, OperatorCommand(word=TAKE_OVER), as_json=as_json)

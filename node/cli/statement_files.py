@@ -32,8 +32,8 @@ def save_statement(
         make_console().print("Give it to any member, for `yakujo submit`.")
     else:
         make_console().print(
-            f"{beside} has the document in clear. Give both to an SP of the institution, for `yakujo submit"
-            f" {path.name} --document {beside.name}`.",
+            f"{beside} has the document unencrypted. Give both to a provider of the firm, for `yakujo "
+            f"submit {path.name} --document {beside.name}`.",
             soft_wrap=True,
         )
 
@@ -47,7 +47,7 @@ def save_statements(statements: Sequence[InstitutionAct], output: Path | None) -
     path = _path(first, output)
     write_statements(path, statements)
     make_console().print(
-        f"{path}: the list takes {len(statements)} statements, numbers {first.number} to {last.number}",
+        f"{path}: the list needs {len(statements)} statements, numbers {first.number} to {last.number}",
         soft_wrap=True,
     )
     make_console().print("Give it to any member, for `yakujo submit`.")

@@ -35,8 +35,8 @@ Institution = Annotated[
     str | None,
     typer.Option(
         metavar="LEI",
-        help="Count only this institution's relationships, with a scorecard for each counterparty. "
-        "This node's SP must act for it.",
+        help="Count only this firm's relationships, with a scorecard for each counterparty. This node's "
+        "provider must act for it.",
         show_default=False,
     ),
 ]

@@ -17,8 +17,8 @@ _OF_TRADES = (
     "share", "median", "p95",
 )  # fmt: skip
 _OF_MESSAGES = (
-    "mismatches", "amended before match", "amended after match", "cancellations", "changes asked",
-    "changes consented", "changes refused", "changes taken back", "messages refused",
+    "mismatches", "amended before match", "amended after match", "cancellations", "changes requested",
+    "changes accepted", "changes rejected", "changes withdrawn", "messages rejected",
 )  # fmt: skip
 
 
@@ -38,10 +38,15 @@ def _ledger(view: StoreReader, found: FiguresReport) -> Iterator[tuple[str, str]
     time = found.time.astimezone(ZoneInfo(found.time_zone)) if found.time else "before the first entry"
     yield "ledger", f"up to position {found.position}, {time}"
     yield "root", found.root
-    yield "contracts", ", ".join(found.contracts) or "nobody has sent anything"
-    clock = f"{found.time_zone}, or the clock of its market" if view.register.now.markets else found.time_zone
+    yield "matching", ", ".join(found.contracts) or "none used yet"
+    clock = (
+        f"{found.time_zone}, or the market's own time zone" if view.register.now.markets else found.time_zone
+    )
     yield "on time", f"on the trade date by {found.by}, {clock}"
-    yield "of", view.name_of(found.institution) if found.institution else "all that this node can read"
+    yield (
+        "covers",
+        view.name_of(found.institution) if found.institution else "all trades that this node can read",
+    )
 
 
 def _print_figures(console: Console, found: FiguresReport, view: StoreReader) -> None:
@@ -97,22 +102,24 @@ def _print_reasons(console: Console, found: FiguresReport, view: StoreReader) ->
         (of(f), f.place, f.field, f.mismatches, f.ended_by_broker, f.ended_by_investor, f.dissolved, f.open)
         for f in found.fields
     ]
-    ended = ("mismatches", "ended by broker", "ended by investor", "dissolved", "open")
+    ended = ("mismatches", "resolved by broker", "resolved by asset manager", "dissolved", "open")
     _print(console, ("relationship", "place", "field", *ended), fields, text=3)
     causes = [(of(c), c.field, c.kind, c.parts_at, c.trades) for c in found.causes]
-    _print(console, ("relationship", "cause", "kind", "parts at", "trades"), causes, text=4)
+    _print(console, ("relationship", "cause", "kind", "differs at", "trades"), causes, text=4)
     worst = sorted(found.funds, key=lambda fund: (-fund.mismatches, -fund.open))[:FUNDS_SHOWN_MAX]
     funds = [(view.name_of(f.investor), f"{f.scheme} {f.account}", *_of_fund(f)) for f in worst]
     _print(
         console,
-        ("investor", "fund", "exactly", "tolerance", "calculated", "open", "mismatches"),
+        ("asset manager", "fund", "exactly", "tolerance", "calculated", "open", "mismatches"),
         funds,
         text=2,
     )
     if len(found.funds) > len(worst):
-        console.print(f"the {len(worst)} funds with most mismatches of {len(found.funds)}: all with --csv")
+        console.print(
+            f"showing the {len(worst)} of {len(found.funds)} funds with the most mismatches: --csv has all"
+        )
     rules = [(of(r), r.author or "no side", r.rule, r.messages) for r in found.rules]
-    _print(console, ("relationship", "author", "refused for", "messages"), rules, text=3)
+    _print(console, ("relationship", "author", "rejected for", "messages"), rules, text=3)
 
 
 def _of_fund(fund: FundFigures) -> Iterator[int]:
@@ -134,7 +141,7 @@ def _print_card(console: Console, card: Card, view: StoreReader) -> None:
     rows += [("all", "", card.mismatches, card.ended_by_counterparty, card.ended_by_institution)]
     _print(
         console,
-        ("place", "field", "mismatches", f"ended by {name}", "ended by the institution"),
+        ("place", "field", "mismatches", f"resolved by {name}", "resolved by the firm"),
         rows,
         text=2,
     )
@@ -149,8 +156,8 @@ def _print_verification(console: Console, found: FiguresReport) -> None:
     for sentence in (*verification.differing, *verification.findings):
         console.print(f"! {sentence}", style="bold red", soft_wrap=True)
     same = "the stored outcomes give the same numbers"
-    other = f"the store differs from what the ledger gives: {verification.found} findings, see `yakujo audit`"
-    console.print(f"matching repeated: {same if verification.same else other}", soft_wrap=True)
+    other = f"the store differs from the ledger: {verification.found} findings, see `yakujo audit`"
+    console.print(f"matching replayed: {same if verification.same else other}", soft_wrap=True)
 
 
 def _print(console: Console, columns: Sequence[str], rows: Sequence[Row], text: int = 1) -> None:

@@ -24,7 +24,7 @@ def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
     Lines that begin with ! need your attention. The node need not be running. Exit code 0: healthy. 1:
     something needs your attention. 2: there is no such node, or its node.toml is invalid. 3: the node runs
-    but matches nothing, because it lacks the matching version (contract) that the output names.
+    but matches nothing, because it lacks the matching version that the output names.
     """
     settings, unreadable = load_valid_settings(folder / NODE_FILE)
     with open_reader(settings) as view:
@@ -49,7 +49,9 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
     for queue in found.deliveries:
         since = f"since {clock.at(queue.oldest)}" if queue.oldest else "for you (alarm `in doubt`)"
         waits = f", {queue.waiting} waiting {since}" if queue.waiting else ""
-        held = f", {queue.held_back} kept back: it hears through another provider" if queue.held_back else ""
+        held = (
+            f", {queue.held_back} not sent: another provider answers this client" if queue.held_back else ""
+        )
         console.print(f"client {queue.client}: {queue.delivered} delivered{held}{waits}")
     _print_intake(console, found, clock)
     for session in found.sessions:
@@ -63,10 +65,10 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
         times = f", {refused.times} times" if refused.times > 1 else ""
         whose = f"of {refused.client}, " if refused.client else ""
         console.print(
-            f"logon refused, {whose}{refused.peer}, {clock.at(refused.at)}{times}: {refused.reason}"
+            f"logon rejected, {whose}{refused.peer}, {clock.at(refused.at)}{times}: {refused.reason}"
         )
     for operated in found.operated:
-        console.print(f"{clock.at(operated.at)} done for an operator: {operated.text}")
+        console.print(f"{clock.at(operated.at)} operator command: {operated.text}")
     for vote in found.votes:
         console.print(f"open vote {vote}. `yakujo approve` votes for it", soft_wrap=True)
     for finding in found.findings:
@@ -88,7 +90,7 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
         *(found.host.lines if found.host else ()),
         ("processes", _processes(found)),
         ("network", found.network),
-        ("times", f"by the clock of {clock.time_zone}"),
+        ("times", f"in {clock.time_zone}"),
         ("ledger", f"{found.sequence} blocks, {found.size} entries{last}{passed}"),
         ("root", found.root),
         ("ledger time", _time(found, clock)),
@@ -126,7 +128,7 @@ def _forecast(disk: DiskStatus) -> str:
     if disk.growth_bytes_per_day is None:
         return "none until the node has run for a day"
     if disk.days_left is None:
-        return "the use of the disk has not grown"
+        return "disk usage has not grown"
     days = "day" if disk.days_left == 1 else "days"
     return f"grows by {_size(disk.growth_bytes_per_day)} a day, {disk.days_left:,} {days} left"
 
@@ -177,7 +179,7 @@ def _archived(days: ArchivedDaysStatus) -> str:
         return (
             "off: see [old_days]"
             if after is None
-            else f"none yet: days move out after {format_count(after, 'day')}"
+            else f"none yet: days are archived after {format_count(after, 'day')}"
         )
     span = days.first if days.days == 1 else f"{days.first} to {days.last}"
     stopped = "; off now" if days.after_days is None else ""
@@ -186,7 +188,7 @@ def _archived(days: ArchivedDaysStatus) -> str:
 
 def _print_intake(console: Console, found: NodeStatus, clock: MarketClock) -> None:
     for file in found.files:
-        console.print(f"file {file.name} of {file.client}: {file.stored:,} of {file.rows:,} rows taken")
+        console.print(f"file {file.name} of {file.client}: {file.stored:,} of {file.rows:,} rows stored")
     for code in found.unknown_codes:
         waiting = f"{code.count:,} of {', '.join(code.clients)} waiting until {clock.at(code.deadline)}"
         console.print(f"unknown {code.kind} {code.code}: {waiting}", markup=False)

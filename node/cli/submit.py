@@ -16,7 +16,7 @@ from node.operations.governance.statements import read_opening, read_statements
 
 def submit(
     file: Annotated[
-        Path, typer.Argument(metavar="FILE", help="The institution's signed statement.", show_default=False)
+        Path, typer.Argument(metavar="FILE", help="The firm's signed statement.", show_default=False)
     ],
     folder: Folder = HERE,
     *,
@@ -34,9 +34,9 @@ def submit(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Put an institution's signed statement on the ledger. It may concern any SP.
+    """Put a firm's signed statement on the ledger. It may concern any provider.
 
-    Any member can submit it: the institution's signature counts, not the member's. Exit code 1: the statement
+    Any member can submit it: the firm's signature counts, not the member's. Exit code 1: the statement
     does not count, or is not on the ledger yet.
     """
     settings, signed = load_node_settings(folder), read_signed_rules(file)

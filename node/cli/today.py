@@ -36,7 +36,7 @@ WIDTH_MAX = 80
 Institution = Annotated[
     str | None,
     typer.Option(
-        metavar="NAME", help="Only this institution, by name or LEI. By default all that the SP serves."
+        metavar="NAME", help="Only this firm, by name or LEI. By default all that the provider serves."
     ),
 ]
 Japanese = Annotated[
@@ -65,7 +65,7 @@ def today(
     japanese: Japanese = None,
     as_json: AsJson = False,
 ) -> None:
-    """Show how many trades are open, why, and who must act, from each institution's side.
+    """Show how many trades are open, why, and who must act, from each firm's side.
 
     Trades with the same break are grouped. `yakujo why` explains a single one.
     """
@@ -88,7 +88,7 @@ def today(
         return
     console = make_narrow_console()
     if not found:
-        console.print("this SP serves no institution")
+        console.print("this provider serves no firm")
     for number, (one, before) in enumerate(zip(found, earlier, strict=True)):
         console.print("\n" if number else "", end="")
         _print(console, one, clock, before[0].trade_date if before else None, language)
@@ -124,7 +124,7 @@ def list_served_leis(view: StoreReader, name: str | None) -> list[str]:
     chosen = [lei for lei in leis if name.casefold() in map(str.casefold, (lei, *known[lei].names))]
     if not chosen:
         names = ", ".join(known[lei].name for lei in leis) or "none"
-        raise SettingsError(f"this SP does not serve {name}: it serves {names}")
+        raise SettingsError(f"this provider does not serve {name}: it serves {names}")
     return chosen
 
 

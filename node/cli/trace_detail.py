@@ -42,7 +42,7 @@ CONTRACT_CHARACTERS = 27  # its name and enough of the digest to tell versions a
 
 def print_trace(console: Console, found: Trace, clock: MarketClock, *, in_full: bool) -> None:
     """Print a whole trace. in_full: show canonical messages verbatim instead of summarized."""
-    console.print(f"times by the clock of {clock.time_zone}", style="dim")
+    console.print(f"times are in {clock.time_zone}", style="dim")
     for number, said in enumerate(found.messages, start=1):
         console.print(Rule(f"{number}. {format_message_title(said)}", align="left"))
         _print_message(console, said, clock, in_full=in_full)
@@ -79,7 +79,7 @@ def _print_message(console: Console, said: TracedMessage, clock: MarketClock, *,
     for arrival in said.arrivals:
         _print_arrival(console, arrival, clock)
     if not said.arrivals:
-        console.print("arrived  at another service provider, which keeps the raw message")
+        console.print("arrived  at another provider, which keeps the raw message")
     if said.canonical is not None:
         _print_canonical(console, said.canonical, in_full=in_full)
     if said.place is not None:
@@ -89,7 +89,7 @@ def _print_message(console: Console, said: TracedMessage, clock: MarketClock, *,
         for words in place.corrected:
             console.print(f"corrected  {words}", soft_wrap=True)
     if said.entry is not None:
-        console.print(f"contract {said.entry.contract[:CONTRACT_CHARACTERS]}: {said.entry.kind}")
+        console.print(f"matching {said.entry.contract[:CONTRACT_CHARACTERS]}: {said.entry.kind}")
     for problem in said.entry.problems if isinstance(said.entry, Rejection) else ():
         was = f", was {problem.value!r}" if problem.value else ""
         console.print(f"         {problem.field}: {problem.text} ({problem.rule}{was})", style="red")
@@ -107,20 +107,20 @@ def _print_arrival(console: Console, raw: TracedArrival, clock: MarketClock) -> 
     _print_native(console, raw.text)
     for number, passed in enumerate(raw.passed_over[:PASSED_OVER_MAX]):
         was = f" (was: {passed.value})" if passed.value else ""
-        start = "passed over  " if number == 0 else " " * 13
+        start = "ignored  " if number == 0 else " " * INDENT
         console.print(f"{start}{passed.field}: {passed.text}{was}", style="yellow", soft_wrap=True)
     if len(raw.passed_over) > PASSED_OVER_MAX:
-        console.print(f"{' ' * 13}… and {len(raw.passed_over) - PASSED_OVER_MAX} more: --json has them")
+        console.print(f"{' ' * INDENT}… and {len(raw.passed_over) - PASSED_OVER_MAX} more: --json has them")
 
 
 def _print_canonical(console: Console, submission: Submission, *, in_full: bool) -> None:
     if in_full:
         tree = submission.model_dump(mode="json", exclude_none=True)
-        console.print("said")
+        console.print("parsed")
         console.print(Padding(Text(json.dumps(tree, indent=1, ensure_ascii=False)), (0, 0, 0, INDENT)))
         return
     for message in submission.messages:
-        console.print(f"said     {_kind_and_reference(message)}")
+        console.print(f"parsed   {_kind_and_reference(message)}")
         for line in describe_message(message):
             console.print(" " * INDENT + line)
 
@@ -192,7 +192,7 @@ def _print_delivery(console: Console, delivery: TracedDelivery, clock: MarketClo
         ready = clock.format_ready_since(delivery.queued, delivery.delivered)
         when = f"delivered {clock.at(delivery.delivered)}{ready}"
     elif delivery.held_back:
-        when = "kept back: the client hears through another provider"
+        when = "not sent: another provider answers this client"
     style = "red" if delivery.kind == "refusal" else "green" if delivery.delivered else "yellow"
     console.print(f"told     {delivery.client}: {delivery.kind} {delivery.status}, {when}", style=style)
     console.print(f"         {delivery.id}", style="dim", soft_wrap=True)

@@ -35,13 +35,13 @@ Event: TypeAlias = tuple[datetime, datetime, str]
 
 _DONE = {
     "note": "wrote a note",
-    "taken": "has the trade in hand",
-    "handed_back": "handed the trade back",
-    "reminder": "reminded the other side",
+    "taken": "took the assignment",
+    "handed_back": "ended the assignment",
+    "reminder": "reminded the counterparty",
 }
 _FATES = {
-    "held": "waits for its other parts, or for an unknown code",
-    "stored": "waits to be read",
+    "held": "waiting for its other parts, or for an unknown code",
+    "stored": "waiting to be read",
     "ordered": "on its way to the ledger, or not decided yet",
 }
 
@@ -71,7 +71,7 @@ def print_trace_summary(console: Console, found: Trace, refusals: Mapping[str, s
     for said in found.messages:
         if told := refusals.get(said.source):
             _print_lines(
-                console, [("refused", f"{format_message_title(said)}. {_describe_recipients(said)}: {told}")]
+                console, [("rejected", f"{format_message_title(said)}. {_describe_recipients(said)}: {told}")]
             )
         if said.place is not None and said.place.corrected:
             _print_lines(console, [("corrected", words) for words in said.place.corrected])
@@ -80,7 +80,7 @@ def print_trace_summary(console: Console, found: Trace, refusals: Mapping[str, s
 def _describe_recipients(said: TracedMessage) -> str:
     """Say who was informed of a rejection; custodians' formats have no rejection message."""
     is_told = any(one.kind == "refusal" for one in said.deliveries)
-    return "The client was told" if is_told else "The client gets no answer"
+    return "The client was notified" if is_told else "The client gets no answer"
 
 
 def _of_settlement(found: Trace, trade: str) -> Iterator[str]:
@@ -105,19 +105,19 @@ def format_settlement(one: FundSettlement) -> str:
 
 def print_timeline(console: Console, found: Trace, clock: MarketClock) -> None:
     """Print inbound messages, answers and user actions in time order, one per line."""
-    console.print(f"\nWhat came and went, by the clock of {clock.time_zone}:")
+    console.print(f"\nHistory (times are in {clock.time_zone}):")
     people = ((one.at, one.at, _of_person(one)) for one in found.people)
     course = sorted(
         chain((event for said in found.messages for event in _course(said, clock)), people), key=itemgetter(0)
     )
     if (more := len(course) - EVENTS_MAX) > 0:
-        console.print(f"and {more} lines before these")
+        console.print(f"and {more} earlier lines")
     _print_lines(console, [(clock.at(at), text) for _, at, text in course[-EVENTS_MAX:]])
     if any(one.passed_over for said in found.messages for one in said.arrivals):
         console.print("Some fields were not used: --full names them.", style="yellow")
     if any(one.lost for said in found.messages for one in said.deliveries):
-        console.print("Some answers could not say everything: --full names what is missing.", style="yellow")
-    console.print("--full shows each message and answer as it came and went.", style="dim")
+        console.print("Some answers could not hold all data: --full names what is missing.", style="yellow")
+    console.print("--full shows each message and answer as received or sent.", style="dim")
 
 
 def _course(said: TracedMessage, clock: MarketClock) -> Iterator[Event]:
@@ -143,8 +143,8 @@ def _course(said: TracedMessage, clock: MarketClock) -> Iterator[Event]:
 
 def _describe_undelivered(one: TracedDelivery) -> str:
     if one.held_back:
-        return ", kept back: the client hears through another provider"
-    return "" if one.delivered else ", waits for the client"
+        return ", not sent: another provider answers this client"
+    return "" if one.delivered else ", waiting for the client"
 
 
 def _of_person(one: UserActivity) -> str:
@@ -155,7 +155,7 @@ def _of_person(one: UserActivity) -> str:
 
 
 def _print_wait(console: Console, waits: ContractWait) -> None:
-    told = f"{waits.text}; {waits.submissions} submissions wait to be decided"
+    told = f"{waits.text}; {waits.submissions} submissions are waiting for matching"
     console.print(told, style="bold red", soft_wrap=True)
     if waits.contract is not None:
         console.print(f"needed: the release that has {waits.contract}", style="red", soft_wrap=True)
@@ -207,7 +207,7 @@ def _of_trade(row: TradeRow, told: Result | None, spoke: Container[str]) -> Iter
 
 
 def _of_partner(partner: Partner) -> str:
-    return f"{', '.join(partner.references)}, which fits in all but {difference_text(partner.apart)}"
+    return f"{', '.join(partner.references)}, which differs only in {difference_text(partner.apart)}"
 
 
 def _of_result(told: Result) -> Iterator[Line]:

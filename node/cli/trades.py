@@ -21,15 +21,15 @@ from node.reporting.inspection.trades import TradeRow, list_trades
 SHOWN_MAX = 2
 WIDEST = 10_000  # characters, for a table of unrestricted width
 IN_WORDS = {
-    TradeStatus.UNMATCHED: "the other side has sent nothing that fits",
+    TradeStatus.UNMATCHED: "the counterparty has sent no matching trade",
     TradeStatus.PENDING: "something is missing",
     TradeStatus.MISMATCHED: "figures differ",
     TradeStatus.DISQUALIFIED: "funds do not add up to the block",
     TradeStatus.MATCH_AGREED: "match agreed",
     TradeStatus.CANCELLED: "cancelled",
-    TradeStatus.CHANGE_REQUESTED: "one side asks for a change",
+    TradeStatus.CHANGE_REQUESTED: "one side requests a change",
     TradeStatus.CANCEL_AGREED: "cancelled by both sides",
-    TradeStatus.UNKNOWN: "unknown, because it rests on a day whose keys were destroyed",
+    TradeStatus.UNKNOWN: "unknown, because it depends on a day whose keys were destroyed",
 }
 MARKS = {
     TradeStatus.MATCH_AGREED: "green",
@@ -137,7 +137,7 @@ def build_trade_table(rows: list[TradeRow]) -> Table:
     table = Table(box=None, pad_edge=False)
     for name in ("trade", "status", "side", "security", "quantity", "price", "trade date", "funds", "broker"):
         table.add_column(name, justify="right" if name in {"quantity", "price", "funds"} else "left")
-    for name in ("investor", "differing", "references"):
+    for name in ("asset manager", "differing", "references"):
         table.add_column(name, overflow="fold")
     for row in rows:
         table.add_row(*_cells(row), style=MARKS.get(row.status))

@@ -33,7 +33,7 @@ def print_terms(found: TermsVerdict, clock: MarketClock) -> None:
 
 
 def _list_sides(found: TermsVerdict, clock: MarketClock) -> Iterator[tuple[str, str]]:
-    for role, side in (("broker", found.broker), ("investor", found.investor)):
+    for role, side in (("broker", found.broker), ("asset manager", found.investor)):
         entry = side.attestation
         when = f" at {clock.at(entry.block_time)} {clock.time_zone}" if entry.block_time else ""
         yield role, f"{side.name}, {side.lei}\nsigned by {entry.sp}{when}"
@@ -55,7 +55,7 @@ def _list_fields(*records: Canonical | None) -> Iterator[tuple[str, str]]:
         values = record.model_dump(mode="json", exclude_none=True, exclude={"account", "derived"})
         for name in record.model_fields:
             if text := _format(values.get(name, "")):
-                yield "investor's side" if name == "side" else name.replace("_", " "), text
+                yield "asset manager's side" if name == "side" else name.replace("_", " "), text
 
 
 def _format(value: Any) -> str:

@@ -147,7 +147,7 @@ def _print(found: Found, clock: MarketClock) -> None:
     console.print(table, soft_wrap=True)
     if isinstance(found, DisclosedVerdict):
         said = json.dumps(found.said, ensure_ascii=False, indent=2)
-        console.print(f"What it says, opened with its own key:\n{said}", soft_wrap=True)
+        console.print(f"The content, decrypted with the disclosed key:\n{said}", soft_wrap=True)
 
 
 def _sentence(found: ProofVerdict, clock: MarketClock) -> str:

@@ -13,7 +13,7 @@ from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMember
 from node.consortium.setup.cards import load_card, validate_sp_name
 
 Card = Annotated[
-    Path, typer.Argument(metavar="CARD", help="The SP's card, SP.member.toml.", show_default=False)
+    Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.", show_default=False)
 ]
 
 
@@ -25,12 +25,12 @@ def admit(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Vote to admit an SP as a member.
+    """Vote to admit a provider as a member.
 
     It becomes a member once more than half of the members have voted for the same card. Compare the card's
-    fingerprint with the SP over another channel. Exit code 1: the vote does not count, or is not on the
-    ledger yet. With a card from `yakujo join`, the command adds the SP's address to `routes` and reloads the
-    settings, and casts the deciding vote only once the SP's node has caught up.
+    fingerprint with the provider over another channel. Exit code 1: the vote does not count, or is not on the
+    ledger yet. With a card from `yakujo join`, the command adds the provider's address to `routes` and
+    reloads the settings, and casts the deciding vote only once the provider's node has caught up.
     """
     candidate = load_card(card)
     act = AdmitMember(member=candidate.member)
@@ -52,8 +52,8 @@ def remove(
     """Vote to remove a member.
 
     Once more than half of the members have voted for it, the nodes skip its blocks and its delegations end.
-    Before a node votes against its own SP, the command asks for confirmation if run at a terminal. Exit code
-    1: the vote does not count, or is not on the ledger yet.
+    Before a node votes against its own provider, the command asks for confirmation if run at a terminal. Exit
+    code 1: the vote does not count, or is not on the ledger yet.
     """
     act = RemoveMember(sp=validate_sp_name(sp))
     submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)

@@ -60,7 +60,7 @@ def why(
 ) -> None:
     """Explain why a trade is open, with both sides' figures, who must act, and how.
 
-    `yakujo trace` shows its full history. Exit code 2: no institution of this SP has a trade with this
+    `yakujo trace` shows its full history. Exit code 2: no firm of this provider has a trade with this
     reference.
     """
     language = terminal_language(japanese=japanese)
@@ -97,7 +97,7 @@ def explain_unknown_reference(view: StoreReader, institutions: Sequence[str], na
     beginning = f"no trade has the reference or id {name!r}"
     if meant:
         return f"{beginning}: did you mean {' or '.join(list(meant)[:MEANT_MAX])}?"
-    return f"{beginning}: `yakujo trace` says what has become of the message, if it came here"
+    return f"{beginning}: `yakujo trace` shows the message's status, if this node received it"
 
 
 def _print(console: Console, one: TradeExplanation, folder: Path, language: str) -> None:
@@ -125,7 +125,8 @@ def _print_rows(found: Sequence[TradeExplanation]) -> None:
     ready = [each for one in found for each in one.rows]
     if not ready:
         text = (
-            "no rows can be made for it: correct it in your own system, as `yakujo why` without --rows says"
+            "no corrected rows can be generated for this trade: correct it in your own system, as `yakujo "
+            "why` without --rows explains"
         )
         raise TraceNotFoundError(text)
     for each in ready:

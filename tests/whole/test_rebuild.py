@@ -132,7 +132,7 @@ def agree(folders: list[Path], file: Path) -> None:
     ):
         refused = yakujo("rebuild", folders[0], step, path)
         assert (refused.returncode, text in refused.stderr) == (2, True), refused.stderr
-    assert "Next, at every node: enough have signed." in done("rebuild", folders[0], "--sign", file)
+    assert "Enough members have signed. Next, at every node:" in done("rebuild", folders[0], "--sign", file)
 
 
 def lose(*folders: Path) -> None:

@@ -53,7 +53,10 @@ class ClientDraft:
         return "\n".join(self._lines()) + "\n"
 
     def _lines(self) -> Iterator[str]:
-        yield "# Proposed by `yakujo fix learn`. Behind each line: how sure it is, and where the log says it."
+        yield (
+            "# Proposed by `yakujo fix learn`. Each comment gives the confidence, and the evidence in the "
+            "log."
+        )
         for table, values in self.settings.items():
             if values:
                 yield f"\n[{table}]" if table else ""
@@ -68,13 +71,13 @@ def draft_client_file(parties: LogParties, heard: Sequence[RecordedHeader]) -> C
     example = _example(heard, parties)
     draft = ClientDraft()
     name = re.sub(r"[^a-z0-9._-]+", "-", parties.client.lower()).strip("-._") or "client"
-    draft.put("", "name", name, InferenceConfidence.GUESS, "any name does")
+    draft.put("", "name", name, InferenceConfidence.GUESS, "any name will do")
     draft.put(
         "",
         "institution",
         _UNKNOWN,
         InferenceConfidence.GUESS,
-        "the LEI that the client speaks for: the log has none",
+        "the LEI that the client sends for: the log has none",
     )
     draft.put("", "format", "fix", InferenceConfidence.CERTAIN)
     draft.put(
@@ -106,7 +109,7 @@ def _put_messages(
     for kind, mapping in example.copies.items():
         line = came.get(mapping.partition(".")[0])
         sure, why = (
-            (InferenceConfidence.LIKELY, f"it receives such, line {line}")
+            (InferenceConfidence.LIKELY, f"the client receives these, line {line}")
             if line
             else (InferenceConfidence.GUESS, "usual")
         )
@@ -134,7 +137,7 @@ def _put_link(draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedH
         InferenceConfidence.CERTAIN,
         f"line {heard[0].recorded.line}",
     )
-    why = "what the client calls the other side today, so it need not change" if parties.other else ""
+    why = "the client's current TargetCompID, so it need not change" if parties.other else ""
     draft.put("link", "sender_comp_id", parties.other, InferenceConfidence.CERTAIN, why)
     draft.put(
         "link",
@@ -154,7 +157,9 @@ def _put_link(draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedH
     plain = [one for one in restarts if one.value("141") != "Y"]
     if len(plain) > 1:
         lines = f"lines {plain[0].recorded.line} and {plain[1].recorded.line}"
-        why = f"its numbers restart, {lines}; start_time and end_time instead, if that is once a day"
+        why = (
+            f"sequence numbers are reset, {lines}; use start_time and end_time instead, if that is once a day"
+        )
         draft.put("link", "reset_on", ["logon"], InferenceConfidence.LIKELY, why)
     login = next((one for one in logons if one.value("553")), None)
     if login is not None:
@@ -184,7 +189,7 @@ def _example(heard: Sequence[RecordedHeader], parties: LogParties) -> ClientSett
     if begin not in versions:
         known = ", ".join(sorted(versions))
         raise UnsupportedFixVersionError(
-            f"the log has {begin}, and the node speaks {known}: ask the client for one of them"
+            f"the log has {begin}, but the node supports {known}: ask the client for one of them"
         )
     alike = [c for c in found if isinstance(c.link, FixLinkSettings) and c.link.begin_string == begin]
     return next((c for c in alike if set(TYPES[parties.role]) & c.reads.keys()), versions[begin])

@@ -96,8 +96,8 @@ def load_fix_client(settings: NodeSettings, name: str) -> FixClient:
     speaking = {c.name: c for c in settings.clients if isinstance(c.format, FixSettings)}
     if name not in speaking:
         named = next((client for client in settings.clients if client.name == name), None)
-        fault = f"speaks {named.format.kind}, not FIX" if named else "is no client of this node"
-        others = f"clients with FIX are {', '.join(speaking)}" if speaking else "no client here speaks FIX"
+        fault = f"uses {named.format.kind}, not FIX" if named else "is not a client of this node"
+        others = f"clients with FIX are {', '.join(speaking)}" if speaking else "no client here uses FIX"
         raise NoFixClientError(f"{name} {fault}: {others}")
     found = speaking[name]
     try:

@@ -69,7 +69,7 @@ def _own_tags(kind: str, found: Evidence, dictionary: FixDictionary) -> Iterator
         if int(tag) >= USER_DEFINED_FIRST and tag not in dictionary.names:
             kinds = {_kind_of(value) for value in seen.values}
             shape = f", {kinds.pop()}" if len(kinds) == 1 else ""
-            text = f"{kind} has {place}{shape}: {_examples(seen)}; passed over unless a mapping reads it"
+            text = f"{kind} has {place}{shape}: {_examples(seen)}; ignored unless a mapping reads it"
             yield FixConvention(
                 what="user-defined tag", text=text, sure=InferenceConfidence.CERTAIN, line=seen.line
             )

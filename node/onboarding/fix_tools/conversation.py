@@ -61,7 +61,9 @@ class _Script:
         if self._other is Role.INVESTOR:
             yield self._scene(f"The client corrects it. {mistake}")
             self._send_counterparty_side()
-            yield self._scene("The asset manager has other figures, and both sides hear the difference")
+            yield self._scene(
+                "The asset manager has different figures, and both sides are notified of the difference"
+            )
         else:
             yield self._scene(f"The client corrects it. {mistake}, unlike the broker")
         for example in self._own("REF-2", replaces="REF-1"):

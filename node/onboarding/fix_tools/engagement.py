@@ -173,10 +173,12 @@ class _Rules:
         found = {name: [f"answers {', '.join(natives)}"] for name, natives in answered.items()}
         for name in found:
             if "calculation" in self._client.mapping(name).where:
-                found[name] = [f"{found[name][0]}: what the agreed rules make of the trade"]
+                found[name] = [f"{found[name][0]}: the amounts calculated under the agreed rules"]
         for kind, name in self._client.settings.copies.items():
             found.setdefault(name, []).append(f"tells you {_COPIED.get(kind, kind.value.replace('_', ' '))}")
-        found.setdefault(self._client.format.last_refusal, []).append("rejects what no other answer fits")
+        found.setdefault(self._client.format.last_refusal, []).append(
+            "rejects a message for which there is no specific answer"
+        )
         return found
 
     def _tags(
@@ -226,7 +228,7 @@ def _meaning(code: str, meanings: Iterable[str], standard: Mapping[str, str]) ->
 _COPIED = {
     Kind.EXECUTION_NOTICE: "the broker's block trade",
     Kind.CONFIRMATION: "the broker's figures",
-    Kind.ALLOCATION_INSTRUCTION: "the asset manager's split by fund",
+    Kind.ALLOCATION_INSTRUCTION: "the asset manager's allocation by fund",
     Kind.INVESTOR_CALCULATION: "the asset manager's figures",
     Kind.AFFIRMATION: "that the asset manager affirms",
 }

@@ -25,7 +25,7 @@ def render_engagement(rules: RulesOfEngagement, dictionaries: Sequence[str]) -> 
 
 _LEGEND = """\
 Each message has variants. The column "needed" says in which of them we need the tag. "FIX" marks a tag that
-the standard asks for and that we do without. We pass over tags that stand in no table. An arrow marks tags of
+the standard requires but we do not. We ignore tags that are not in these tables. An arrow marks tags of
 a group.
 """
 
@@ -44,7 +44,7 @@ def _session(rules: RulesOfEngagement) -> Iterator[str]:
 
 
 def _parties(rules: RulesOfEngagement) -> Iterator[str]:
-    yield "## Who is who\n"
+    yield "## Parties\n"
     rows = ((one.name, one.role, one.lei, one.bic, ", ".join(one.codes)) for one in rules.parties)
     yield _table(("", "role", "LEI", "BIC", "codes"), rows)
 
@@ -53,7 +53,7 @@ def _overview(rules: RulesOfEngagement) -> Iterator[str]:
     yield "## Messages\n"
     rows = [("you send", f"{m.type} {m.name}", "; ".join(m.variants)) for m in rules.sent]
     rows += [("you receive", f"{m.type} {m.name}", m.purpose) for m in rules.received]
-    yield _table(("", "message", "what for"), rows)
+    yield _table(("", "message", "purpose"), rows)
 
 
 def _sent(message: MessageRule) -> Iterator[str]:
@@ -71,7 +71,7 @@ def _received(message: MessageRule) -> Iterator[str]:
 
 
 def _conversation(rules: RulesOfEngagement) -> Iterator[str]:
-    yield "## One conversation\n"
+    yield "## A sample conversation\n"
     yield "`|` stands for the separator, hexadecimal 01. The figures are made up.\n"
     for number, scene in enumerate(rules.conversation, 1):
         yield f"### {number}. {scene.title}\n"

@@ -77,11 +77,11 @@ def analyze_log(
     if known is not None:
         draft.put("", "institution", known.lei, *_why(known, institution))
     elif institution:
-        draft.put("", "institution", institution, InferenceConfidence.CERTAIN, "as you say")
+        draft.put("", "institution", institution, InferenceConfidence.CERTAIN, "from the command line")
     for client in node.clients if node is not None else ():
         if isinstance(client.link, FixLinkSettings) and client.link.role == "acceptor":
-            draft.put("link", "host", client.link.host, InferenceConfidence.LIKELY, f"that of {client.name}")
-            draft.put("link", "port", client.link.port, InferenceConfidence.LIKELY, f"that of {client.name}")
+            draft.put("link", "host", client.link.host, InferenceConfidence.LIKELY, f"same as {client.name}")
+            draft.put("link", "port", client.link.port, InferenceConfidence.LIKELY, f"same as {client.name}")
     trial = _trial(draft, state if known else None, known.lei if known else _SOMEBODY[parties.role])
     refused = trial.refused(read)
     return FixLogAnalysis(
@@ -122,7 +122,7 @@ def _institution(
         return None
     if lei and lei not in network.by_lei:
         raise ClientNotInLogError(
-            f"{lei} is no institution of the node's network: see them with `yakujo members`"
+            f"{lei} is not a firm in the node's network: list the firms with `yakujo members`"
         )
     if lei:
         return network.by_lei[lei]
@@ -135,7 +135,7 @@ def _institution(
 
 def _why(known: Institution, given: str) -> tuple[InferenceConfidence, str]:
     return (
-        (InferenceConfidence.CERTAIN, "as you say")
+        (InferenceConfidence.CERTAIN, "from the command line")
         if given
         else (InferenceConfidence.LIKELY, f"{known.name}, by the parties in the log")
     )

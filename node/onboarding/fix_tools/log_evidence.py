@@ -101,7 +101,7 @@ def identify_parties(heard: Iterable[RecordedHeader], wanted: str = "") -> LogPa
         fault = f"{wanted} sends none" if wanted in senders else "nobody sends any"
         every = ", ".join(kind for types in TYPES.values() for kind in types)
         text = f"{fault} of {every}: give a log with trades, or another CompID with --sender"
-        raise ClientNotInLogError(f"{text} (there are {', '.join(sorted(senders))})")
+        raise ClientNotInLogError(f"{text} (the log has {', '.join(sorted(senders))})")
     (client, other, role), _ = said.most_common(1)[0]
     return LogParties(client, other, role, certain=len({sender for sender, _, _ in said}) == 1)
 

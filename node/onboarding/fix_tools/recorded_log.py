@@ -62,7 +62,7 @@ def read_fix_log(path: Path) -> RecordedLog:
     found = parse_fix_log(_plain(data, path))
     if not found.messages:
         text = (
-            "it has none from BeginString (8=FIX) to CheckSum (10)" if data else "it is empty, or over 1 GB"
+            "nothing runs from BeginString (8=FIX) to CheckSum (10)" if data else "it is empty, or over 1 GB"
         )
         raise LogFileError(f"{path} has no FIX message: {text}. Give a log of the client's engine")
     return found

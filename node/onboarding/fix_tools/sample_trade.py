@@ -140,14 +140,14 @@ def list_sample_submissions(deal: SampleTrade) -> Iterator[SampleSubmission]:
             answer = deal.message(kind, "REF-2", answers="REF-1", **{name: agrees})
             yield SampleSubmission(f"{label} {WORDS[kind]}", (answer,))
     request = deal.message(Kind.CALCULATION_REQUEST, "REF-2", about="REF-1")
-    yield SampleSubmission("asks what the agreed rules make of the trade", (request,))
+    yield SampleSubmission("requests the amounts calculated under the agreed rules", (request,))
 
 
 WORDS = {
     Kind.EXECUTION_NOTICE: "the block trade",
-    Kind.ALLOCATION_INSTRUCTION: "the split by fund",
+    Kind.ALLOCATION_INSTRUCTION: "the allocation by fund",
     Kind.BLOCK_RESPONSE: "the block trade",
-    Kind.ALLOCATION_RESPONSE: "the split by fund",
+    Kind.ALLOCATION_RESPONSE: "the allocation by fund",
     Kind.AFFIRMATION: "the broker's figures",
 }
 

@@ -53,7 +53,7 @@ def list_session_facts(speaking: FixClient) -> Iterator[SessionFact]:
 def _access(session: FixLinkSettings) -> Iterator[SessionFact]:
     """Yield the encryption and authentication settings."""
     if session.tls is None:
-        yield SessionFact(what="Encryption", text="none by us: use a leased line or a VPN")
+        yield SessionFact(what="Encryption", text="none on our side: use a leased line or a VPN")
     else:
         known = [f"SHA-256 {one}" for one in session.tls.client_sha256]
         known += [f"the name {session.tls.client_name}"] if session.tls.client_name else []
@@ -73,7 +73,7 @@ def _hours(session: FixLinkSettings) -> str:
     """Describe when the client can log on."""
     if session.start_time is None:
         return "always open"
-    closed = f", but for {', '.join(map(str, session.holidays))}" if session.holidays else ""
+    closed = f", except {', '.join(map(str, session.holidays))}" if session.holidays else ""
     days = ", ".join(day.capitalize() for day in session.days)
     return f"{session.start_time} to {session.end_time} {session.time_zone or 'UTC'}, on {days}{closed}"
 
@@ -82,7 +82,11 @@ def _numbers(session: FixLinkSettings) -> str:
     restarts = [f"at each {event}" for event in session.reset_on]
     if session.start_time:
         restarts.append("each time the session opens")
-    return f"restart at 1 {' and '.join(restarts)}" if restarts else "go on for ever; 141=Y restarts them"
+    return (
+        f"restart at 1 {' and '.join(restarts)}"
+        if restarts
+        else "never reset automatically; 141=Y resets them"
+    )
 
 
 def _others(session: FixLinkSettings) -> Iterator[SessionFact]:

@@ -50,7 +50,7 @@ def _describe_signatures(parts: Sequence[SignedPart], keys: Sequence[LauKey]) ->
         if not keys:
             yield f"{number}: {form}: NOT checked, as the client's file has no key under [format.alliance]"
         elif fitting:
-            yield f"{number}: {form}: right, by {fitting[0]}"
+            yield f"{number}: {form}: valid, signed with {fitting[0]}"
         else:
             faults += 1
             causes = diagnose_signature(part, keys) if faults <= DIAGNOSES_MAX else []
@@ -61,7 +61,7 @@ def _describe_content(client: Client, decoded: NativeMessage) -> tuple[bool, str
     """Return whether a message can be decoded, and what it is."""
     if (report := parse_report(client, decoded, "")) is not None:
         receipt = report.receipt
-        name = receipt.reference or receipt.network_reference or "a message that it does not name"
+        name = receipt.reference or receipt.network_reference or "an unidentified message"
         return True, f"report on {name}: {receipt.status}{f' ({receipt.code})' if receipt.code else ''}"
     faults = "; ".join(f"{problem.field}: {problem.text}" for problem in decoded.problems)
     return not faults, ": ".join(filter(None, (decoded.message or "unreadable", faults)))

@@ -137,7 +137,7 @@ def _fault(at: str, known: frozenset[str], inside: frozenset[str]) -> str:
         text = 'it may differ from row to row: move the rule into a [[group]] with at = "rows"'
         return f"{text}, or name the field under shared"
     meant = closest_match(at, known | inside)
-    return "the layout has no such field" + (f": write {meant}" if meant else ": name one that it has")
+    return "the layout has no such field" + (f": write {meant}" if meant else ": name one of its fields")
 
 
 def _answers(mapping: MappingFile, path: Path) -> Iterator[MappingDiagnostic]:

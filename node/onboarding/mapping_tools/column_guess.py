@@ -128,7 +128,7 @@ _BY_VALUE = (
     ("terms/instrument/isin", is_isin, "ISINs"),
     ("terms/side", lambda text: text.upper() in {*BUY, *SELL}, "codes for buy and sell"),
     (CURRENCY, lambda text: text in MINOR_UNITS, "currencies"),
-    ("terms/venue", lambda text: _MIC.fullmatch(text) is not None, "codes of markets"),
+    ("terms/venue", lambda text: _MIC.fullmatch(text) is not None, "market codes"),
     ("terms/trade_date", is_date, "dates"),
     ("terms/settlement_date", is_date, "dates"),
 )
@@ -147,7 +147,7 @@ def guess_columns(columns: Sequence[SampleColumn]) -> list[ColumnGuess]:
     for score, _, column, to in sorted(scored, key=lambda one: (-one[0], one[1])):
         if to not in found and column.place not in taken:
             is_sure = score >= _NAMED_WHOLLY
-            found[to] = ColumnGuess(column, to, "by its name" if is_sure else "its name is like it", is_sure)
+            found[to] = ColumnGuess(column, to, "by its name" if is_sure else "its name is similar", is_sure)
             taken.add(column.place)
     for to, fits, what in _BY_VALUE:
         like = [c for c in columns if c.place not in taken and any(c.values) and "/" not in c.place]
@@ -158,7 +158,7 @@ def guess_columns(columns: Sequence[SampleColumn]) -> list[ColumnGuess]:
             found[to] = ColumnGuess(like[0], to, f"its values are {what}", fits is not is_date)
             taken.add(like[0].place)
     if ACTION not in found and (telling := next((c for c in columns if _cancels_some(c, taken)), None)):
-        found[ACTION] = ColumnGuess(telling, ACTION, "some of its values cancel", is_sure=False)
+        found[ACTION] = ColumnGuess(telling, ACTION, "some of its values mean a cancellation", is_sure=False)
         taken.add(telling.place)
     free = [c for c in columns if c.place not in taken and any(c.values) and _all(c, is_number)]
     free = [column for column in free if _may_be(column, _GROSS)]

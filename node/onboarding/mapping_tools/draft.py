@@ -65,8 +65,8 @@ _OTHER_DAY = re.compile(r"T(?!00:00(?::00(?:\.0+)?)?(?:Z|[+-])).*(?:Z|[+-]\d\d:?
 """A time with an offset, whose local date may differ. Midnight is taken as a plain date."""
 
 _JOINED = {
-    "continued_by": "the first row of a trade may say what holds for all of it",
-    "told_by_meaning": "rows without a number that are alike in group_by are one trade",
+    "continued_by": "these may be given once, in a trade's first row",
+    "told_by_meaning": "rows without a number that have equal values in group_by are one trade",
     "told_by_sign": "sales and purchases are never one trade",
 }
 """The comment for each layout setting that joins rows into trades."""
@@ -245,7 +245,7 @@ class MappingDraft:
 
     def _message_kind_lines(self) -> Iterator[str]:
         """Yield the [[says]] tables, which choose the message kind by the action column."""
-        yield f"# Whoever sends this is {'a broker' if self.role is Role.BROKER else 'an asset manager'}."
+        yield f"# The sender is {'a broker' if self.role is Role.BROKER else 'an asset manager'}."
         column = self._of(ACTION)
         when = {column.place: [*self._actions.new, *self._actions.amend]} if column else {}
         for kind in self._kinds():
@@ -293,10 +293,10 @@ class MappingDraft:
             yield self._guessed("reference", required=True)
         else:
             yield DraftRule(
-                {"at": "@raw", "to": "reference"}, "no field has one: a digest of the bytes stands for it"
+                {"at": "@raw", "to": "reference"}, "no field has one: a digest of the bytes is used instead"
             )
         yield from self._earlier()
-        yield DraftRule({"at": "@sender", "to": f"{own}/lei"}, "whom the client speaks for")
+        yield DraftRule({"at": "@sender", "to": f"{own}/lei"}, "the firm that the client sends for")
         yield self._party(other)
         order = "links[kind=client_order]/value"
         if self._of(order):
@@ -338,7 +338,7 @@ class MappingDraft:
                 self._used.add(fund.column.place)
                 settings = {"at": self._in_all(fund.column), "to": to, "convert": SUM, "required": True}
                 unsigned = {"unsigned": True} if fund.to in self._signs.unsigned else {}
-                return DraftRule(settings | unsigned, "that of all funds together")
+                return DraftRule(settings | unsigned, "the total of all funds")
             if self._joins:
                 self._found[to] = fund
         return self._guessed(to, convert=convert, required=True)
@@ -386,11 +386,11 @@ class MappingDraft:
         guess = self._found.get(FUND + "account/code") or self._found.get(FUND + "quantity")
         at = ROWS if self._joins else (guess.column.group if guess else "") or "@"
         if self.role is Role.INVESTOR:
-            yield DraftGroup(at, "allocations", "the split", list(self._shares()))
+            yield DraftGroup(at, "allocations", "the allocation", list(self._shares()))
         if self._has_figures:
             money = [*self._shares(), *self._money(at)]
             fees = [self._fee(to) for to in self._found if to.startswith(FUND + "fees[")]
-            yield DraftGroup(at, "funds", "the same funds with their money", money, groups=fees)
+            yield DraftGroup(at, "funds", "the same funds with their amounts", money, groups=fees)
 
     def _shares(self) -> Iterator[DraftRule]:
         yield self._guessed(FUND + "account/code", "account/code", required=True)
@@ -422,13 +422,13 @@ class MappingDraft:
         if self.unused:
             yield from (
                 "",
-                "# No rule uses these fields. Write one for each that says something of the trade:",
+                "# No rule uses these fields. Write one for each that affects the trade:",
             )
         yield from (
             f"# {format_toml(column.place)}: {format_examples(column.values)}" for column in self.unused
         )
         if notes := list(dict.fromkeys(self._sketch.notes))[:_NOTES_MAX]:
-            yield from ("", "# No rule can read this text, which stands outside the columns:")
+            yield from ("", "# No rule can read this text, which is outside the columns:")
         yield from (f"# {format_toml(shortened(note))}" for note in notes)
 
 

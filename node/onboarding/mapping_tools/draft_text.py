@@ -31,7 +31,7 @@ class DraftGroup:
 def render_undecided(entries: Sequence[str]) -> Iterator[str]:
     """Write the setting that keeps a draft from being used until a person has settled its entries."""
     if entries:
-        yield "undecided = [ # settle each entry, then delete it: until then the mapping cannot be used"
+        yield "undecided = [ # resolve each entry, then delete it: until then the mapping cannot be used"
         yield from (f"    {format_toml(entry)}," for entry in entries)
         yield "]"
 

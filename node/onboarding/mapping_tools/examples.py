@@ -129,7 +129,7 @@ def load_canonical(path: Path) -> Answer | Message:
     except ValidationError as error:
         fault = error.errors()[0]
         place = ".".join(map(str, fault["loc"]))
-        raise YakujoError(f"{path}: no canonical message or answer: {place}: {fault['msg']}") from error
+        raise YakujoError(f"{path}: not a canonical message or answer: {place}: {fault['msg']}") from error
     except ValueError as error:
         raise YakujoError(f"{path}: {error}") from error
 

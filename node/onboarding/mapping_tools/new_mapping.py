@@ -95,7 +95,7 @@ def _sketched(raw: bytes, rows: FieldSpecification) -> tuple[str, LayoutSketch]:
             raise SampleError(f"the client's list of fields: {error}: correct it") from error
         if sketch is not None:
             return form, sketch
-    text = "the sample is no table, has no records of one length, and is no document or message with trades"
+    text = "the sample is not a table, a fixed-width file, or a document or message with trades"
     raise SampleError(f"{text}: give another one; save workbooks as .xlsx without a password")
 
 
@@ -147,7 +147,7 @@ def _unused(fields: list[MappingTrialField]) -> Iterator[str]:
         if field.unused:
             unused.setdefault(_unnumbered(field.native), []).append(field.text)
     if unused:
-        yield "# No rule uses these fields. Write one for each that says something of the trade:"
+        yield "# No rule uses these fields. Write one for each that affects the trade:"
     yield from (f"# {format_toml(place)}: {format_examples(values)}" for place, values in unused.items())
 
 

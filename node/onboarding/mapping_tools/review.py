@@ -181,7 +181,9 @@ def _check_currency(statements: Collection[SampleHint], column: SampleColumn | N
 
 
 def _name_currency(code: str) -> str:
-    return {DOLLAR: "dollars of no country", PENCE: "pence", SEVERAL: "several currencies"}.get(code, code)
+    return {DOLLAR: "dollars without a country", PENCE: "pence", SEVERAL: "several currencies"}.get(
+        code, code
+    )
 
 
 def _check_units(one: SampleHint, price_converter: str) -> Iterator[str]:
@@ -191,7 +193,7 @@ def _check_units(one: SampleHint, price_converter: str) -> Iterator[str]:
         yield f"{one.where} gives figures in {unit}, and the node does not multiply: ask for whole figures"
     if hints.includes_tax and one.to not in (_NET, _TAX):
         yield (
-            f"{one.where} says that tax is included, and the node takes commission without tax: ask for "
+            f"{one.where} says that tax is included, and the node expects commission without tax: ask for "
             "commission and tax in separate columns"
         )
     is_read_as_percent = one.to == PRICE and one.is_in_name and price_converter == "percent_price"
@@ -274,9 +276,9 @@ def _check_cancellations(reading: DraftInterpretation) -> Iterator[str]:
     if action is not None and not action.is_sure:
         others = (value for value in action.column.values if value not in reading.cancels)
         yield (
-            f"{_quote(action.column.place)} is taken to say what a row "
-            f"does: {format_examples(reading.cancels)} "
-            f"cancels a trade, and other rows ({format_examples(others)}) are trades. Check each `when`"
+            f"{_quote(action.column.place)} is read as each row's action: "
+            f"{format_examples(reading.cancels)} cancels a trade, and other rows "
+            f"({format_examples(others)}) are trades. Check each `when`"
         )
     for column in reading.sketch.columns:
         read = reading.cancels if action is not None and action.column.place == column.place else ()
@@ -294,21 +296,24 @@ def _check_cancellations(reading: DraftInterpretation) -> Iterator[str]:
         marked = [one for one in values if find_status_word(one) or (is_status and not find_cancel_word(one))]
         if not all(map(is_ordinary_status, marked)):
             yield (
-                f"{_quote(column.place)} ({format_examples(marked)}) may say "
-                "that a row is no ordinary trade, and "
-                "no rule reads it: add a `when` to [[says]], or confirm that all such rows are trades"
+                f"{_quote(column.place)} ({format_examples(marked)}) may say that a row is not an ordinary "
+                "trade, and no rule reads it: add a `when` to [[says]], or confirm that all such rows are "
+                "trades"
             )
     for note in filter(find_cancel_word, reading.sketch.notes):
-        yield f"the text {_quote(note)} says {find_cancel_word(note)}: find out whether the trades stand"
+        yield (
+            f"the text {_quote(note)} says {find_cancel_word(note)}: find out whether the trades are still "
+            "valid"
+        )
 
 
 def _check_codes(columns: Mapping[str, SampleColumn]) -> Iterator[str]:
     side, reference = columns.get(SIDE), columns.get("reference")
     if side and not side.codes and any(side.values) and set(side.values) <= {"", "1", "2"}:
-        yield f"{_quote(side.place)} has numbers: 1 buys in FIX, but sells in Japan. Check `codes`"
+        yield f"{_quote(side.place)} has numbers: 1 means buy in FIX, but sell in Japan. Check `codes`"
     if reference and normalize_name(reference.name) in ROW_NUMBERS.split() and "1" in reference.values:
         yield (
-            f"{_quote(reference.place)} is taken for the trade number, and counts from 1: if each file does, "
+            f"{_quote(reference.place)} is read as the trade number, and counts from 1: if each file does, "
             "its trades get the numbers of earlier ones. Name another field for `reference`"
         )
 

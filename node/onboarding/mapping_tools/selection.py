@@ -100,7 +100,7 @@ def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
         path = folder / "clients" / f"{given}.toml"
         if not path.is_file():
             raise NoMappingError(
-                f"{given}: no client's file, and no client in {folder / 'clients'}: name one"
+                f"{given}: neither a client file nor a client in {folder / 'clients'}: name one"
             )
     client = load_client_settings(path)
     settings = client.whole_format

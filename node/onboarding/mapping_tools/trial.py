@@ -125,7 +125,7 @@ def apply_mapping(
     if not chosen.mapping.says:
         text = "it has no [[says]], so it only writes: name the mapping that reads this file"
         if chosen.mapping.custodian:
-            text = "it reads what a custodian says, which only a node can try that has instructed it"
+            text = "it reads a custodian's answers, which only the instructing node can process"
         raise NoMappingError(f"{chosen.name}: {text}")
     return read_native(chosen.mapping, parts, given or build_trial_context(chosen), complete)
 

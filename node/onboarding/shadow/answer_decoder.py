@@ -11,7 +11,7 @@ from node.pipeline.clients.client import Client
 
 ANSWER = "answer"
 _UNKNOWN = Problem(
-    field="message", rule=Rule.UNSUPPORTED, text="by its file the client gets no message of this type"
+    field="message", rule=Rule.UNSUPPORTED, text="the client's file has no mapping for this message type"
 )
 
 

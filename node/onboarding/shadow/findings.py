@@ -159,7 +159,7 @@ class ShadowFindings:
         status = told.fields[about.message].status(said[-1][0])
         explanation = _explained(told, (about, said))
         shown = (status, "") if system == "new" else ("", status)
-        cause = f"only the {system} one answers"
+        cause = f"only the {system} system answers"
         self._note(
             DifferenceRow(
                 client, about.reference, about.fund, about.message, "", "", cause, *shown, explanation

@@ -142,7 +142,7 @@ class _Copies:
         reason = error.strerror or str(error)
         if self._faults.get(path) != reason:
             self._faults[path] = reason
-            log.warning("a copy cannot be read", client=client, file=path, reason=reason)
+            log.warning("shadow_copy_unreadable", client=client, file=path, reason=reason)
 
 
 def _batch_files(files: Sequence[File], large: int) -> Iterator[list[File]]:

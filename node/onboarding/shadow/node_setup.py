@@ -38,7 +38,9 @@ def create_shadow(
     """
     if unknown := set(names) - {client.name for client in node.clients}:
         known = ", ".join(client.name for client in node.clients) or "none"
-        raise SettingsError(f"{', '.join(sorted(unknown))} is no client of this node: there are {known}")
+        raise SettingsError(
+            f"{', '.join(sorted(unknown))} is not a client of this node: its clients are {known}"
+        )
     chosen = [client for client in node.clients if not names or client.name in names]
     if not chosen:
         raise SettingsError("the node has no clients: add the file of one to its folder clients/")
@@ -99,7 +101,7 @@ def _plan(known: Mapping[str, Any], leis: Collection[str]) -> dict[str, Any]:
     """Build the shadow's plan from these institutions' master data. Raises SettingsError if unknown."""
     institutions = known.get("institutions", ())
     if strange := sorted(set(leis) - {one.get("lei") for one in institutions}):
-        raise SettingsError(f"{strange[0]} is not among the institutions: add it, or leave its client out")
+        raise SettingsError(f"{strange[0]} is not among the firms: add it, or leave its client out")
     relationships = [
         one for one in known.get("relationships", ()) if {one.get("broker"), one.get("investor")} & set(leis)
     ]

@@ -51,7 +51,7 @@ def list_message_files(folder: Path, takes: Callable[[str], bool]) -> list[Path]
     found = [path for path in every if takes(path.name)]
     if not found:
         fault = "has no files" if folder.is_dir() else "does not exist"
-        fault = f"has {len(every)} files, and none whose name the client's file takes" if every else fault
+        fault = f"has {len(every)} files, but none matches the client's file name pattern" if every else fault
         raise PastMessagesError(f"{folder} {fault}: give the folder with the client's past messages")
     return found
 

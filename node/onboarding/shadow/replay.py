@@ -94,7 +94,7 @@ def replay_messages(
     settings = next((client for client in node.clients if client.name == name), None)
     if settings is None:
         known = ", ".join(client.name for client in node.clients) or "none"
-        raise SettingsError(f"{name} is no client of this node: there are {known}")
+        raise SettingsError(f"{name} is not a client of this node: its clients are {known}")
     state = load_current_state(node)
     wanted = [settings, *([with_candidate(settings, candidate)] if candidate is not None else [])]
     clients = [build_client(one, state.now, node.provider_bic) for one in wanted]

@@ -43,7 +43,7 @@ def build_shadow_report(
     SettingsError, OldAnswersError.
     """
     if not view.network.shadow:
-        raise SettingsError("this node is no shadow: make one with `yakujo shadow init`")
+        raise SettingsError("this node is not a shadow: create one with `yakujo shadow init`")
     findings = ShadowFindings(note, without)
     period = int(since.timestamp() * 1_000_000), int(until.timestamp() * 1_000_000)
     for client in _clients(view, names):
@@ -56,7 +56,7 @@ def _clients(view: StoreReader, names: Collection[str]) -> Iterator[Client]:
     """Yield the clients with a native format; no other system uses the canonical layout."""
     settings = view.settings
     if unknown := set(names) - {client.name for client in settings.clients}:
-        raise SettingsError(f"{', '.join(sorted(unknown))} is no client of this shadow")
+        raise SettingsError(f"{', '.join(sorted(unknown))} is not a client of this shadow")
     for one in settings.clients:
         if not one.format.unmapped and (not names or one.name in names):
             yield build_client(one, view.register.now, settings.provider_bic)

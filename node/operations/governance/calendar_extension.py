@@ -14,10 +14,11 @@ from node.operations.governance.merger import Merger
 
 def build_extension(network: Network, name: str, year: int) -> SetCalendar:
     """Build the vote that adds the days up to the end of a year. Raises SetupError, CalendarDraftError."""
-    known = calendar_named(network.calendars, name)
+    known = calendar_named(network.calendars, name) or calendar_named(network.calendars, name.upper())
     if known is None:
         names = ", ".join(one.name for one in network.calendars) or "none"
         raise SetupError(f"the network has no calendar {name}: it has {names}. `yakujo apply` adds one")
+    name = known.name
     if known.last >= (last := date(year, 12, 31)):
         raise SetupError(f"calendar {name} already reaches {known.last}: for a later year, give --to")
     if not can_draft(name):

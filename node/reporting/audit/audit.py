@@ -158,7 +158,7 @@ class _Audit:
             "SELECT position, sp, size FROM checkpoint WHERE agrees = 0 AND position < ? ORDER BY position"
         )
         for position, sp, size in fetch_all(self._scratch.connection, query, self._end):
-            text = f"{sp} has signed another ledger than this one at size {size}"
+            text = f"{sp} has signed a different ledger at size {size}"
             self.notes.find("checkpoint", text, position=position)
 
     def _judge_attestations(self, reaches: ReplayCoverage) -> None:
@@ -171,7 +171,10 @@ class _Audit:
         for position, key_id, sp, contract in fetch_all(self._scratch.connection, statement, self._end):
             if not reaches.is_comparable(key_id, position):
                 continue
-            text = f"{sp} has attested another decision than the replay gives, with contract {contract}"
+            text = (
+                f"{sp} has attested a decision that differs from the replay, under matching version "
+                f"{contract}"
+            )
             self.notes.find("attested", text, position=position)
 
     def _judge_contract(self) -> None:
@@ -182,6 +185,6 @@ class _Audit:
         for (contract,) in fetch_all(self._source.connection, declare(query, "decided")):
             if contract not in installed_contracts():
                 self.notes.not_checked.append(
-                    f"outcomes of contract {contract}, which this program does not have: they can be replayed"
-                    " by a release that has it"
+                    f"outcomes of matching version {contract}, which this release does not have: they can "
+                    "be replayed by a release that has it"
                 )

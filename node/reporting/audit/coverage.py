@@ -102,12 +102,12 @@ class ReplayCoverage:
         destroyed = [day for lei in relationship for day in self._register.shredded.get(lei, ())]
         if not self._keys.is_own:
             if theirs is None or not theirs[1]:
-                return ReplayLimit(_NOTHING, "this store does not read it from its beginning")
+                return ReplayLimit(_NOTHING, "this store cannot read the relationship from its beginning")
             if reason := self._missing(relationship, ours):
                 return ReplayLimit(_NOTHING, reason)
         if destroyed and (first := self._first_key(min(destroyed))) is not None:
             days = ", ".join(sorted({day.isoformat() for day in destroyed}))
-            return ReplayLimit(first, f"{days} of it was destroyed")
+            return ReplayLimit(first, f"its keys for {days} were destroyed")
         if not self._keys.is_own and (unknown := self._unknown_rules(relationship)) is not None:
             return unknown
         if not self._keys.is_own and ours[0] != theirs[0]:
@@ -127,7 +127,7 @@ class ReplayCoverage:
             return ""
         granted = self._granted.get(relationship)
         if granted is None or not granted.beyond:
-            return "these keys do not open it from its beginning"
+            return "these keys do not decrypt the relationship from its beginning"
         day = self._day_of(granted.beyond[0].previous)
         return f"its secret of {day} was not granted, so it cannot be replayed from its beginning"
 
@@ -138,8 +138,8 @@ class ReplayCoverage:
             " AND position > (SELECT position FROM temp.key_entry WHERE key_id = ?)"
         )
         (limit,) = self._own.execute(query, (last,)).fetchone()
-        upto = f"of {secret.day}" if secret is not None else "that these keys open"
-        return ReplayLimit(limit or _NOTHING, f"these keys open its secrets up to that {upto}")
+        upto = f"{secret.day}" if secret is not None else "the last granted day"
+        return ReplayLimit(limit or _NOTHING, f"these keys decrypt the relationship only up to {upto}")
 
     def _first_key(self, day: datetime.date) -> int | None:
         """Return the position of the first day secret of any party from `day` on, or None."""
@@ -193,10 +193,10 @@ def _halted(stored: sqlite3.Connection, own: sqlite3.Connection) -> ReplayLimit:
     reasons = (
         (
             stored,
-            "this store's node decided nothing from there on, or not all: it lacked the contract, all were "
-            "stopped, or the matching failed",
+            "this store's node did not decide all later entries: it lacked the matching version, or "
+            "matching was stopped or failed",
         ),
-        (own, "from there on this program lacks the contract that was chosen, or all were stopped"),
+        (own, "this release lacks the matching version for later entries, or matching was stopped"),
     )
     found = [
         (connection.execute("SELECT MIN(position) FROM deferred").fetchone()[0], why)
@@ -226,7 +226,7 @@ def _reason(reach: ReplayLimit) -> str:
     if reach.limit == _NOTHING:
         return reach.reason
     counts = ", ".join(f"{count} {what}" for what, count in sorted(reach.differing.items()))
-    return f"{reach.reason}: from position {reach.limit} on, {counts} differ, which is no sign of a fault"
+    return f"{reach.reason}: from position {reach.limit} on, {counts} differ, which does not indicate a fault"
 
 
 def _chains(connection: sqlite3.Connection) -> dict[PartyPair, tuple[bytes, bool]]:

@@ -155,7 +155,7 @@ class _RangeAudit:
         head = read_ledger_head(self._store)
         is_last = sequence == archive_table.last_sequence(self._store)
         if own != stored or (is_last and (head.sequence, head.size, head.root) != (sequence, size, own)):
-            self._notes.find("tree", f"the store's root at size {size} is not what the blocks give")
+            self._notes.find("tree", f"the store's root at size {size} does not match the ledger blocks")
         return own
 
     def count_passed_over(self, span: BlockSpan) -> list[tuple[str, int]]:
@@ -166,7 +166,7 @@ class _RangeAudit:
 
     def _check_checkpoint(self, sp: str, position: int, raw: bytes) -> None:
         if not is_signed_with(raw, sp, map(parse_signing_key, self._register.past_keys(sp))):
-            text = f"a checkpoint in a block of {sp} that {sp} has not signed, or not in the right form"
+            text = f"a checkpoint in a block of {sp} is malformed, or not signed by {sp}"
             self._notes.find("checkpoint", text, position=position)
             return
         entry = decode_entry(raw)
@@ -176,5 +176,5 @@ class _RangeAudit:
         if signed.size <= self._size and root(tree, signed.size) == signed.root:
             self._notes.checked["checkpoints"] += 1
         else:
-            text = f"{sp} has signed another ledger than this one at size {signed.size}"
+            text = f"{sp} has signed a different ledger at size {signed.size}"
             self._notes.find("checkpoint", text, position=position)

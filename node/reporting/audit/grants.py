@@ -79,7 +79,7 @@ class ArchiveGrants:
                     if _opened(source.entry_at(row.position), secret, row.sp) == row.submission:
                         notes.checked["submissions opened, without replay"] += 1
                     else:
-                        text = "the submission there is not the one that the store has"
+                        text = "the submission on the ledger differs from the one in the store"
                         notes.find("said", text, position=row.position)
 
     def _take_document(self, entry: DocumentEntry, raw: bytes, position: int) -> None:

@@ -158,12 +158,12 @@ async def _scrubbed(data_folder: Path, job: Job, alarm: Alarm) -> None:
     try:
         await asyncio.to_thread(partial(write_private, data_folder / REPORT_FILE, _as_json(report)))
     except OSError as error:
-        log.warning("the report of the scrub cannot be kept", reason=error.strerror)
+        log.warning("scrub_report_not_saved", reason=error.strerror)
     if not report.found:
         log.info("scrub", blocks=report.blocks, entries=report.entries, seconds=report.seconds)
         return
     first = report.findings[0]
-    log.error("scrub has found damage", findings=report.found, sequence=first.sequence, first=first.text)
+    log.error("scrub_found_damage", findings=report.found, sequence=first.sequence, first=first.text)
     await alarm(report)
 
 

@@ -35,7 +35,7 @@ _APPLIED = f"SELECT sequence, {', '.join(_COMPARED)} FROM archive WHERE sequence
 _DIGEST, _SP, _, _FIRST, _ENTRIES, _FAULT, _, _ = range(len(_COMPARED))
 _ALTERED = "its bytes have changed since it was archived: their digest differs"
 _IN_WORDS = {
-    "state": "digest of what is public",
+    "state": "digest of the public data",
     "first": "first position",
     "entries": "count of entries",
     "time": "ledger time",
@@ -183,7 +183,7 @@ class ArchiveReplay:
             self._notes.entries[_NAMES.get(kind, "of no known kind")] += 1
             sp = stored.columns[_SP]
             if kind == EntryKind.CHECKPOINT and not self._is_taken(first + number, sp):
-                text = f"a checkpoint in a block of {sp} that {sp} has not signed, or not in the right form"
+                text = f"a checkpoint in a block of {sp} is malformed, or not signed by {sp}"
                 self._notes.find("checkpoint", text, position=first + number)
 
     def _is_taken(self, position: int, sp: str) -> bool:
@@ -213,8 +213,8 @@ class ArchiveReplay:
                     self._notes.find("block", _ALTERED, sequence=row.sequence)
             after = rows[-1].sequence
         self._notes.not_checked.append(
-            f"the last {rest} blocks, after sequence {followed}, but for their digests: where their entries"
-            " stand cannot be known without what is altered or missing"
+            f"the last {rest} blocks, after sequence {followed}, except for their digests: altered or "
+            "missing blocks make their entries' positions unknown"
         )
 
 
@@ -295,10 +295,10 @@ def _sentence(column: str, stored: object, own: object) -> str:
     if column == "digest":
         return _ALTERED
     if column == "fault":
-        said = "it counts" if stored is None else f"it was passed over as {stored!r}"
-        rule = "it counts" if own is None else f"it is passed over as {own!r}"
+        said = "it is valid" if stored is None else f"it was skipped as {stored!r}"
+        rule = "it is valid" if own is None else f"it is skipped as {own!r}"
         return f"the store says that {said}; by the rules {rule}"
     shown = _IN_WORDS.get(column, column)
     if isinstance(own, bytes) or isinstance(stored, bytes):
-        return f"its {shown} is not what the replay gives"
+        return f"its {shown} differs from the replay"
     return f"its {shown} is {stored!r} in the store, and {own!r} by the replay"

@@ -221,8 +221,8 @@ class _Scrub:
             return
         self.blocks_of_span(BlockSpan(min(after, last), last), progress)
         if (at.sequence, at.size) != (last, self.size):
-            told = f"the node says that it is at sequence {at.sequence} with {at.size} entries"
-            self.find(None, f"{told}, and the archive has {last} with {self.size}")
+            told = f"the node has recorded sequence {at.sequence} with {at.size} entries"
+            self.find(None, f"{told}, but the archive has {last} with {self.size}")
 
     def blocks_of_span(self, span: BlockSpan, progress: Callable[[int, int], None]) -> None:
         """Check a span of blocks, in order."""
@@ -275,7 +275,7 @@ class _Scrub:
         self.blocks += 1
         self.volume += len(raw)
         if block_digest(raw) != digest:
-            self.find(sequence, "it is not what was archived: its digest differs")
+            self.find(sequence, "it has changed since it was archived: its digest differs")
         else:
             for text in self.differences(sequence, raw, (sp, seq, first, entries), fault):
                 self.find(sequence, text)
@@ -290,21 +290,24 @@ class _Scrub:
         """Describe how a block differs from its recorded SP, number, position, count and fault."""
         sp, seq, first, entries = noted
         if first != self.size:
-            yield f"its first entry is noted at position {first}, and {self.size} come before it"
+            yield f"its first entry is recorded at position {first}, but {self.size} come before it"
         try:
             block = self.open_block(raw)
         except BlockInvalidError as error:
             if (sp, seq, entries, fault) != (None, None, 0, error.reason.value):
-                yield f"it cannot be opened as before: {error}"
+                yield f"it can no longer be opened: {error}"
             return
         counts = fault is None
         if (block.sp, block.seq, len(block.entries) if counts else 0) != (sp, seq, entries):
-            yield f"it is number {block.seq} of {block.sp}, {len(block.entries)} entries, and noted otherwise"
+            yield (
+                f"it is number {block.seq} of {block.sp}, {len(block.entries)} entries, but the store "
+                "records other values"
+            )
         elif counts != (block.seq == (before := self.last_number(block.sp)) + 1) and not (
             counts and find_new_host(block, before)
         ):
-            what = "counted" if counts else f"passed over as {fault}"
-            yield f"it was {what} with number {block.seq}, and {block.sp} had come to {before}"
+            what = "counted" if counts else f"skipped as {fault}"
+            yield f"it was {what} with number {block.seq}, but {block.sp} had reached {before}"
         elif counts:
             yield from self.follow(sequence, self.size, block)
 

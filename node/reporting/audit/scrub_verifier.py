@@ -44,7 +44,7 @@ class BlockVerifier:
         """Apply a block's governance acts, and yield an error for each wrong Merkle leaf."""
         for number, raw in enumerate(block.entries):
             if self._leaf(first + number) != entry_leaf(block.sp, block.seq, number, raw):
-                yield f"the tree has another leaf at position {first + number}"
+                yield f"the tree has a different leaf at position {first + number}"
             self._take(block, first + number, raw)
 
     def _take(self, block: Block, position: int, raw: bytes) -> None:

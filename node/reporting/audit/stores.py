@@ -98,7 +98,7 @@ class AuditedStore:
 def open_audited_store(path: Path, network: Network) -> Iterator[AuditedStore]:
     """Open the store at `path`, which must belong to `network`. Raises SettingsError, StoreError."""
     if not path.is_file():
-        raise SettingsError(f"{path} is no file: give the path of a node's yakujo.db, or of a copy")
+        raise SettingsError(f"{path} is not a file: give the path of a node's yakujo.db, or of a copy")
     with closing(read_store(path)) as connection:
         connection.row_factory = None
         archived_keys.define_functions(connection)

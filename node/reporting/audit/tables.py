@@ -53,9 +53,9 @@ class RowPair(NamedTuple):
         if self.stored is None:
             return "it is missing from the store"
         if self.own is None:
-            return "it is in the store, and nothing on the ledger gives it"
+            return "it is in the store, but does not follow from the ledger"
         differing = [name for name, value in self.own.items() if self.stored[name] != value]
-        return f"its {' and '.join(differing)} in the store is not what the ledger gives" if differing else ""
+        return f"its {' and '.join(differing)} in the store differs from the ledger" if differing else ""
 
 
 def _lacks_only_record(pair: RowPair) -> bool:
@@ -100,27 +100,27 @@ LEARNED = (
     TableComparison("chain", "the chain of secrets of {broker} and {investor}", "chains of secrets"),
     TableComparison("day_key", "a day secret", "day secrets", instead={"entry": DAY_KEY_SQL}, within=_BELOW),
     TableComparison("document", "a document", "documents", within=_BELOW),
-    TableComparison(
-        "standing_change", "a change of standing details", "changes of standing details", within=_BELOW
-    ),
-    TableComparison("standing_detail", "a standing detail of {institution}", "standing details"),
+    TableComparison("standing_change", "an SSI change", "changes of standing details", within=_BELOW),
+    TableComparison("standing_detail", "an SSI of {institution}", "standing details"),
     TableComparison("fund", "the record of fund {code}", "fund records"),
     TableComparison("own_key", "a secret of {institution}", "secrets of institutions", within=_BELOW),
-    TableComparison("deed", "what was done for {institution}", "deeds", within=_BELOW),
+    TableComparison("deed", "an action for {institution}", "deeds", within=_BELOW),
     TableComparison(
         "custodian_answer",
-        "what the custodian of {institution} answered",
+        "an answer from the custodian of {institution}",
         "answers of custodians",
         within=_BELOW,
     ),
-    TableComparison("instructing", "that {institution} instructs custodians", "institutions that instruct"),
-    TableComparison("spoke", "the SP that {institution} spoke through last", "institutions that spoke"),
+    TableComparison(
+        "instructing", "the record that {institution} instructs custodians", "institutions that instruct"
+    ),
+    TableComparison("spoke", "the provider that {institution} last sent through", "institutions that spoke"),
 )
 
 # Tables of decrypted submissions and their matching outcomes.
 READ = (
     TableComparison("said", "the submission", "submissions", instead=_FAULT, within=_BELOW),
-    TableComparison("word", "a word about trade {trade}", "words about trades", within=_BELOW),
+    TableComparison("word", "a note on trade {trade}", "words about trades", within=_BELOW),
     TableComparison("reference", "a reference in the submission", "references", within=_BELOW),
     TableComparison(
         "decided",
@@ -132,7 +132,7 @@ READ = (
         within=_BELOW,
     ),
     TableComparison("outcome", "the {kind} {id}", "outcomes", within=_BELOW, excuse=_lacks_only_record),
-    TableComparison("attested", "what {sp} attested", "attestations"),
+    TableComparison("attested", "the attestation of {sp}", "attestations"),
     TableComparison("state", "the record {key}", "records of the contract"),
 )
 

@@ -114,7 +114,7 @@ async def write_heartbeats(
         try:
             await asyncio.to_thread(_write, folder / HEARTBEAT_FILE, pulse)
         except OSError as error:  # monitoring sees a stale heartbeat; confirming trades matters more
-            log.warning("the heartbeat cannot be written", reason=error.strerror)
+            log.warning("heartbeat_not_written", reason=error.strerror)
         await asyncio.sleep(HEARTBEAT_SECONDS)
 
 

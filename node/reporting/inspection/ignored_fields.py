@@ -32,7 +32,7 @@ def add_ignored_fields(view: StoreReader, messages: Sequence[TracedMessage]) -> 
                         )
                     found = _passed_over(made[arrival.client], _bytes(view, arrival.id))
                 except YakujoError as error:  # still show the rest of the trace
-                    found = (IgnoredField(field="", value="", text=f"cannot be told: {error}"),)
+                    found = (IgnoredField(field="", value="", text=f"cannot be determined: {error}"),)
                 arrivals[number] = arrival.model_copy(update={"passed_over": found})
         told.append(said.model_copy(update={"arrivals": tuple(arrivals)}))
     return told

@@ -79,7 +79,10 @@ def list_open_votes(register: NetworkState, sp: str) -> Iterator[str]:
     """Describe each proposal on which an SP has yet to vote, with its id and supporters."""
     for one in register.proposals.open if register.is_member(sp) else ():
         if not isinstance(one.act, JointStatement) and sp not in one.said:
-            yield f"{one.id[:SHORT_DIGITS]}: {describe_act(one.act)}, wanted by {', '.join(sorted(one.said))}"
+            yield (
+                f"{one.id[:SHORT_DIGITS]}: {describe_act(one.act)}, voted for by "
+                f"{', '.join(sorted(one.said))}"
+            )
 
 
 def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStatus:

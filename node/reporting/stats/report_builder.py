@@ -96,7 +96,7 @@ def assert_served(connection: sqlite3.Connection, network: Network, sp: str, ins
     """Raise StatisticsError unless this node's SP acts for the institution."""
     if institution not in load_network_state(connection, network).served_by(sp):
         raise StatisticsError(
-            f"{sp} does not act for {institution}: ask a service provider that does for these statistics"
+            f"{sp} does not act for {institution}: ask a provider that does for these statistics"
         )
 
 

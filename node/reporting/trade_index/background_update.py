@@ -51,7 +51,7 @@ def purge_destroyed_days(settings: NodeSettings, network: Network) -> None:
             connection.execute("BEGIN")
             index.catch_up(StoreReader(settings, network, connection), 0)
     except YakujoError as error:
-        log.warning("the index of trades is deleted", reason=str(error))
+        log.warning("trade_index_deleted", reason=str(error))
         delete_index(data / INDEX_FILE)
 
 
@@ -61,10 +61,10 @@ def run_index_updates(settings: NodeSettings, network: Network, is_over: Event |
         try:
             _follow(settings, network, is_over)
         except YakujoError as error:
-            log.warning("the index of trades cannot be brought up to date", reason=str(error))
+            log.warning("trade_index_update_failed", reason=str(error))
             is_over.wait(AGAIN_SECONDS)
         except Exception as error:  # noqa: BLE001 - an alarm is raised
-            consequence = "Trades go on; the page's lists may be out of date"
+            consequence = "Trades are still processed; the page's lists may be out of date"
             report_error(settings.data_folder, "updating the index of trades", consequence, error)
             is_over.wait(AGAIN_SECONDS)
 

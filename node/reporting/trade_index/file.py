@@ -52,7 +52,7 @@ class IndexFile:
             if not is_damage(error):
                 raise IndexUnusableError(f"{self._path} cannot be used: {error}") from error
             self.recreate()
-            text = f"{self._path} was damaged and is made anew: ask again in a moment"
+            text = f"{self._path} was damaged and is being rebuilt: try again in a moment"
             raise IndexUnusableError(text) from error
 
     @contextmanager

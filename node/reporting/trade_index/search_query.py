@@ -98,8 +98,8 @@ class SearchLimitError(YakujoError):
 
 
 _SAID = {
-    SearchLimit.TOO_LONG: f"a search has at most {CHARACTERS_MAX} characters: leave some out",
-    SearchLimit.TOO_MANY_WORDS: f"a search has at most {WORDS_MAX} words: leave some out",
+    SearchLimit.TOO_LONG: f"a search may have at most {CHARACTERS_MAX} characters: leave some out",
+    SearchLimit.TOO_MANY_WORDS: f"a search may have at most {WORDS_MAX} words: leave some out",
     SearchLimit.TOO_WIDE: "the search takes too long: add a day, or a longer part of a reference",
 }
 

@@ -56,7 +56,7 @@ async def test_an_operator_looks_after_sessions(tmp_path: Path) -> None:
             await until(lambda: "fix: logged off" in (folder / "data" / "pulse.json").read_text())
             status = (await operator.types("status")).stdout
             assert "logged off by an operator, next numbers" in status
-            assert "done for an operator: client broker-fix: logged off" in status
+            assert "operator command: client broker-fix: logged off" in status
             await operator.fix("log-on")
             await answered("B2")
 

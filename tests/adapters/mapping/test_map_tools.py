@@ -148,7 +148,7 @@ def test_all_mistakes_are_told_at_once(tmp_path: Path):
         (11, "requird: no such setting: write required"),
         (13, "att: no such setting: write at"),
         (14, "no canonical object has 'terms/sied': write terms/side"),
-        (15, "the layout has no such field: name one that it has"),
+        (15, "the layout has no such field: name one of its fields"),
         (22, "'terms/side' has no code bye; it has buy, sell"),
         (None, "execution_notice needs investor: add a rule that fills it"),
     }

@@ -49,7 +49,7 @@ def test_check_says_what_is_wrong(folder: Path):
     ):
         code, text = checked(folder, raw)
         assert (code, cause in text, text.endswith("NOT accepted.")) == (1, True, True), text
-    assert "is no client of this node" in checked(folder, message, "nobody")[1]
+    assert "is not a client of this node" in checked(folder, message, "nobody")[1]
     file = folder / "clients" / f"{NAME}.toml"
     file.write_text(file.read_text().replace("\nkey =", "\n# key ="))
     assert "1: MDG in block S: NOT checked" in checked(folder, signed(message))[1]

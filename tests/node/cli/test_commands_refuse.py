@@ -168,9 +168,9 @@ def test_a_file_in_the_place_of_a_clients_folder(folder: Path):
 @pytest.mark.parametrize(
     ("typed", "told"),
     [
-        (["today", "--day", "20.11.2026"], "'20.11.2026' cannot be: write it as 2026-11-20"),
-        (["stats", "--by", "25:00"], "'25:00' cannot be: write it as 15:50 or 15:50:00"),
-        (["trades", "--limit", "ten"], "'--limit': write a whole number, as digits alone"),
+        (["today", "--day", "20.11.2026"], "'20.11.2026' is invalid: write it as 2026-11-20"),
+        (["stats", "--by", "25:00"], "'25:00' is invalid: write it as 15:50 or 15:50:00"),
+        (["trades", "--limit", "ten"], "'--limit': write a whole number, with digits only"),
         (["trades", "--status", "open"], "'--status': 'open' is not one of 'nmat'"),
         (["submit", "x", "--wait", "soon"], "'--wait': write a number"),
     ],
@@ -349,7 +349,7 @@ def test_founders_and_institutions_sign_what_is_theirs(folder: Path, tmp_path: P
 @pytest.mark.parametrize(
     ("command", "told"),
     [
-        ("contract matching/2:abc FOLDER", "is no matching version's id"),
+        ("contract matching/2:abc FOLDER", "is not a matching version id"),
         (f"contract matching/2 FOLDER --from {2**53}", "since: input should be less than or equal to"),
         (f"contract matching/2 FOLDER --notice {2**70}", "notice: input should be less than or equal to"),
         (f"stop FOLDER --reason {'x' * 201}", "reason: string should have at most 200 characters"),

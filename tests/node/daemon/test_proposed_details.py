@@ -28,6 +28,6 @@ async def test_an_unknown_proposer_is_a_warning_and_no_error(tmp_path: Path) -> 
         unknown = await asyncio.to_thread(yakujo, *command, "Hanako Tanka")
     for ended in (known, unknown):
         assert ended.returncode == 0, ended.stderr
-        assert "standing details proposed: 1" in ended.stdout
+        assert "SSIs proposed: 1" in ended.stdout
     assert "warning" not in known.stderr
     assert '"Hanako Tanka" matches nobody' in unknown.stderr

@@ -59,7 +59,7 @@ def test_a_scrub_names_the_block(folder: Path):
         flip_in_table(store(folder), "archive", raw_message(49))
         code, printed = run(scrub, folder)
     assert code == 1
-    assert "! sequence 49: it is not what was archived" in printed
+    assert "! sequence 49: it has changed since it was archived" in printed
 
 
 def test_a_scrub_without_a_store(folder: Path):

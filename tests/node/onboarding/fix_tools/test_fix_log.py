@@ -59,14 +59,14 @@ def told(node: Path, *options: str) -> str:
 def test_both_directions_in_order_with_names_and_meanings(node: Path):
     shown = told(node)
     clock, *lines = shown.splitlines()
-    assert clock == "times by the clock of Asia/Tokyo"
+    assert clock == "times are in Asia/Tokyo"
     heads = [line.split(" ", 2)[2] for line in lines if not line.startswith(" ")]
     assert heads == [
         "from broker-fix: A Logon (raw:1)",
         "from broker-fix: AS AllocationReport (raw:2)",
         "to broker-fix: AT AllocationReportAck, number 2 (answer-1)",
         "from broker-fix: AS AllocationReport (raw:3)",
-        "to broker-fix: AT AllocationReportAck (answer-2, waits for the client)",
+        "to broker-fix: AT AllocationReportAck (answer-2, waiting for the client)",
     ]
     last = shown.split("(raw:3)")[1]
     assert "\n     54 Side                     1 (buy)\n" in last

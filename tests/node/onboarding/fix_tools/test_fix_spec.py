@@ -70,7 +70,7 @@ def test_an_engine_takes_the_whole_conversation(node: Path, tmp_path: Path, clie
         "## Messages",
         "## What you send",
         "## What you receive",
-        "## One conversation",
+        "## A sample conversation",
     ]
 
 

@@ -85,7 +85,7 @@ def test_what_clients_write_cannot_colour_the_screen(trial: Path, tmp_path: Path
     [
         (("nowhere", "--client", CLIENT), "does not exist"),
         (("past", "--client", "nobody"), "there are broker-files, manager-cp932"),
-        (("keys", "--client", CLIENT), "none whose name the client's file takes"),
+        (("keys", "--client", CLIENT), "none matches the client's file name pattern"),
     ],
 )
 def test_what_cannot_be_replayed_is_said_in_one_sentence(

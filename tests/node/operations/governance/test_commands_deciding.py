@@ -129,7 +129,7 @@ def test_two_sides_agree_on_rules(node: Daemon, tmp_path: Path):
             )
             said("submit", back, node.folder)
             assert [one for one in decided(node) if one["state"] == "pending"] == []
-    assert "is for its two institutions to approve" in refused("approve", pending["id"][:8], node.folder)
+    assert "is for its two firms to approve" in refused("approve", pending["id"][:8], node.folder)
     assert "at least 4 digits" in refused("approve", "ab", node.folder)
     read = tmp_path / "read.toml"
     said("document", pending["id"][:8], node.folder, "--output", read)

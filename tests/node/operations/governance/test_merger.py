@@ -70,6 +70,7 @@ def test_the_alarm_of_a_calendar_ends_with_its_remedy():
         assert "`yakujo calendar extend JPX`" in text
     extended = build_extension(known, "JPX", 2027).calendar
     assert extended.closed[:3] == (HOLIDAY, date(2027, 1, 1), date(2027, 1, 11))  # Coming of Age Day
+    assert build_extension(known, "jpx", 2027).calendar == extended
     assert not check_calendars(having(extended), date(2027, 6, 1))
     assert not check_calendars(having(year(2026, name="UNUSED")), date(2027, 6, 1))
     with pytest.raises(SetupError, match="already reaches 2027-12-31"):

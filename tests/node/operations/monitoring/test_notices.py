@@ -225,7 +225,7 @@ async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
     (tmp_path / "node.toml").write_text(f'sp = "sp1"\n[ledger]\n{ledger}')
     done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
     assert done.returncode == 2
-    assert "names nobody to tell of alarms" in done.stderr
+    assert "has no alarm recipients" in done.stderr
 
 
 async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

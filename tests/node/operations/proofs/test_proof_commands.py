@@ -170,8 +170,8 @@ def test_what_was_altered_is_told_in_red_and_by_the_exit_code(node: Daemon, tmp_
     done = command("audit", folder, "--keys", node.folder / "keys")
     assert done.exit_code == 1
     found = [line for line in done.stdout.splitlines() if line.startswith("! ")]
-    assert found[0] == "! the block at sequence 2: its digest of what is public is not what the replay gives"
-    assert found[1].endswith("its status in the store is not what the ledger gives")
+    assert found[0] == "! the block at sequence 2: its digest of the public data differs from the replay"
+    assert found[1].endswith("its status in the store differs from the ledger")
     assert done.stdout.rstrip().endswith("2 findings")
 
 

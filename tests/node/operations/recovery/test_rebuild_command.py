@@ -48,7 +48,7 @@ def test_each_step_says_what_comes_next(members: dict[str, StoppedNode], tmp_pat
     assert "signed by   sp1; 2 of sp1, sp2 and sp3 must" in proposed
     assert f"Next: 1 more of sp2 and sp3 must sign.\n  yakujo rebuild FOLDER --sign {file}" in proposed
     signed = yakujo_rebuild(folders["sp2"], "--sign", file).stdout
-    assert "Next, at every node: enough have signed." in signed
+    assert "Enough members have signed. Next, at every node:" in signed
     (folders["sp1"] / "data" / "nats").mkdir()
     entered = yakujo_rebuild(folders["sp1"], "--apply", file).stdout
     assert f"moved aside  {folders['sp1']}/data/nats-of-generation-1-" in entered

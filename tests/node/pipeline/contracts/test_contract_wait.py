@@ -57,7 +57,7 @@ async def test_a_node_that_lacks_a_contract_says_which(scene: Scene, capsys: pyt
             print_trace_summary(make_console(), trace(view, "A-1"), {})
             told = capsys.readouterr().out
             assert f"needed: the release that has {SECOND.id}" in told
-            assert "2 submissions wait to be decided" in told
+            assert "2 submissions are waiting for matching" in told
             print_timeline(make_console(), trace(view, "A-2"), MarketClock("Asia/Tokyo"))
             assert "on its way to the ledger, or not decided yet" in capsys.readouterr().out
             with pytest.raises(TraceNotFoundError, match="this node lacks matching version matching/2"):

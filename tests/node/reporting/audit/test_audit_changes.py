@@ -13,12 +13,12 @@ CHANGES = {
     "a fault made up": (
         "UPDATE archive SET fault = 'repeated' WHERE sequence = :block0",
         "block",
-        "the store says that it was passed over as 'repeated'; by the rules it counts",
+        "the store says that it was skipped as 'repeated'; by the rules it is valid",
     ),
     "a fault forgotten": (
         "UPDATE archive SET fault = NULL WHERE fault = 'conflicting'",
         "block",
-        "the store says that it counts; by the rules it is passed over as 'conflicting'",
+        "the store says that it is valid; by the rules it is skipped as 'conflicting'",
     ),
     "another author": (
         "UPDATE archive SET sp = 'sp9' WHERE sequence = :block1",
@@ -49,7 +49,7 @@ CHANGES = {
     "another state digest": (
         "UPDATE archive SET state = zeroblob(32) WHERE sequence = :block6",
         "block",
-        "its digest of what is public is not what the replay gives",
+        "its digest of the public data differs from the replay",
     ),
     "another digest": (
         "UPDATE archive SET digest = zeroblob(32) WHERE sequence = :block7",
@@ -59,27 +59,27 @@ CHANGES = {
     "another head": (
         "UPDATE setting SET value = replace(value, ' ', '0 ') WHERE name = 'head'",
         "setting",
-        "the store's head: its value in the store is not what the ledger gives",
+        "the store's head: its value in the store differs from the ledger",
     ),
     "a tile": (
         "UPDATE tile SET hashes = CAST(x'00' || substr(hashes, 2) AS BLOB)",
         "tile",
-        "tile 0 of level 0: its hashes in the store is not what the ledger gives",
+        "tile 0 of level 0: its hashes in the store differs from the ledger",
     ),
     "a checkpoint that disagrees": (
         "UPDATE checkpoint SET agrees = 0 WHERE position = (SELECT MIN(position) FROM checkpoint)",
         "checkpoint",
-        "its agrees in the store is not what the ledger gives",
+        "its agrees in the store differs from the ledger",
     ),
     "a checkpoint of another size": (
         "UPDATE checkpoint SET size = size - 1 WHERE position = (SELECT MAX(position) FROM checkpoint)",
         "checkpoint",
-        "its size in the store is not what the ledger gives",
+        "its size in the store differs from the ledger",
     ),
     "a checkpoint made up": (
         "INSERT INTO checkpoint SELECT 0, 'sp2', size, signed, agrees FROM checkpoint LIMIT 1",
         "checkpoint",
-        "the checkpoint of sp2: it is in the store, and nothing on the ledger gives it",
+        "the checkpoint of sp2: it is in the store, but does not follow from the ledger",
     ),
     "an act that counts": (
         "UPDATE act SET fault = NULL, in_effect = 1 WHERE fault IS NOT NULL",
@@ -95,7 +95,7 @@ CHANGES = {
     "what was said": (
         "UPDATE said SET submission = replace(submission, '2845.5', '2845.6') WHERE position = :position0",
         "said",
-        "the submission: its submission in the store is not what the ledger gives",
+        "the submission: its submission in the store differs from the ledger",
     ),
     "nothing said": (
         "DELETE FROM said WHERE position = :position1",
@@ -105,29 +105,29 @@ CHANGES = {
     "a decision": (
         "UPDATE decided SET digest = 'x' WHERE position = :position0",
         "decided",
-        "the decision: its digest in the store is not what the ledger gives",
+        "the decision: its digest in the store differs from the ledger",
     ),
     "a dispute made up": (
         "UPDATE decided SET finality = 'disputed' WHERE position = :position1",
         "decided",
-        "the decision: its finality in the store is not what the ledger gives",
+        "the decision: its finality in the store differs from the ledger",
     ),
     "an outcome": (
         "UPDATE outcome SET outcome = replace(outcome, 'contract', 'contrast')"
         " WHERE position = :position0 AND kind = 'receipt'",
         "outcome",
-        "its outcome in the store is not what the ledger gives",
+        "its outcome in the store differs from the ledger",
     ),
     "a status": (
         "UPDATE outcome SET status = 'MAGR' WHERE status = 'MISM'",
         "outcome",
-        "its status in the store is not what the ledger gives",
+        "its status in the store differs from the ledger",
     ),
     "an outcome made up": (
         "INSERT INTO outcome SELECT 'made up', position, kind, trade, status, outcome, agreed"
         " FROM outcome LIMIT 1",
         "outcome",
-        "the receipt made up: it is in the store, and nothing on the ledger gives it",
+        "the receipt made up: it is in the store, but does not follow from the ledger",
     ),
     "no outcome": (
         "DELETE FROM outcome WHERE position = :position2 AND kind = 'receipt'",
@@ -137,7 +137,7 @@ CHANGES = {
     "an attestation": (
         "UPDATE attested SET digest = 'x' WHERE position = :position0 AND sp = 'sp2'",
         "attested",
-        "what sp2 attested: its digest in the store is not what the ledger gives",
+        "the attestation of sp2: its digest in the store differs from the ledger",
     ),
     "a record": (
         "UPDATE state SET value = replace(value, 'MISM', 'MACH')"
@@ -159,17 +159,17 @@ CHANGES = {
     "a chain": (
         "UPDATE chain SET complete = 0 WHERE investor = (SELECT MIN(investor) FROM chain)",
         "chain",
-        "its complete in the store is not what the ledger gives",
+        "its complete in the store differs from the ledger",
     ),
     "a day secret": (
         "UPDATE day_key SET position = position + 1 WHERE key_id = (SELECT MIN(key_id) FROM day_key)",
         "day_key",
-        "a day secret: its position in the store is not what the ledger gives",
+        "a day secret: its position in the store differs from the ledger",
     ),
     "who spoke where": (
         "UPDATE spoke SET sp = 'sp3' WHERE institution = (SELECT MIN(institution) FROM spoke)",
         "spoke",
-        "spoke through last: its sp in the store is not what the ledger gives",
+        "last sent through: its sp in the store differs from the ledger",
     ),
 }
 

@@ -92,7 +92,7 @@ async def test_a_checkpoint_of_another_ledger_is_found(scene: Scene):
     for sp in scene.nodes:
         found = await asyncio.to_thread(audited, scene.nodes[sp].folder / STORE_FILE, own(sp))
         assert [(one.subject, one.text) for one in found.findings] == [
-            ("checkpoint", f"sp3 has signed another ledger than this one at size {at.size}")
+            ("checkpoint", f"sp3 has signed a different ledger at size {at.size}")
         ]
         assert found.findings[0].position is not None
 

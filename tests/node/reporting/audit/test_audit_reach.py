@@ -92,7 +92,7 @@ def test_a_reader_replays_what_was_granted_whole(made: Path):
     assert found.findings == ()
     assert found.keys == "that of the reader whole"
     assert reach(found)[INVESTOR] == ("whole", "")
-    assert reach(found)[RIVAL] == ("not", "these keys do not open it from its beginning")
+    assert reach(found)[RIVAL] == ("not", "these keys do not decrypt the relationship from its beginning")
     assert found.checked["decisions"] == found.checked["submissions"] == 6
     assert found.not_checked == ("6 submissions that these keys cannot decrypt",)
 
@@ -114,7 +114,7 @@ def test_a_reader_of_the_first_days_replays_those(made: Path, tmp_path: Path):
     assert found.findings == ()
     replayed, reason = reach(found)[INVESTOR]
     assert (replayed, found.checked["decisions"]) == ("in part", 4)
-    assert reason.startswith(f"these keys open its secrets up to that of {DAYS[1]}: from position ")
+    assert reason.startswith(f"these keys decrypt the relationship only up to {DAYS[1]}: from position ")
     for day, subjects in ((DAYS[1], ["decided"]), (DAYS[2], [])):
         store, _ = altered_on(made, tmp_path, "sp1", f"I-{day}")
         assert [one.subject for one in audited(store, reader(made, "begins")).findings] == subjects
@@ -149,7 +149,7 @@ def test_a_reader_finds_nothing_wrong_with_a_store_that_read_less(made: Path):
     """A member that is party to nothing has a right archive, too."""
     found = audited(made / "sp3" / STORE_FILE, reader(made, "whole"))
     assert found.findings == ()
-    assert reach(found)[INVESTOR] == ("not", "this store does not read it from its beginning")
+    assert reach(found)[INVESTOR] == ("not", "this store cannot read the relationship from its beginning")
 
 
 async def destroyed(scene: Scene, day: datetime.date, *, spans: bool) -> None:
@@ -185,7 +185,9 @@ async def test_a_destroyed_day_is_told(tmp_path: Path, *, spans: bool):
     replayed, reason = reach(found)[INVESTOR]
     assert replayed == ("in part" if spans else "whole")
     assert bool(reason) is spans
-    assert reason.startswith(f"{DAY + timedelta(days=1)} of it was destroyed: from position ") is spans
+    assert (
+        reason.startswith(f"its keys for {DAY + timedelta(days=1)} were destroyed: from position ") is spans
+    )
     store, position = altered_on(tmp_path, tmp_path / "altered", "sp1", "before")
     found = await asyncio.to_thread(audited, store, keys)
     assert [(one.subject, one.position) for one in found.findings] == [("decided", position)]

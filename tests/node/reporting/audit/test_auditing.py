@@ -55,7 +55,7 @@ def test_one_node_checks_what_another_has_read(made: dict[str, Path]):
     found = audited(made["sp3"], keys_of_node("sp1"))
     assert found.findings == ()
     assert {(one.replayed, one.reason) for one in found.relationships} == {
-        ("not", "this store does not read it from its beginning")
+        ("not", "this store cannot read the relationship from its beginning")
     }
 
 
@@ -96,7 +96,7 @@ def test_a_flipped_bit_in_a_block_is_found(made: dict[str, Path], tmp_path: Path
     ]
     assert (found.sequence, found.checked["blocks"]) == (5, 5)
     [rest] = found.not_checked
-    assert rest.startswith(f"the last {last_of(made) - 5} blocks, after sequence 5, but for their digests")
+    assert rest.startswith(f"the last {last_of(made) - 5} blocks, after sequence 5, except for their digests")
 
 
 def test_a_block_altered_with_its_digest_is_found(made: dict[str, Path], tmp_path: Path):
@@ -104,7 +104,7 @@ def test_a_block_altered_with_its_digest_is_found(made: dict[str, Path], tmp_pat
     store = with_flipped(made["sp1"], tmp_path, 6, digest=True)
     found = audited(store, no_keys())
     assert [(one.sequence, one.text) for one in found.findings] == [
-        (6, "the store says that it counts; by the rules it is passed over as 'digest'")
+        (6, "the store says that it is valid; by the rules it is skipped as 'digest'")
     ]
 
 

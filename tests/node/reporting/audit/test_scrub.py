@@ -95,10 +95,10 @@ WRONG = {
     "UPDATE archive SET sp = 'sp3' WHERE sequence = 40": (40, "noted otherwise"),
     "UPDATE archive SET first = 1 WHERE sequence = 40": (40, "position 1"),
     "UPDATE archive SET entries = 4 WHERE sequence = 40": (40, "noted otherwise"),
-    "UPDATE archive SET fault = 'repeated', entries = 0 WHERE sequence = 40": (40, "passed over as repeated"),
+    "UPDATE archive SET fault = 'repeated', entries = 0 WHERE sequence = 40": (40, "skipped as repeated"),
     "UPDATE archive SET fault = NULL, entries = 3 WHERE fault = 'repeated'": (72, "counted with number 3"),
-    "UPDATE archive SET fault = 'digest' WHERE fault = 'malformed'": (71, "cannot be opened as before"),
-    "UPDATE archive SET fault = 'signature', entries = 0 WHERE sequence = 3": (3, "passed over as signature"),
+    "UPDATE archive SET fault = 'digest' WHERE fault = 'malformed'": (71, "can no longer be opened"),
+    "UPDATE archive SET fault = 'signature', entries = 0 WHERE sequence = 3": (3, "skipped as signature"),
     "DELETE FROM archive WHERE sequence = 40": (40, "missing from the archive"),
     "DELETE FROM archive WHERE sequence = 1": (1, "missing from the archive"),
     "UPDATE archive SET block = x'00', digest = x'00' WHERE sequence = 40": (40, "digest differs"),
@@ -150,10 +150,10 @@ def test_each_block_that_counts_is_handed_on(store: Path):
     def follow(sequence: int, first: int, found: Block) -> Iterator[str]:
         followed.append((sequence, first))
         if sequence == 7:
-            yield f"the tree has another root with {first + len(found.entries)} entries"
+            yield f"the tree has a different root with {first + len(found.entries)} entries"
 
     [finding] = scrubbed(store, follow=follow).findings
-    assert (finding.sequence, finding.text) == (7, "the tree has another root with 21 entries")
+    assert (finding.sequence, finding.text) == (7, "the tree has a different root with 21 entries")
     assert followed == [(sequence, ENTRIES * (sequence - 1)) for sequence in range(1, BLOCKS + 1)]
 
 

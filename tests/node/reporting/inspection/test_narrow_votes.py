@@ -45,6 +45,24 @@ def test_a_proposal_names_the_whole_fingerprint():
     assert "pending: 3 of 4" in text
 
 
+def test_versions_deadlines_and_markets_wrap_between_words():
+    deadlines = "trades from 2026-11-20 on are reminded at 15:45, 16:00, 16:30 and 17:00 in Asia/Tokyo"
+    installed = {"sp1": tuple(f"matching/{number}:{KEY * 2}" for number in range(1, 7))}
+    found = DecisionReport(
+        decisions=(),
+        contracts=(),
+        installed=installed,
+        quorums={},
+        deadlines=(deadlines,),
+        markets=(f"JP: {deadlines}",),
+    )
+    console = narrow()
+    decisions.print_decisions(found, console)
+    text = " ".join(seen(console).split())
+    assert text.count(deadlines) == 2
+    assert text.count(f":{KEY[:8]}") == 6
+
+
 def test_a_list_of_members_names_whole_leis_and_fingerprints():
     institution = InstitutionInfo(
         lei=LEI,

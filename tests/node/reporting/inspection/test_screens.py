@@ -62,7 +62,7 @@ async def test_a_trade_without_a_counterpart_names_the_one_that_was_meant(tmp_pa
         with seen(scene.sp2) as view:
             print_trace_summary(narrow, trace(view, "A1"), {})
         told = " ".join(narrow.file.getvalue().split())
-    assert "probably meant B1, which fits in all but client_order: broker T1, investor T7" in told
+    assert "probably meant B1, which differs only in client_order: broker T1, investor T7" in told
 
 
 async def test_a_message_that_waits_for_the_ledger_is_found(tmp_path: Path):

@@ -98,9 +98,7 @@ def test_a_doctored_outcome_is_found(made: dict[str, Path], tmp_path: Path):
         "total.agreed_exactly: 4 according to the store, 3 according to the ledger"
         in found.verification.differing
     )
-    assert any(
-        "outcome in the store is not what the ledger gives" in one for one in found.verification.findings
-    )
+    assert any("outcome in the store differs from the ledger" in one for one in found.verification.findings)
 
 
 def test_an_outcome_that_is_gone_or_none_is_found(made: dict[str, Path], tmp_path: Path):
