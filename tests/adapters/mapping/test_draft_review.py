@@ -100,7 +100,7 @@ UNDECIDED = {
     "cancel flag": (table({"取消区分": "0"}, {"取消区分": "1"}), "not an ordinary trade"),
     "rejected": (table({"Status": "Filled"}, {"Status": "Rejected"}), "not an ordinary trade"),
     "cancelled in a title": (table(above="Cancelled trades"), "says Cancelled"),
-    "numbered sides": (table({"Side": "1"}), "1 buys in FIX"),
+    "numbered sides": (table({"Side": "1"}), "1 means buy in FIX"),
     "row counter": (table({"Ref": "1"}, {"Ref": "2"}, renamed={"Ref": "No."}), "counts from 1"),
     "unnamed column": (table({"": "CXL"}), "column 10 has values"),
     "name twice": (table({"X": "19"}, renamed={"X": "Price"}), "an earlier one, 'Price'"),

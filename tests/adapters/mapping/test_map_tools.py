@@ -464,4 +464,4 @@ def test_what_a_sample_does_not_tell_for_sure_is_marked(tmp_path: Path, name: st
     (tmp_path / "orders.csv").write_bytes(raw)
     asked = ["new", str(tmp_path / "orders.csv"), "--output", str(tmp_path / "o.toml")]
     told = CliRunner().invoke(map_command, asked)
-    assert (f"{name} is taken for {taken}" in told.output) is bool(taken)
+    assert (f"{name} is read as {taken}" in told.output) is bool(taken)

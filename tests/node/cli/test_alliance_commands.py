@@ -35,7 +35,7 @@ def checked(folder: Path, raw: bytes, client: str = NAME) -> tuple[int, str]:
 def test_check_lists_what_a_right_file_holds(folder: Path):
     assert checked(folder, signed(ack("R1", "T27")) + b"$" + signed(allocation("A-1", "F1"))) == (
         0,
-        "Signatures 1: MDG in block S: right, by key 2: MDG in block S: right, by key "
+        "Signatures 1: MDG in block S: valid, signed with key 2: MDG in block S: valid, signed with key "
         "Contents 1: report on R1: rejected (T27) 2: MT514 The file is accepted.",
     )
 

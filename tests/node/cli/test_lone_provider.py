@@ -46,7 +46,7 @@ def test_an_interrupted_join_is_repeated_with_the_same_keys(tmp_path: Path):
     (second / "node.toml").unlink()
     assert yakujo("join", file, second, *options) == joined
     assert errors(first) == errors(second) == []
-    assert "no earlier release can follow" in yakujo("downgrade", first).stderr
+    assert "earlier releases do not support" in yakujo("downgrade", first).stderr
     assert yakujo("join", file, first, *options).returncode == 2
     assert yakujo("join", first / "network.toml", second, *options).returncode == 2
 

@@ -28,5 +28,5 @@ def test_a_ledger_that_sends_nothing_is_told(
     monkeypatch.setattr(restore, "SILENT_SECONDS", 0.05)
     done = yakujo("restore", folder)
     assert done.returncode == 0, done.stderr
-    assert ("more than half of the members' nodes must run" in done.stderr) is is_told
+    assert ("more than half of the members' nodes must be running" in done.stderr) is is_told
     assert "Has all 1 blocks" in done.stdout

@@ -177,7 +177,7 @@ def test_what_the_node_only_sends_is_not_agreed_on(tmp_path: Path):
         (b"", "it is empty"),
         (b"no FIX at all", "no FIX message"),
         (b"".join(SPOKEN[:2]), "give a log with trades"),
-        (b"".join(SPOKEN).replace(b"8=FIX.4.4", b"8=FIX.4.0"), "the node speaks FIX.4.2, FIX.4.4"),
+        (b"".join(SPOKEN).replace(b"8=FIX.4.4", b"8=FIX.4.0"), "the node supports FIX.4.2, FIX.4.4"),
     ],
     ids=["empty", "another file", "only logons", "an old version"],
 )

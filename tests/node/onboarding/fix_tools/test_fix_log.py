@@ -126,4 +126,4 @@ def test_an_answer_that_went_out_again_says_since_when_it_was_ready(node: Path):
 def test_a_client_without_fix_is_told_apart(node: Path):
     done = yakujo("fix", "log", "manager-cp932", node)
     assert done.returncode == 2
-    assert "manager-cp932 speaks delimited, not FIX: clients with FIX are broker-files" in done.stderr
+    assert "manager-cp932 uses delimited, not FIX: clients with FIX are broker-files" in done.stderr

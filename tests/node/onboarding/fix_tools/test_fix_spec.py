@@ -66,7 +66,7 @@ def test_an_engine_takes_the_whole_conversation(node: Path, tmp_path: Path, clie
     page = (tmp_path / f"{client}.md").read_text()
     assert [line for line in page.splitlines() if line.startswith("## ")] == [
         "## The session",
-        "## Who is who",
+        "## Parties",
         "## Messages",
         "## What you send",
         "## What you receive",
@@ -100,7 +100,7 @@ def test_what_is_needed_is_told_and_demanded(node: Path, tmp_path: Path):
     assert "| Encryption | TLS 1.2 or later; your certificate has SHA-256 0123" in page
     assert "|553=broker|554=***|" in page
     assert "| Hours | 08:00:00 to 18:30:00 Asia/Tokyo, on Mon" in page
-    assert "but for 2026-11-23 |" in page
+    assert "except 2026-11-23 |" in page
     assert "| Allowed addresses | 192.0.2.0/28 |" in page
     assert "own.key" not in page, "where our files lie is nobody's business"
 

@@ -124,7 +124,7 @@ async def test_a_day_beside_another_system(
     assert arrived(beside) == 2  # after the restart, too
     judge(as_data("shadow", "report", beside, "--client", MANAGER, "--csv", tmp_path / "sheet.csv"))
     rows = list(csv.DictReader((tmp_path / "sheet.csv").read_text("utf-8-sig").splitlines()))
-    assert [row["reference"] for row in rows if row["cause"] == "only the old one answers"] == ['="=0001"']
+    assert [row["reference"] for row in rows if row["cause"] == "only the old system answers"] == ['="=0001"']
     known = "--without", "terms/settlement_date", "--without", "funds[0]/consumption_tax"
     [left] = as_data("shadow", "report", beside, "--client", MANAGER, *known)["differences"]
     assert left["field"] == "funds[0]/net"

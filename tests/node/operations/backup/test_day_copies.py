@@ -154,7 +154,7 @@ def test_an_audit_of_some_days_needs_only_their_files(member: StoppedNode):
     assert (found["checked"]["blocks"], found["passed_over"]) == (18, {"malformed": 1})
     with pytest.raises(ArchivedDayError, match=r"1970-01-02\.sealed"):
         audit_days(member.store, member.network, None, date(1970, 1, 2))
-    assert "no ledger block of those days" in yakujo("audit", member.folder, "--from", "1971-01-01").stderr
+    assert "no ledger block for those days" in yakujo("audit", member.folder, "--from", "1971-01-01").stderr
     swapped = yakujo("audit", member.folder, "--from", "1970-01-05", "--to", "1970-01-03")
     assert (swapped.returncode, "--from is after --to" in swapped.stderr) == (2, True)
 

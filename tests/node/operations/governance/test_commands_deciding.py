@@ -201,7 +201,7 @@ def test_master_data_and_corrections(node: Daemon, tmp_path: Path):
         DocumentDisclosure.from_bytes(opened.read_bytes()).document(network).id.hex() == pending["document"]
     )
     [listed] = [one for one in decided(node) if one["act"] == "list JP3496400007"]
-    assert "in the open" in refused("document", listed["id"], node.folder)
+    assert "is a public vote" in refused("document", listed["id"], node.folder)
     months = tmp_path / "calendar.toml"
     days = "first = 2026-12-01\nlast = 2026-12-31\nclosed = [2026-12-02]\n"
     months.write_text(f'[calendar]\nname = "JPX"\n{days}')
@@ -221,7 +221,7 @@ def test_a_list_longer_than_an_entry_of_the_ledger_is_submitted_at_once(node: Da
     assert "the list has 2 parts" in said("propose", "master-data", listing, node.folder)
     funds.write_text("account\n" + "".join(f"MANY-{number}\n" for number in range(400)))
     signed = signing(node, MANAGER, statements)
-    assert "the list takes" in said("propose", "own-data", identity(node, MANAGER), funds, *signed)
+    assert "the list needs" in said("propose", "own-data", identity(node, MANAGER), funds, *signed)
     assert ", in effect from there on" in said("submit", statements, node.folder)
     told = " ".join(one["act"] for one in as_data("members", node.folder)["history"] if one["in_effect"])
     assert all(one in told for one in isins)

@@ -155,7 +155,7 @@ def test_an_auditor_needs_a_network_file_and_a_copy(node: Daemon, tmp_path: Path
     done = command("audit", folder, "--keys", tmp_path / "reader")
     assert done.exit_code == 0, done.output
     assert "that of the reader regulator" in done.stdout
-    assert "not checked: the contract for " in done.stdout
+    assert "not checked: matching for " in done.stdout
     done = command("audit", folder, "--keys", node.folder / "keys", "--json")
     assert json.loads(done.stdout)["relationships"][0]["replayed"] == "whole"
     done = command("audit", node.folder, "--archive", folder / "yakujo.db")
@@ -179,7 +179,7 @@ def test_what_cannot_be_audited_is_told_in_one_sentence(node: Daemon, tmp_path: 
     (tmp_path / "text").write_text("no store")
     for arguments, said in (
         ([tmp_path], "has neither node.toml nor network.toml"),
-        ([node.folder, "--archive", tmp_path / "none"], "is no file"),
+        ([node.folder, "--archive", tmp_path / "none"], "is not a file"),
         ([node.folder, "--archive", tmp_path / "text"], "is damaged"),
         ([node.folder, "--keys", tmp_path], "sp.key"),
         ([node.folder, "--keys", tmp_path, "--without-keys"], "cannot be used together"),

@@ -52,7 +52,7 @@ def test_each_step_says_what_comes_next(members: dict[str, StoppedNode], tmp_pat
     (folders["sp1"] / "data" / "nats").mkdir()
     entered = yakujo_rebuild(folders["sp1"], "--apply", file).stdout
     assert f"moved aside  {folders['sp1']}/data/nats-of-generation-1-" in entered
-    assert "sp1 uses generation 2 from its next start.\nNext. The stream is made when" in entered
+    assert "sp1 uses generation 2 from its next start.\nNext, start the node." in entered
     outside = yakujo_rebuild(folders["sp3"], "--apply", file).stdout
     assert "You run its nats-server yourself: stop it, move its JetStream store_dir aside" in outside
 
@@ -81,7 +81,7 @@ def test_who_has_lost_its_archive_is_told_what_its_signature_may_cost(
         part.unlink()
     signed = yakujo_rebuild(members["sp2"].folder, "--sign", file)
     assert "This node has lost its archive" in signed.stderr
-    assert "enough have signed" in signed.stdout
+    assert "Enough members have signed" in signed.stdout
     assert yakujo_rebuild(members["sp3"].folder, "--sign", file).stderr == ""
 
 

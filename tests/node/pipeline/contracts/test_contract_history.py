@@ -96,4 +96,4 @@ async def test_an_audit_judges_history_as_it_was_judged(scene: Scene):
     assert (whole.findings, whole.checked["decisions"]) == ((), 4)
     halted = await audit(scene.sp2.folder / STORE_FILE, scene.sp1.network, own("sp2"))
     assert (halted.findings, halted.checked["decisions"]) == ((), 2)
-    assert "lacked the contract" in halted.relationships[0].reason
+    assert "lacked the matching version" in halted.relationships[0].reason

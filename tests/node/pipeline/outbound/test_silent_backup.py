@@ -107,7 +107,7 @@ async def test_nobody_is_told_that_it_has_had_what_it_keeps_to_itself(scene: Sce
     copies = [one for said in found.messages for one in said.deliveries]
     assert [(one.delivered, one.held_back) for one in copies] == [(None, True)] * 2
     printed = screen.file.getvalue()
-    assert "client fix: 0 delivered, 2 kept back" in printed
+    assert "client fix: 0 delivered, 2 not sent" in printed
     assert "not sent: another provider answers this client" in printed
     with closing(sqlite3.connect(scene.sp3.folder / STORE_FILE)) as store:
         assert queue_again(store, "fix", 0, "", as_new=False) == 0

@@ -72,7 +72,7 @@ async def test_a_node_with_another_contract_is_found(scene: Scene, sp: str):
     found = await asyncio.to_thread(audited, scene.nodes[sp].folder / STORE_FILE, own(sp))
     attested = [one for one in found.findings if one.subject == "attested"]
     assert [one.text.partition(", with")[0] for one in attested] == [
-        "sp2 has attested another decision than the replay gives"
+        "sp2 has attested a decision that differs from the replay"
     ]
     others = {one.subject for one in found.findings} - {"attested"}
     assert others == (set() if sp == "sp1" else {"decided", "outcome"})
@@ -107,7 +107,7 @@ async def test_a_checkpoint_that_its_author_did_not_sign_is_found(scene: Scene):
         await scene.settled()
     found = await asyncio.to_thread(audited, scene.sp1.folder / STORE_FILE, own("sp1"))
     assert [(one.subject, one.text) for one in found.findings] == [
-        ("checkpoint", "a checkpoint in a block of sp3 that sp3 has not signed, or not in the right form")
+        ("checkpoint", "a checkpoint in a block of sp3 is malformed, or not signed by sp3")
     ]
 
 
@@ -118,7 +118,7 @@ async def test_an_archive_of_another_network_is_refused(scene: Scene, tmp_path: 
     scene.sp1.change("INSERT OR REPLACE INTO setting VALUES ('network', ?)", bytes(32).hex())
     with pytest.raises(SettingsError, match="another network"):
         await audit(store, network(), own("sp1"))
-    with pytest.raises(SettingsError, match="is no file"):
+    with pytest.raises(SettingsError, match="is not a file"):
         await audit(tmp_path / "none", network(), own("sp1"))
 
 

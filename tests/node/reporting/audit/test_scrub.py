@@ -91,10 +91,10 @@ def test_a_flipped_bit_is_found(store: Path):
 
 
 WRONG = {
-    "UPDATE archive SET seq = 5 WHERE sequence = 40": (40, "noted otherwise"),
-    "UPDATE archive SET sp = 'sp3' WHERE sequence = 40": (40, "noted otherwise"),
+    "UPDATE archive SET seq = 5 WHERE sequence = 40": (40, "records other values"),
+    "UPDATE archive SET sp = 'sp3' WHERE sequence = 40": (40, "records other values"),
     "UPDATE archive SET first = 1 WHERE sequence = 40": (40, "position 1"),
-    "UPDATE archive SET entries = 4 WHERE sequence = 40": (40, "noted otherwise"),
+    "UPDATE archive SET entries = 4 WHERE sequence = 40": (40, "records other values"),
     "UPDATE archive SET fault = 'repeated', entries = 0 WHERE sequence = 40": (40, "skipped as repeated"),
     "UPDATE archive SET fault = NULL, entries = 3 WHERE fault = 'repeated'": (72, "counted with number 3"),
     "UPDATE archive SET fault = 'digest' WHERE fault = 'malformed'": (71, "can no longer be opened"),
@@ -150,10 +150,10 @@ def test_each_block_that_counts_is_handed_on(store: Path):
     def follow(sequence: int, first: int, found: Block) -> Iterator[str]:
         followed.append((sequence, first))
         if sequence == 7:
-            yield f"the tree has a different root with {first + len(found.entries)} entries"
+            yield f"the tree has another root with {first + len(found.entries)} entries"
 
     [finding] = scrubbed(store, follow=follow).findings
-    assert (finding.sequence, finding.text) == (7, "the tree has a different root with 21 entries")
+    assert (finding.sequence, finding.text) == (7, "the tree has another root with 21 entries")
     assert followed == [(sequence, ENTRIES * (sequence - 1)) for sequence in range(1, BLOCKS + 1)]
 
 

@@ -16,7 +16,7 @@ def test_what_others_have_voted_for_waits_for_this_member():
     register = NetworkState(network())
     register.apply("sp1", RemoveMember(sp="sp3"), 4, DAY)
     [told] = list_open_votes(register, "sp2")
-    assert told.endswith(": remove sp3, wanted by sp1")
+    assert told.endswith(": remove sp3, voted for by sp1")
     assert register.proposals.open[0].id.startswith(told.partition(":")[0])
     assert list(list_open_votes(register, "sp1")) == []
 

@@ -51,7 +51,7 @@ def test_it_counts_what_trades_lists(node: Daemon):
 def test_a_replay_gives_the_same(node: Daemon):
     until(lambda: as_data("status", node.folder)["outbox"] == 0)
     done = yakujo("stats", node.folder, "--verify")
-    assert (done.returncode, "matching repeated: the stored outcomes give the same" in done.stdout) == (
+    assert (done.returncode, "matching replayed: the stored outcomes give the same" in done.stdout) == (
         0,
         True,
     ), done.stdout + done.stderr
