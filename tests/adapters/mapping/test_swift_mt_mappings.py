@@ -170,7 +170,7 @@ FACE = TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin"
     ("old", "new", "field", "told"),
     [
         ("PAYM//APMT", "PAYM//FREE", "CONFDET/22PAYM/code", "free of payment"),
-        ("98A::VALU//20261124", "98A::VALU//20261130", "CONFDET/98SETT/date", "another day"),
+        ("98A::VALU//20261124", "98A::VALU//20261130", "CONFDET/98SETT/date", "different days"),
     ],
 )
 def test_a_trade_that_settles_otherwise_is_refused(old: str, new: str, field: str, told: str) -> None:

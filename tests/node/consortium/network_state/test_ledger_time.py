@@ -195,7 +195,7 @@ def test_one_of_two_that_is_away_holds_time_back_and_is_named(members: Members):
     assert (found.held_back_by, found.needed, found.lag_seconds) == (("sp1",), 1, 7200.0)
     [told] = time_findings(found, "Asia/Tokyo")
     assert "has not advanced since 2026-11-20 12:00 Asia/Tokyo, so" in told
-    assert "It waits for sp1: offline" in told
+    assert "It waits for sp1: they are offline" in told
 
 
 def test_two_of_three_that_are_away_hold_time_back(members: Members):
