@@ -105,7 +105,7 @@ def test_the_copy_of_a_log_has_no_password():
 
 def test_wrong_options_write_nothing():
     assert "--name and --role" in add(*NEW[:2]).stderr
-    assert "other values for bic" in add(*KNOWN, "--bic", "OTHRJPJT").stderr
+    assert "different values for bic" in add(*KNOWN, "--bic", "OTHRJPJT").stderr
     assert "first client" in add(*KNOWN, *LISTS).stderr
     assert "does not list: F1, F2" in add(*NEW, *LISTS[2:]).stderr
     assert not REQUEST.parent.exists()

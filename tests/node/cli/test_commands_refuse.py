@@ -321,7 +321,7 @@ def test_a_plan_and_cards_that_do_not_fit(folder: Path, tmp_path: Path):
     plan.write_text('\ufeffname = "x"\nreplicas = 3\n', encoding="utf-16-le")
     too_few = yakujo("assemble", plan, tmp_path / "sp2" / "member.toml", "--output", output)
     assert (too_few.returncode, output.exists()) == (2, False)
-    assert "replicas = 3, and only sp2 gave cards" in too_few.stderr
+    assert "replicas = 3, but only sp2 gave cards" in too_few.stderr
     taken = yakujo("assemble", plan, card, "--output", folder / "network.toml")
     assert "not overwritten" in taken.stderr
 

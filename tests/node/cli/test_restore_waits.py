@@ -29,4 +29,4 @@ def test_a_ledger_that_sends_nothing_is_told(
     done = yakujo("restore", folder)
     assert done.returncode == 0, done.stderr
     assert ("more than half of the members' nodes must be running" in done.stderr) is is_told
-    assert "Has all 1 blocks" in done.stdout
+    assert "The store has all 1 blocks" in done.stdout

@@ -98,7 +98,7 @@ def test_the_proposed_file_serves_the_client(node: Path):
     assert (link["role"], link["sender_comp_id"], link["target_comp_id"]) == ("acceptor", HUB, OWN)
     assert (link["begin_string"], link["heartbeat_seconds"]) == ("FIX.4.4", 20)
     assert 'AS = "AS" # certain: line 3' in proposed.read_text()
-    assert "port = 9999 # likely: that of broker-fix" in proposed.read_text()
+    assert "port = 9999 # likely: same as broker-fix" in proposed.read_text()
 
 
 def test_what_was_learned_and_what_is_left(node: Path, tmp_path: Path):

@@ -84,7 +84,7 @@ def test_what_clients_write_cannot_colour_the_screen(trial: Path, tmp_path: Path
     ("arguments", "told"),
     [
         (("nowhere", "--client", CLIENT), "does not exist"),
-        (("past", "--client", "nobody"), "there are broker-files, manager-cp932"),
+        (("past", "--client", "nobody"), "its clients are broker-files, manager-cp932"),
         (("keys", "--client", CLIENT), "none matches the client's file name pattern"),
     ],
 )

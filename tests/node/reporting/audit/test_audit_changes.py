@@ -212,7 +212,7 @@ def test_a_made_up_reference_is_found(made: dict[str, Path], tmp_path: Path):
     found = audited(altered(made["sp1"], tmp_path, change), own("sp1"))
     assert [(one.subject, one.text.partition(": ")[2][:22]) for one in found.findings] == [
         ("reference", "it is missing from the"),
-        ("reference", "it is in the store, an"),
+        ("reference", "it is in the store, bu"),
     ]
 
 

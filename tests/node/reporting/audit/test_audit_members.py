@@ -71,7 +71,7 @@ async def test_a_node_with_another_contract_is_found(scene: Scene, sp: str):
         await confirmed(scene, "1")
     found = await asyncio.to_thread(audited, scene.nodes[sp].folder / STORE_FILE, own(sp))
     attested = [one for one in found.findings if one.subject == "attested"]
-    assert [one.text.partition(", with")[0] for one in attested] == [
+    assert [one.text.partition(", under")[0] for one in attested] == [
         "sp2 has attested a decision that differs from the replay"
     ]
     others = {one.subject for one in found.findings} - {"attested"}
