@@ -54,7 +54,7 @@ class Caller:
     ) -> None:
         self._url = urlsplit(url)
         if self._url.scheme not in ("http", "https") or not self._url.hostname:
-            raise ValueError(f"{url} is no address of a node: write it as https://node.example:8443")
+            raise ValueError(f"{url} is not a node's URL: write it like https://node.example:8443")
         self._token = token.strip()  # as a file has it, with the end of its line
         self._tls = tls
         self._patience_seconds = patience_seconds
@@ -2999,7 +2999,7 @@ class FiguresFundFigures(TypedDict):
 
 
 class AnswerEvent(TypedDict):
-    """An event. id: from which the stream can be resumed; empty if only from the one before."""
+    """An event. id: where the stream can be resumed; if empty, resume from the previous event."""
 
     event: Literal["answer"]
     id: str
@@ -3007,7 +3007,7 @@ class AnswerEvent(TypedDict):
 
 
 class TradeEvent(TypedDict):
-    """An event. id: from which the stream can be resumed; empty if only from the one before."""
+    """An event. id: where the stream can be resumed; if empty, resume from the previous event."""
 
     event: Literal["trade"]
     id: str

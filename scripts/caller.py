@@ -48,7 +48,7 @@ class Caller:
     ) -> None:
         self._url = urlsplit(url)
         if self._url.scheme not in ("http", "https") or not self._url.hostname:
-            raise ValueError(f"{url} is no address of a node: write it as https://node.example:8443")
+            raise ValueError(f"{url} is not a node's URL: write it like https://node.example:8443")
         self._token = token.strip()  # as a file has it, with the end of its line
         self._tls = tls
         self._patience_seconds = patience_seconds

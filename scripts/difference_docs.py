@@ -85,17 +85,17 @@ ACTS = {
     ),
     AnswerStatus.UNMATCHED: (
         "NMAT",
-        "the other side: it has sent nothing that fits. If the text names a similar trade, compare both",
+        "the counterparty: it has sent nothing that fits. If the text names a similar trade, compare both",
     ),
     AnswerStatus.ALLEGED: (
         "NMAT",
-        "you: send your message, or tell the other side that the trade is not yours",
+        "you: send your message, or tell the counterparty that the trade is not yours",
     ),
     AnswerStatus.CANCELLED: ("CANC, CANA", "nobody"),
-    AnswerStatus.CANCEL_REQUESTED: ("CREQ", "the other side: it consents or refuses"),
-    AnswerStatus.CANCEL_ASKED: ("CREQ", "you: consent or refuse"),
-    AnswerStatus.AMEND_REQUESTED: ("CREQ", "the other side: it consents or refuses"),
-    AnswerStatus.AMEND_ASKED: ("CREQ", "you: consent or refuse"),
+    AnswerStatus.CANCEL_REQUESTED: ("CREQ", "the counterparty: it consents or rejects"),
+    AnswerStatus.CANCEL_ASKED: ("CREQ", "you: consent or reject"),
+    AnswerStatus.AMEND_REQUESTED: ("CREQ", "the counterparty: it consents or rejects"),
+    AnswerStatus.AMEND_ASKED: ("CREQ", "you: consent or reject"),
     AnswerStatus.CANCEL_REFUSED: ("MAGR", "nobody: the trade stays as it was agreed"),
     AnswerStatus.AMEND_REFUSED: ("MAGR", "nobody: the trade stays as it was agreed"),
     AnswerStatus.CALCULATED: ("", "you, if you want to adopt the calculation"),
@@ -119,7 +119,7 @@ SENTENCES = {
     ("price_in_pence", 0): "state pounds, or mark the price as GBX",
     ("price_transposed", 0): "look the figure up in your own system",
     ("funds_exchanged", 0): "check which fund has which figure",
-    ("fund_missing", 0): "add the fund, or have the other side take it out",
+    ("fund_missing", 0): "add the fund, or have the counterparty take it out",
     ("side_reversed", 0): "look up which of the two is right: nothing was computed",
 }
 """Examples of tests/golden/diagnosis, by file and cause, and what to do."""
@@ -129,16 +129,16 @@ PHRASES: dict[str, tuple[str, Examples]] = {
     "Quantity and price": (
         "quantity",
         {
-            (Aspect.TIMES, "1"): ("30,000 shares", "whether the other side has sent the trade twice"),
+            (Aspect.TIMES, "1"): ("30,000 shares", "whether the counterparty has sent the trade twice"),
             (Aspect.TIMES, "2"): ("60,000 shares for 30,000", "whether you have sent the trade twice"),
-            (Aspect.UNIT, "1"): ("20,000 shares", "the unit of the other side's file"),
+            (Aspect.UNIT, "1"): ("20,000 shares", "the unit of the counterparty's file"),
             (Aspect.UNIT, "100"): ("200 for 20,000 shares", "the unit of your file"),
         },
     ),
     "Amounts": (
         "gross",
         {
-            (Aspect.UNIT, "1"): ("56,910,000", "the unit of the other side's file"),
+            (Aspect.UNIT, "1"): ("56,910,000", "the unit of the counterparty's file"),
             (Aspect.UNIT, "1000"): ("56,910 for 56,910,000", "the unit of your file"),
             (Aspect.UNIT, "0.01"): ("1,234 for 12.34 dollars", "the decimal point in your file"),
             (Aspect.PRICE, "rounded"): (
@@ -171,7 +171,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
                 "the order format in both messages",
             ),
             (Aspect.TARIFF, "any any"): ("10 bp: 56,910", "whether market or order format is missing"),
-            (Aspect.RATE, "table"): ("10 bp: 56,910", "the other side's rate"),
+            (Aspect.RATE, "table"): ("10 bp: 56,910", "the counterparty's rate"),
             (Aspect.RATE, "0.0012"): ("12 bp: 68,292", "the rate in the rules"),
             (Aspect.BASE, "gross"): ("10 bp of 56,910,000", "the amount that the rate applies to"),
             (Aspect.BASE, "sum_of_funds"): ("three funds of 333,333 make 999,999, the block 1,000,000", ""),
@@ -342,7 +342,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
     "Net amount": (
         "net",
         {
-            (Aspect.PARTS, "all"): ("56,972,601", "what the other side leaves out"),
+            (Aspect.PARTS, "all"): ("56,972,601", "what the counterparty leaves out"),
             (Aspect.PARTS, "without_tax"): ("56,966,910", "which charges your net amount has"),
             (Aspect.PARTS, "without_fees"): ("with a fee of 1,000: 56,972,601, not 56,973,601", ""),
             (Aspect.PARTS, "without_commission"): ("with a fee of 1,000: 56,911,000", ""),

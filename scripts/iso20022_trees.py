@@ -27,11 +27,16 @@ NUMBERS = {"minLength", "maxLength", "totalDigits", "fractionDigits"}
 
 def main() -> None:
     """Write one table per message named on the command line."""
-    parser = argparse.ArgumentParser(description="Make the tables of ISO 20022 messages from their schemas.")
-    parser.add_argument("directory", type=Path, help="where the .xsd files are")
+    parser = argparse.ArgumentParser(
+        description="Generate the tables of ISO 20022 messages from their schemas."
+    )
+    parser.add_argument("directory", type=Path, help="the folder with the .xsd files")
     parser.add_argument("messages", nargs="+", help="setr.027.001.05 ...")
     parser.add_argument(
-        "--to", type=Path, default=Path("adapters/formats/iso20022/trees"), help="where the tables go"
+        "--to",
+        type=Path,
+        default=Path("adapters/formats/iso20022/trees"),
+        help="the output folder for the tables",
     )
     options = parser.parse_args()
     for message in options.messages:
@@ -56,7 +61,7 @@ def convert_complex_type(node: etree._Element) -> dict[str, Any]:
         attributes = {get_name(a): get_attribute_type(a) for a in extension}
         return {"text": extension.attrib["base"], "attributes": attributes}
     if kind not in ("sequence", "choice") or body.attrib:
-        raise ValueError(f"{get_name(node)}: {kind} with {dict(body.attrib)} is not understood")
+        raise ValueError(f"{get_name(node)}: {kind} with {dict(body.attrib)} is not supported")
     if [get_local_name(child) for child in body] == ["any"]:
         return {"any": body[0].attrib["namespace"]}
     return {kind: [format_element(child) for child in body]}
@@ -65,7 +70,7 @@ def convert_complex_type(node: etree._Element) -> dict[str, Any]:
 def format_element(node: etree._Element) -> str:
     """Format an element as "name type min..max", with * for unbounded."""
     if get_local_name(node) != "element" or set(node.attrib) - {"name", "type", "minOccurs", "maxOccurs"}:
-        raise ValueError(f"{get_local_name(node)} with {dict(node.attrib)} is not understood")
+        raise ValueError(f"{get_local_name(node)} with {dict(node.attrib)} is not supported")
     most = node.attrib.get("maxOccurs", "1").replace("unbounded", "*")
     return f"{get_name(node)} {node.attrib['type']} {node.attrib.get('minOccurs', '1')}..{most}"
 
@@ -81,7 +86,7 @@ def convert_simple_type(node: etree._Element) -> dict[str, Any]:
         elif kind == "length":
             text |= {"length_min": int(value), "length_max": int(value)}
         elif FACETS[kind] in text:
-            raise ValueError(f"{get_name(node)}: two facets {kind} are not understood")
+            raise ValueError(f"{get_name(node)}: two facets {kind} are not supported")
         else:
             text[FACETS[kind]] = int(value) if kind in NUMBERS else value
     return text
@@ -90,7 +95,7 @@ def convert_simple_type(node: etree._Element) -> dict[str, Any]:
 def get_attribute_type(node: etree._Element) -> str:
     """Return an attribute's type. Raises ValueError unless the attribute is required."""
     if get_local_name(node) != "attribute" or node.attrib.get("use") != "required":
-        raise ValueError(f"{get_local_name(node)} with {dict(node.attrib)} is not understood")
+        raise ValueError(f"{get_local_name(node)} with {dict(node.attrib)} is not supported")
     return node.attrib["type"]
 
 

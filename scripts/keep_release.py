@@ -154,7 +154,7 @@ def wait_until(condition: Any, what: str) -> None:
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not condition():
         if time.monotonic() > deadline:
-            sys.exit(f"it did not happen within {PATIENCE_SECONDS:g} s: {what}")
+            sys.exit(f"timed out after {PATIENCE_SECONDS:g} s waiting until: {what}")
         time.sleep(0.2)
 
 

@@ -99,8 +99,10 @@ def main() -> None:
     """Take the screenshots that the command line asks for."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("--docs", action="store_true", help="those that the manual shows")
-    parser.add_argument("--address", help="signs in to a page that is served already: no demo is played")
+    parser.add_argument("--docs", action="store_true", help="take only the screenshots that the manual shows")
+    parser.add_argument(
+        "--address", help="sign in to a page that is already running, instead of starting a demo"
+    )
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
     with ExitStack() as stack:

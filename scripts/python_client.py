@@ -159,7 +159,7 @@ def render_events(operation: Mapping[str, Any], types: TypeRenderer) -> Iterator
         get_success_content(operation).get("text/event-stream", {"x-events": {}})["x-events"].items()
     ):
         names.append(f"{event.title()}Event")
-        text = "An event. id: from which the stream can be resumed; empty if only from the one before."
+        text = "An event. id: where the stream can be resumed; if empty, resume from the previous event."
         yield render_class(
             names[-1], text, {"event": render_literal([event]), "id": "str", "data": types.of(data)}
         )

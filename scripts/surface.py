@@ -271,7 +271,7 @@ class _Sources:
                 found += [getattr(import_module(module), one.name) for one in classes if _has(one, fields)]
         found = [one for one in found if hasattr(one, "__pydantic_validator__")]
         if not found:
-            raise SystemExit(f"no class has {', '.join(fields)}: mend FILES of scripts/surface.py")
+            raise SystemExit(f"no class has {', '.join(fields)}: correct FILES in scripts/surface.py")
         return reduce(or_, sorted(found, key=lambda one: str(one.__name__)))
 
 

@@ -152,7 +152,7 @@ class Terminal:
         printed, deadline = b"", time.monotonic() + PATIENCE_SECONDS
         while not re.search(until, text := printed.decode(errors="replace").replace("\r\n", "\n")):
             if not select.select([self.screen], [], [], max(0, deadline - time.monotonic()))[0]:
-                raise TimeoutError(f"waited in vain for {until!r} after:\n{text}")
+                raise TimeoutError(f"timed out waiting for {until!r} after:\n{text}")
             printed += os.read(self.screen, 65536)
         return COLOURS.sub("", WIPED.sub("", text))
 
@@ -334,7 +334,7 @@ def check_part(name: str, page: str, folder: Path, *, write: bool) -> tuple[str,
         end = step.end
         if not outputs_match(step, step.shown, seen):
             different += 1
-            print(f"{name} shows something else after:\n{step.typed}")
+            print(f"{name} shows different output after:\n{step.typed}")
             lines = difflib.unified_diff(
                 mask_output(step.shown), mask_output(seen), "page", "seen", lineterm=""
             )
@@ -345,7 +345,7 @@ def check_part(name: str, page: str, folder: Path, *, write: bool) -> tuple[str,
 def main() -> int:
     """Check or rewrite each page named on the command line."""
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
-    parser.add_argument("--write", action="store_true", help="write what is seen into the page")
+    parser.add_argument("--write", action="store_true", help="write the actual output into the page")
     parser.add_argument("--after", type=Path, metavar="PAGE", help="type the commands of this page first")
     parser.add_argument("page", type=Path, nargs="+")
     given = parser.parse_args()

@@ -91,7 +91,7 @@ def test_what_would_not_count_is_told_before_it_is_said(node: Daemon, tmp_path: 
     assert "'SP 1' cannot be a provider's name" in refused("remove", "SP 1", node.folder)
     assert "sp9 is not a member" in refused("remove", "sp9", node.folder)
     (tmp_path / "none.json").write_text("{}")
-    assert "is not an institution's statement" in refused("submit", tmp_path / "none.json", node.folder)
+    assert "is not a firm's statement" in refused("submit", tmp_path / "none.json", node.folder)
     assert "cannot be read" in refused("submit", tmp_path / "absent.json", node.folder)
     (tmp_path / "vote.json").write_text('{"act":"remove_member","sp":"sp1"}')
     assert "is a vote for members" in refused("submit", tmp_path / "vote.json", node.folder)
@@ -107,7 +107,7 @@ def test_an_institution_speaks_by_its_statements(node: Daemon, tmp_path: Path):
     )  # fmt: skip
     assert f"{MANAGER} lets sp1 act for it until 2100-12-31" in made
     shown = said("submit", first, node.folder)
-    assert "in effect from there on" in shown
+    assert "in force from there on" in shown
     assert "the next one is" in refused("submit", first, node.folder)
     [institution] = [i for i in as_data("members", node.folder)["institutions"] if i["lei"] == MANAGER]
     assert institution["delegations"] == [{"sp": "sp1", "until": "2100-12-31"}]
@@ -127,7 +127,7 @@ def test_an_institution_may_change_its_identity(node: Daemon, tmp_path: Path):
     assert "not overwritten" in refused("identity", heir, "--institution", BROKER)
     statement = tmp_path / "identity.json"
     said("replace-identity", identity(node, BROKER), heir, *signing(node, BROKER, statement))
-    assert "in effect" in said("submit", statement, node.folder)
+    assert "in force" in said("submit", statement, node.folder)
     late = tmp_path / "late.json"
     said("keys", "shred", identity(node, BROKER), LONG_AGO, *signing(node, BROKER, late))
     assert "not signed by the firm's identity key" in refused("submit", late, node.folder)

@@ -52,7 +52,7 @@ def admitted(folder: Path, node: Path) -> Newcomer:
     file = folder / "newcomer.toml"
     head = f'[institution]\nlei = "{NEWCOMER}"\nname = "New"\nrole = "investor"\n'
     file.write_text(f'{head}identity_key = "{key}"\n')
-    assert "in effect" in said("propose", "master-data", file, node)
+    assert "in force" in said("propose", "master-data", file, node)
     return Newcomer(folder, node, NEWCOMER, identity)
 
 
@@ -99,7 +99,7 @@ def test_an_institution_comes_and_trades(tmp_path: Path):
         sides = ("--broker", BROKER, "--investor", NEWCOMER)
         assert "1 more vote" in newcomer.states("propose", "relationship", own, *sides)
         broker = Newcomer(tmp_path, node, BROKER, node / "institutions" / BROKER)
-        assert "in effect" in broker.states("propose", "relationship", broker.identity, *sides)
+        assert "in force" in broker.states("propose", "relationship", broker.identity, *sides)
         names, funds = written(tmp_path / "own.toml", OWN), written(tmp_path / "funds.toml", FUNDS)
         newcomer.states("propose", "own-data", own, names)
         newcomer.states("propose", "own-data", own, funds)
@@ -128,8 +128,8 @@ def test_deadlines_and_a_drafted_calendar_are_voted_on(tmp_path: Path):
         late = yakujo("propose", "deadline", "15:00,16:00", node, "--from", "2026-01-05")
         assert "name a later day" in late.stderr
         wrong = yakujo("propose", "deadline", "16:00,15:00", node, "--from", "2100-01-04")
-        assert "times that rise" in wrong.stderr
-        assert "in effect" in said("propose", "deadline", "15:00,16:00", node, "--from", "2100-01-04")
+        assert "times in ascending order" in wrong.stderr
+        assert "in force" in said("propose", "deadline", "15:00,16:00", node, "--from", "2100-01-04")
         told = "clients are reminded of open trades at 15:00, 16:00, for trades from 2100-01-04 on"
         assert as_data("decisions", node)["deadlines"] == [told]
         assert f"deadlines of the network: {told}" in said("decisions", node)

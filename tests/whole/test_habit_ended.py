@@ -83,7 +83,7 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
         proposal = as_data("decisions", node)["decisions"][-1]["id"]
         other = ("--identity", node / "institutions" / BROKER, "--output", tmp_path / "agreed.json")
         said("approve", proposal, node, *other)
-        assert "in effect" in said("submit", tmp_path / "agreed.json", node)
+        assert "in force" in said("submit", tmp_path / "agreed.json", node)
         since = tomllib.loads(reply.body.decode())["from_trade_date"]
         report, rows = on(since, node, tmp_path)
         daemon.drop("broker-files", report)

@@ -179,7 +179,9 @@ def _vault(settings: NodeSettings, target: Path, reader: MLKEM768X25519PublicKey
     kept, card = settings.data_folder / KEYS_KEPT, read_vault_header(target)
     if card is None:
         if reader is None:
-            raise VaultError(f"{target} is no vault yet: name who can restore from it, with --reader")
+            raise VaultError(
+                f"{target} is not a backup vault yet: name who can restore from it, with --reader"
+            )
         _, key = create_vault(target, reader)
         vault = Vault(target, key)
         vault.save_key(settings.data_folder)
@@ -187,7 +189,7 @@ def _vault(settings: NodeSettings, target: Path, reader: MLKEM768X25519PublicKey
     try:
         return Vault(target, (kept / card.id).read_bytes())
     except FileNotFoundError as error:
-        raise VaultError(f"{target} is the vault of another node: choose an empty directory") from error
+        raise VaultError(f"{target} is the vault of another node: choose an empty folder") from error
 
 
 @contextmanager
@@ -198,7 +200,7 @@ def _alone(lock: Path) -> Iterator[None]:
         try:
             fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
-            raise VaultError("another backup of this node is being taken: wait for its end") from error
+            raise VaultError("another backup of this node is running: wait for it to finish") from error
         yield
 
 
@@ -206,7 +208,9 @@ def _copied(settings: NodeSettings, copy: Path) -> tuple[int, int, str]:
     """Copy a snapshot of the store, and return its ledger's head."""
     store = settings.data_folder / STORE_FILE
     if shutil.disk_usage(store.parent).free < 2 * store.stat().st_size:
-        raise VaultError(f"{store.parent} has no room for a second copy of the store: make room")
+        raise VaultError(
+            f"{store.parent} has too little space for a second copy of the store: free disk space"
+        )
     copy.unlink(missing_ok=True)
     copy.touch(mode=0o600)
     with closing(read_store(store)) as source, closing(connect(copy, "rwc")) as target:

@@ -192,7 +192,10 @@ def _check_folder(folder: Path, known: list[ArchivedDay]) -> None:
     """
     fault = find_folder_problem(folder)
     if not fault and known and not any((folder / day.file).exists() for day in reversed(known)):
-        fault = f"{folder} lacks {known[-1].file}: mount the folder of [old_days], or bring the file back"
+        fault = (
+            f"{folder} lacks {known[-1].file}: mount the folder of [old_days],"
+            " or restore the file with `yakujo backup restore-days`"
+        )
     if fault:
         raise ArchiveFolderMissingError(fault)
 
@@ -202,7 +205,7 @@ def find_folder_problem(folder: Path) -> str:
     try:
         next(folder.iterdir(), None)
     except OSError as error:
-        return f"{folder} cannot be read ({error.strerror}): make or mount the folder of [old_days]"
+        return f"{folder} cannot be read ({error.strerror}): create or mount the folder of [old_days]"
     return ""
 
 
@@ -337,7 +340,7 @@ def _published(draft: Path, folder: Path, name: str, pause: Callable[[], None]) 
         raise
     if not is_whole:
         _give_up(path)
-        raise ArchivedDayError(f"{path} does not give back what was written: check the disk that it lies on")
+        raise ArchivedDayError(f"{path} reads back differently than it was written: check its disk")
     return path, digest
 
 

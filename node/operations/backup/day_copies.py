@@ -112,7 +112,7 @@ def _read_pieces(path: Path) -> Iterator[bytes]:
             while piece := file.read(PIECE_BYTES):
                 yield piece
     except OSError as error:
-        raise VaultError(f"{path} cannot be read ({error.strerror}): bring it back") from error
+        raise VaultError(f"{path} cannot be read ({error.strerror}): restore the file") from error
 
 
 def _verified(pieces: Iterable[bytes], day: ArchivedDay, path: Path) -> Iterator[bytes]:
@@ -122,4 +122,4 @@ def _verified(pieces: Iterable[bytes], day: ArchivedDay, path: Path) -> Iterator
         digest.update(piece)
         yield piece
     if digest.digest() != day.digest:
-        raise VaultError(f"{path} has been changed or damaged: take it from another copy")
+        raise VaultError(f"{path} has been changed or damaged: restore it from another copy")

@@ -99,5 +99,5 @@ def _take_snapshot(locator: Path, draft: Path) -> tuple[int, int, str] | None:
                 return last, groups, digest
     except sqlite3.DatabaseError as error:
         damage = str(error)
-    log.warning("the index of archived days is not backed up", reason=damage)
+    log.warning("archive_index_not_backed_up", reason=damage)
     return None

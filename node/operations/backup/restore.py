@@ -105,7 +105,7 @@ def check_backup_store(
     except ArchivedDayError as error:
         mark_backup_store(settings.data_folder, made.sp, SCHEMA_VERSION, "an archived day was missing")
         reason = next(iter(lacking), error)
-        text = f"all is written to {folder}, and its ledger cannot be checked yet: {reason}."
+        text = f"the backup is restored to {folder}, but its ledger cannot be checked yet: {reason}."
         raise ArchivedDayError(f"{text} Then run `yakujo audit {folder}`") from error
     except StoreDamagedError as error:
         mark_backup_store(settings.data_folder, made.sp, SCHEMA_VERSION, "its store is damaged")
@@ -138,7 +138,9 @@ def restore_backup(
         there = ", ".join(names[-10:]) or "none"
         raise VaultError(f"there is no such backup: the latest are {there}")
     if folder.exists() and any(folder.iterdir()):
-        raise VaultError(f"{folder} is not empty: name a new folder, and move it when all is well")
+        raise VaultError(
+            f"{folder} is not empty: name a new folder, and move it once the restore has succeeded"
+        )
     backup = read_manifest(vault, name or names[-1])
     make_folder(folder)
     try:
@@ -174,7 +176,7 @@ def _write(vault: Vault, backup: BackupManifest, folder: Path, progress: Callabl
     for number, file in enumerate(backup.files, start=1):
         place = PurePosixPath(file.path)
         if place.is_absolute() or ".." in place.parts:
-            raise VaultError(f"{file.path} is outside of the node's folder: it is not written")
+            raise VaultError(f"{file.path} is outside the node's folder: it is not restored")
         path = folder / place
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         path.touch(mode=file.mode | 0o600)
@@ -189,5 +191,5 @@ def _write(vault: Vault, backup: BackupManifest, folder: Path, progress: Callabl
             if file.path != LOCATOR_PATH:
                 raise
             path.unlink()
-            log.warning("the index of archived days is built again from their files", reason=str(error))
+            log.warning("archive_index_rebuilding", reason=str(error))
         progress(number, len(backup.files))

@@ -68,7 +68,7 @@ def read_vault_header(folder: Path) -> VaultHeader | None:
     except FileNotFoundError:
         return None
     except (OSError, ValidationError) as error:
-        raise VaultError(f"{folder / VAULT_FILE} cannot be read: take it from another copy") from error
+        raise VaultError(f"{folder / VAULT_FILE} cannot be read: restore it from another copy") from error
 
 
 def decrypt_vault_key(card: VaultHeader, reader: MLKEM768X25519PrivateKey) -> bytes:
@@ -114,7 +114,9 @@ class Vault:
         """Read, decrypt and verify a chunk. Raises VaultError."""
         piece = zlib.decompress(self._decrypted(self._piece(name), name))
         if hmac.new(self._names, piece, hashlib.sha256).hexdigest() != name:
-            raise VaultError(f"{self._piece(name)} holds another piece: take it from another copy")
+            raise VaultError(
+                f"{self._piece(name)} holds the wrong part of a backup: restore it from another copy"
+            )
         return piece
 
     def has_piece(self, name: str) -> bool:
@@ -171,7 +173,7 @@ class Vault:
         except OSError as error:
             raise VaultError(describe_read_error(path, error)) from error
         except BoxError as error:
-            raise VaultError(f"{path} has been changed or damaged: take it from another copy") from error
+            raise VaultError(f"{path} has been changed or damaged: restore it from another copy") from error
 
     def set_day_aside(self, digest: bytes) -> None:
         """Rename a day's damaged copy, if there is one, so that each backup tries to replace it."""
@@ -194,7 +196,7 @@ class Vault:
         except OSError as error:
             raise VaultError(describe_read_error(path, error)) from error
         except BoxError as error:
-            raise VaultError(f"{path} has been changed or damaged: take it from another copy") from error
+            raise VaultError(f"{path} has been changed or damaged: restore it from another copy") from error
 
 
 def _derived(key: bytes, purpose: bytes) -> bytes:

@@ -75,7 +75,10 @@ class Enrolment:
         if firm.lei not in state.now.by_lei:
             return f"other members must admit {firm.name}: `yakujo approve {name[:SHORT_DIGITS]}`"
         if state.now.by_lei[firm.lei].identity_key != firm.identity_key:
-            raise SetupError(f"the network knows {firm.lei} by another identity: have that sign the request")
+            raise SetupError(
+                f"the network has a different identity key for {firm.lei}:"
+                " sign the request with that identity"
+            )
         return None
 
     def submit_statements(self) -> None:

@@ -83,7 +83,7 @@ def read_consent(path: Path) -> EnrolmentConsent:
     """Read a consent, and verify its signature. Raises SetupError, OSError."""
     consent, _ = _read(path, EnrolmentConsent, "sign")
     if not verify_statement(consent.identity_key, consent.bytes_to_sign(), consent.signature):
-        raise SetupError(f"{path} was changed after it was signed: ask the institution for it again")
+        raise SetupError(f"{path} was changed after it was signed: ask the firm for it again")
     return consent
 
 

@@ -239,7 +239,8 @@ def _remedy_of_card(register: NetworkState, member: Member) -> str:
     if member.signing_key not in used:
         return ""
     return (
-        f". Let {member.sp} make a new one with `yakujo keys renew`, and vote for the card that this writes"
+        f". Have {member.sp} create a new key with `yakujo keys renew`,"
+        " and vote for the card that this writes"
     )
 
 
@@ -348,9 +349,9 @@ def describe_outcome(found: ActOutcome) -> str:
         return f"{act}: it waits in the outbox; `yakujo members` shows it once it is on the ledger"
     where = f"{act}: entry {found.position}"
     if found.fault:
-        return f"{where}, without effect: {found.fault}"
+        return f"{where}, rejected: {found.fault}"
     if found.in_effect:
-        return f"{where}, in effect from there on"
+        return f"{where}, in force from there on"
     missing = (found.needed or 0) - len(found.voted)
     votes = f"{missing} more {'votes are' if missing > 1 else 'vote is'} needed"
     how = f": `yakujo approve {found.proposal[:SHORT_DIGITS]}`" if found.proposal else ""
@@ -383,7 +384,7 @@ def describe_list_outcome(found: ActListOutcome) -> str:
         return f"{parts}: they wait in the outbox; `yakujo members` shows them once they are on the ledger"
     where = f"{parts}, entries {found.parts[0].position} to {found.position}"
     if found.in_effect:
-        return f"{where}, in effect from there on"
+        return f"{where}, in force from there on"
     missing = (found.needed or 0) - len(found.voted)
     votes = f"each needs {missing} more {'votes' if missing > 1 else 'vote'}"
     how = "Other members propose the same list, or approve each part by its id in `yakujo decisions`"

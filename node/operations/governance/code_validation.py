@@ -25,7 +25,7 @@ from node.core.rules.lint import list_rule_errors
 Checked = TypeVar("Checked", bound=GovernanceAct)
 
 _POWER: Final = re.compile(r"[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]{2,3}")
-_ROUNDED: Final = "is what a spreadsheet has made of a longer code: write all digits of the code"
+_ROUNDED: Final = "looks like a longer code that a spreadsheet has rounded: write all digits of the code"
 
 
 def code_faults(act: GovernanceAct) -> Iterator[str]:
@@ -41,7 +41,7 @@ def code_faults(act: GovernanceAct) -> Iterator[str]:
             stated = {one.account for one in act.funds}
             for number, account in enumerate(act.closed, start=1):
                 if account in stated:
-                    yield f"closed[{number}]: {account.code} stands under funds too: leave out one of them"
+                    yield f"closed[{number}]: {account.code} is also listed under funds: remove one entry"
         case DeclareCodes():
             yield from _of_institution("codes", act.codes)
         case AdmitInstitution():
@@ -108,6 +108,6 @@ def _repeated(place: str, entries: Iterable[Sequence[str | None]]) -> Iterator[s
     for number, codes in enumerate(entries, start=1):
         for code in filter(None, codes):
             if first := seen.get(code):
-                yield f"{place}[{number}]: {code} stands in {place}[{first}] already: write it once"
+                yield f"{place}[{number}]: {code} is already listed in {place}[{first}]: write it once"
                 break
             seen[code] = number

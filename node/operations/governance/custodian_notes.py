@@ -51,11 +51,11 @@ def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> 
     lei, standing, taken_back = record.institution, record.standing, taking_back(record.instruction).reference
     inherited = find_inherited(view.connection, record.instruction.reference)
     if standing not in (Standing.CANCELLING, Standing.KEPT) and not (inherited and inherited.changes):
-        raise SetupError(f"the instruction {reference} is {standing}: nobody waits for its cancellation")
+        raise SetupError(f"the instruction {reference} is {standing}: no cancellation is pending")
     if standing != Standing.CANCELLING and record.progress.has_moved:
         raise SetupError(
-            f"all or a part has settled by the instruction {reference}, so no other one takes its place:"
-            " have the institution put the rest right with its custodian"
+            f"the instruction {reference} has settled in full or in part, so it cannot be replaced: the firm"
+            " must resolve the difference with its custodian"
         )
     heard = Reason(text=f"by telephone, says {person}")
     answer = CustodianAnswer(
@@ -81,7 +81,10 @@ def build_instructing_switch(view: StoreReader, lei: str, *, begins: bool) -> Do
     _check_served(view, lei)
     span = load_instructing_range(view.connection, lei)
     if span is None:
-        raise SetupError(f"{view.name_of(lei)} has never instructed: it begins with its custodian's file")
+        raise SetupError(
+            f"{view.name_of(lei)} has never instructed a custodian: to start,"
+            " add a client file for its custodian"
+        )
     if begins == (span.until is None):
         how = "instructs its custodians already" if begins else "does not instruct custodians any more"
         raise SetupError(f"{view.name_of(lei)} {how}")
@@ -149,4 +152,6 @@ def _sealed(
 
 def _check_served(view: StoreReader, lei: str) -> None:
     if lei not in view.register.served_by(view.settings.sp):
-        raise SetupError(f"{view.settings.sp} does not act for {lei}: an SP that does must do this")
+        raise SetupError(
+            f"{view.settings.sp} does not act for {lei}: ask one of the firm's providers to do this"
+        )

@@ -88,7 +88,7 @@ def find_proposal(register: NetworkState, prefix: str, *, pending: bool = False)
     among = register.proposals.open if pending else register.proposals.all
     found = {one.id: one for one in among if one.id.startswith(prefix.lower())}
     if len(found) > 1:
-        raise ActSubmissionError(f"{prefix} begins the ids of {len(found)} proposals: give more digits")
+        raise ActSubmissionError(f"{prefix} matches the ids of {len(found)} proposals: give more digits")
     for one in found.values():
         return one
     raise ActSubmissionError(

@@ -138,7 +138,9 @@ def _compare_calendar(network: Network, new: Calendar) -> Comparison:
     holidays = ([f"holiday {day}" for day in days if new.covers(day)] for days in (before, new.closed))
     found = [*_compare_values(subject, *spans), *_compare_values(subject, *holidays)]
     days: set[date] = {*before} ^ {*new.closed}
-    consequence = f"These span a changed day: check the settlement dates of those that follow {new.name}."
+    consequence = (
+        f"These trades span a changed day: check the settlement dates of those that follow {new.name}."
+    )
     return Comparison(found, ChangeScope(days=days) if days else None, f"{consequence} {_UNCHANGED}")
 
 

@@ -49,14 +49,14 @@ def document_entries(
     if document is None:
         if is_served:
             raise DocumentSubmissionError(
-                "the document that the statement names is not on the ledger, or this SP cannot read it: "
-                "give the document with --document"
+                "the document that the statement names is not on the ledger, or this provider cannot read"
+                " it: give the document with --document"
             )
         return []  # only the two sides can check that it is on the ledger
     if not is_served:
         raise DocumentSubmissionError(
-            f"{view.settings.sp} acts for neither side, so it may not read the document. Ask an SP of one "
-            "of them to submit both"
+            f"{view.settings.sp} acts for neither side, so it may not read the document."
+            " Ask a provider of one of them to submit both"
         )
     _check_is_named(act, document)
     if text := _in_vain(view, document):
@@ -72,8 +72,8 @@ def _check_is_named(act: DocumentAgreement, document: PrivateDocument) -> None:
         )
     if isinstance(act, AgreeRules) and not matches_agreement(parse_rules_document(document), act):
         raise DocumentSubmissionError(
-            "the document does not have the rules that the statement is about, or they are not valid: "
-            "propose them again"
+            "the document does not contain the rules that the statement is about, or they are not valid:"
+            " propose them again"
         )
 
 
@@ -89,13 +89,13 @@ def read_proposed_document(
     document = load_document(view.connection, view.network.id, ring, bytes.fromhex(act.document))
     if document is None:
         raise SetupError(
-            f"this node cannot read the document {act.document[:12]}: its SP acts for neither side, or was "
-            "not granted access. Read and approve the document at a node of the institution's SP"
+            f"this node cannot read the document {act.document[:12]}: its provider acts for neither side, or"
+            " was not granted access. Read and approve the document at a node of the firm's provider"
         )
     if isinstance(act, AgreeRules) and not matches_agreement(parse_rules_document(document), act):
         raise SetupError(
-            f"the document {act.document[:12]} does not have the rules that the proposal is about, or has "
-            "rules that this release does not know: do not approve it"
+            f"the document {act.document[:12]} does not contain the rules that the proposal is about, or has"
+            " rules that this release does not know: do not approve it"
         )
     if text := _in_vain(view, document):
         raise SetupError(text)

@@ -13,11 +13,13 @@ def build_grant_entry(view: StoreReader, grant: FundGrant) -> DocumentEntry:
     """Check a grant, and encrypt it for this provider, whose node passes it on. Raises SetupError."""
     state, lei, size = view.register, grant.institution, count_entries(view.connection)
     if (own := state.delegation(lei, view.settings.sp, size)) is None:
-        raise SetupError(f"{view.settings.sp} does not act for {lei}: an SP that does must submit this")
+        raise SetupError(
+            f"{view.settings.sp} does not act for {lei}: ask one of the firm's providers to submit this"
+        )
     if lei not in list_investors(state, lei):
         raise SetupError(f"{lei} has no funds: a broker keeps its aliases without this statement")
     if not is_signed(state, grant, size):
-        raise SetupError("not signed for this network by the institution's identity key: sign it again")
+        raise SetupError("not signed for this network by the firm's identity key: sign it again")
     if (known := read_grant(view.connection, lei)) is not None and known.at > grant.at:
-        raise SetupError("the institution has signed a later statement about its funds: sign a new one")
+        raise SetupError("the firm has signed a later statement about its funds: sign a new one")
     return build_list_entry(state, FundList(grant=grant, signed=size), [own])

@@ -77,7 +77,7 @@ def find_sp_keys(view: StoreReader, lei: str, sp: str) -> GranteeKeys:
     register = load_network_state(view.connection, view.network)
     load_announced_keys(register, view.connection, all_days=True)
     if lei not in register.served_by(sp):
-        raise SetupError(f"{sp} does not act for {lei}: the institution must delegate to it first")
+        raise SetupError(f"{sp} does not act for {lei}: the firm must delegate to it first")
 
     def of_day(day: datetime.date) -> MLKEM768X25519PublicKey:
         key = register.reader_key(lei, sp, day)
@@ -208,4 +208,6 @@ def _days(first: datetime.date, last: datetime.date) -> Iterator[datetime.date]:
 def _check_served(view: StoreReader, lei: str) -> None:
     register = load_network_state(view.connection, view.network)
     if lei not in register.served_by(view.settings.sp):
-        raise SetupError(f"{view.settings.sp} does not act for {lei}: an SP that does must do this")
+        raise SetupError(
+            f"{view.settings.sp} does not act for {lei}: ask one of the firm's providers to do this"
+        )

@@ -24,7 +24,9 @@ def build_list_act(model: type[ListAct], given: Mapping[str, Any], name: str, pl
     if not isinstance(tables, list) or len(tables) <= LISTED_MAX:
         return validate_model(model, given, SetupError, place)
     if len(tables) > FILE_MAX:
-        raise SetupError(f"{place}{name}: there are {len(tables):,}, at most {FILE_MAX:,} may be in a file")
+        raise SetupError(
+            f"{place}{name}: the file has {len(tables):,}, but at most {FILE_MAX:,} are allowed: split it"
+        )
     made: list[ListAct] = []
     faults: dict[str, None] = {}  # errors outside the list repeat in each part
     for first in range(0, len(tables), LISTED_MAX):

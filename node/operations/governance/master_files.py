@@ -78,7 +78,9 @@ def load_member_votes(
         return parts
     new = tuple(one for one in act.securities if one not in known)
     if not new:
-        raise SetupError(f"{path}: the network lists all {len(act.securities):,} securities as they are here")
+        raise SetupError(
+            f"{path}: the network already has all {len(act.securities):,} securities with the same details"
+        )
     return split_act(act.model_copy(update={"securities": new}), f"{path}: ")
 
 
@@ -106,7 +108,7 @@ def _common_change(
     if "market" in tree:
         return _market(path, tree, since, today or current_time().date(), merger)
     if since is not None:
-        raise SetupError(f"{path} has no market: a first trade date is only for that")
+        raise SetupError(f"{path} has no market: a first trade date applies only to a market")
     if "institution" in tree:
         return _validate_codes(f"{path}: ", _admission(path, tree))
     if "securities" in tree:
@@ -123,7 +125,7 @@ def _admission(path: Path, tree: dict[str, Any]) -> AdmitInstitution:
     try:
         return validate_act(AdmitInstitution, tree, f"{path}: ")
     except SetupError as error:
-        where = "copy it from identity.toml, which `yakujo identity` writes at the institution"
+        where = "copy it from identity.toml, which `yakujo identity` writes at the firm"
         text = str(error).replace(
             "identity_key: it is missing: add it", f"identity_key: it is missing: {where}"
         )
@@ -176,7 +178,9 @@ def build_deadlines_vote(times: str, since: datetime.date, *, at_once: bool) -> 
     try:
         deadlines = NetworkDeadlines.model_validate(tree)
     except ValidationError as error:
-        how = f"write up to {DEADLINES_MAX} times that rise, with commas between them, such as 15:45,16:00"
+        how = (
+            f"write up to {DEADLINES_MAX} times in ascending order, separated by commas, such as 15:45,16:00"
+        )
         raise SetupError(f"{times}: {how}") from error
     return SetDeadlines(deadlines=deadlines)
 
@@ -231,7 +235,7 @@ def _own_change(
         tree = merger.with_known_name(identity.lei, tree)
         return _validate_codes(f"{path}: ", validate_act(DeclareCodes, tree, f"{path}: "))
     _refuse_misspelt(path, said, (*sorted(_FUNDS), *sorted(_NAMES)))
-    raise SetupError(f"{path} has neither funds nor a name: an institution can state only those")
+    raise SetupError(f"{path} has neither funds nor a name: a firm can state only those")
 
 
 def sign_correction(
@@ -248,7 +252,9 @@ def sign_correction(
     sides: the LEIs of broker and investor. Raises SetupError.
     """
     if identity.lei not in sides:
-        raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
+        raise SetupError(
+            f"{identity.lei} is not a party to this statement: the parties are {sides[0]} and {sides[1]}"
+        )
     try:
         with document.open("rb") as file:
             text = file.read(TEXT_BYTES_MAX + 1)
@@ -271,7 +277,9 @@ def sign_relationship(
     sides: the LEIs of broker and investor. Raises SetupError.
     """
     if identity.lei not in sides:
-        raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
+        raise SetupError(
+            f"{identity.lei} is not a party to this statement: the parties are {sides[0]} and {sides[1]}"
+        )
     between = {"broker": sides[0], "investor": sides[1]}
     if end is not None:
         return build_statement(EndRelationship, identity, network, number, **between, last_trade_date=end)

@@ -87,7 +87,7 @@ def format_preview(preview: ChangePreview) -> Iterator[str]:
     """Yield the lines of a preview for an operator."""
     yield from format_differences(preview.differences)
     if not preview.trades and not preview.instructions:
-        yield "It touches no open trade or live instruction at this node."
+        yield "The change affects no open trade or live instruction at this node."
     trades = [
         f"{one.trade}  {one.status}  {one.trade_date}  {one.isin or '-'}  {' '.join(one.references[:2])}"
         for one in preview.trades
@@ -99,7 +99,7 @@ def format_preview(preview: ChangePreview) -> Iterator[str]:
     ]
     for title, lines in (("Open trades", trades), ("Held or live instructions", instructions)):
         if lines:
-            yield f"{title} that it touches at this node: {len(lines):,}"
+            yield f"{title} affected at this node: {len(lines):,}"
             yield from (f"  {line}" for line in _shorten(lines))
     yield from preview.consequences
 

@@ -38,7 +38,9 @@ def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]
         needs = "the ledger stops when its server does"
     elif left == majority:
         others = f"all {left} members" if left > BOTH else "both members"
-        needs = f"the ledger needs the servers of {others} that are left: it stops while one of them is away"
+        needs = (
+            f"the ledger needs the servers of {others} that are left: it stops while one of them is offline"
+        )
     else:
         return
     yield f"Once {act.sp} is removed, {needs}. {_remedy(left, view.network)}"
@@ -47,5 +49,5 @@ def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]
 def _remedy(left: int, network: Network) -> str:
     """Return the advice. A new stream needs one server per replica, and two servers have no spare."""
     if left == network.replicas == 1 or left >= max(BOTH + 1, network.replicas):
-        return "That ends when you have rebuilt its stream: see `yakujo rebuild`."
+        return "To remove this risk, rebuild the ledger's stream: see `yakujo rebuild`."
     return "Admit another member first: see `yakujo admit`."

@@ -33,7 +33,7 @@ def list_reading_warnings(state: NetworkState, contract: str) -> list[str]:
             lines += [f"{names[one.broker]} and {names[one.investor]}:", *settings]
     head = f"{contract.partition(':')[0]} reads these signed rules as follows."
     return (
-        [head, *lines, "If that is not meant, the two firms sign rules that name their currencies."]
+        [head, *lines, "If that is not intended, the two firms should sign rules that name their currencies."]
         if lines
         else []
     )

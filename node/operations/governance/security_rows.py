@@ -68,10 +68,10 @@ def convert_security_row(cells: Mapping[str, str]) -> tuple[dict[str, Any], dict
 def _parse_percent(text: str) -> Decimal:
     typed = unicodedata.normalize("NFKC", text).removesuffix("%")
     if "," in typed:  # 0,050 would be read as 50
-        raise ValueError("a decimal comma: write a point before the decimals")
+        raise ValueError("use a decimal point, not a comma")
     digits = normalize_number(typed)
     if digits.startswith("-"):
-        raise ValueError("a coupon is not negative: write the percentage a year, such as 0.8")
+        raise ValueError("a coupon cannot be negative: write the annual percentage, such as 0.8")
     if not _NUMBER.fullmatch(digits):
         raise ValueError(explain_bad_number(digits))
     return Decimal(digits)

@@ -76,8 +76,8 @@ def sign_identity_change(
     """Sign a statement that replaces the identity key. Raises SetupError for another LEI or the same key."""
     if successor.lei != identity.lei:
         raise SetupError(
-            f"the new identity belongs to {successor.lei}, the old one to {identity.lei}: give two of the "
-            "same institution"
+            f"the new identity belongs to {successor.lei}, the old one to {identity.lei}:"
+            " give two of the same firm"
         )
     said = build_statement(ReplaceIdentity, identity, network, number, identity_key=successor.public_text)
     if successor.public_text == identity.public_text:
@@ -157,7 +157,8 @@ def countersign(
     """Sign the counterparty's joint statement as this institution. Raises SetupError if not a party."""
     if identity.lei not in (act.broker, act.investor):
         raise SetupError(
-            f"{identity.lei} is not a party to it: the parties are {act.broker} and {act.investor}"
+            f"{identity.lei} is not a party to this statement:"
+            f" the parties are {act.broker} and {act.investor}"
         )
     said = act.model_copy(update={"institution": identity.lei, "number": number, "signature": ""})
     signed: InstitutionAct = said.model_copy(update=_signature(said, identity, network))  # type: ignore[assignment] # all joint statements are of the union
@@ -198,7 +199,7 @@ def _statement(path: Path, line: bytes) -> InstitutionAct:
         words = (
             str(error) if _is_act(line) else "name the file that `yakujo delegate` or a similar command wrote"
         )
-        raise SetupError(f"{path} is not an institution's statement: {words}") from error
+        raise SetupError(f"{path} is not a firm's statement: {words}") from error
     if not isinstance(act, InstitutionStatement):
         raise SetupError(f"{path} is a vote for members: they vote with `yakujo admit` and similar commands")
     return act
@@ -233,7 +234,7 @@ def validate_act(model: type[Made], given: Mapping[str, Any], place: str = "") -
 def check_act_size(act: Canonical, place: str = "") -> None:
     """Raise SetupError if an act is too large for a ledger entry. place: a prefix such as "FILE: "."""
     if (size := act_size(act)) > ACT_BYTES_MAX:
-        text = f"this takes {size:,} bytes on the ledger, and the limit is {ACT_BYTES_MAX:,}"
+        text = f"this change needs {size:,} bytes on the ledger, and the limit is {ACT_BYTES_MAX:,}"
         raise SetupError(f"{place}{text}: split it into {size // ACT_BYTES_MAX + 1} parts")
 
 

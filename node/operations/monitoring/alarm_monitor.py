@@ -109,7 +109,7 @@ class AlarmMonitor:
         try:
             silent = await asyncio.to_thread(self._habits.check, settings, network, now)
         except (StoreError, sqlite3.Error) as error:  # the next check retries
-            log.warning("whether clients are silent cannot be told", reason=str(error))
+            log.warning("silent_client_check_failed", reason=str(error))
             return
         ending = await asyncio.to_thread(certificate_faults, settings)
         await self._store.write(

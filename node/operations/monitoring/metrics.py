@@ -117,10 +117,10 @@ METRICS: tuple[Metric, ...] = (
     Metric("yakujo_state", "1 for the state that the node is in, 0 for the others.", _states),
     Metric(
         "yakujo_findings",
-        "How many things `yakujo status` says that a person should look at.",
+        "Items that need attention in `yakujo status`.",
         _alone(lambda status: len(status.findings)),
     ),
-    Metric("yakujo_alarms", "Alarms that are not over, by kind.", _alarms),
+    Metric("yakujo_alarms", "Active alarms, by kind.", _alarms),
     Metric(
         "yakujo_unmatched_before_deadline",
         "Trade dates with trades that were open shortly before their deadline, and still are.",
@@ -128,7 +128,7 @@ METRICS: tuple[Metric, ...] = (
     ),
     Metric(
         "yakujo_expiry_timestamp_seconds",
-        "The last day of a delegation or of announced keys that end soon.",
+        "The last day of a delegation or of announced keys that expire soon.",
         _of_expiry,
     ),
     Metric(
@@ -142,7 +142,7 @@ METRICS: tuple[Metric, ...] = (
     ),
     Metric(
         "yakujo_ledger_blocks_to_read",
-        "Blocks that a node which has been started has yet to read before it serves its clients.",
+        "Ledger blocks that a starting node must still read before it serves its clients.",
         _alone(lambda status: status.reading.of - status.reading.read if status.reading else 0),
     ),
     Metric(
@@ -168,12 +168,12 @@ METRICS: tuple[Metric, ...] = (
     Metric("yakujo_ledger_entries", "Entries on the ledger.", _alone(lambda status: status.size)),
     Metric(
         "yakujo_agreed_entries",
-        "Up to which size all members have signed the same ledger.",
+        "The ledger size up to which all members have signed the same ledger.",
         _alone(lambda status: status.agreed_size),
     ),
     Metric(
         "yakujo_skipped_blocks_total",
-        "Ledger blocks that did not count.",
+        "Ledger blocks that were skipped as invalid.",
         _alone(lambda status: status.passed_over),
         is_counter=True,
     ),
@@ -206,17 +206,17 @@ METRICS: tuple[Metric, ...] = (
     Metric("yakujo_trades", "Trades by status.", _counted("status", lambda status: status.trades)),
     Metric(
         "yakujo_trades_awaiting_trust_bank",
-        "Trades that wait for a trust bank's affirmation alone.",
+        "Trades that wait only for a trust bank's affirmation.",
         _alone(lambda status: status.awaiting_trust_bank),
     ),
     Metric(
         "yakujo_results",
-        "Results by how far both sides' nodes have confirmed them.",
+        "Results by finality.",
         _counted("finality", lambda status: status.results),
     ),
     Metric(
         "yakujo_messages",
-        "Messages of clients by how far the node is with them.",
+        "Client messages by processing state.",
         _counted("state", lambda status: status.arrivals),
     ),
     Metric(
@@ -224,7 +224,7 @@ METRICS: tuple[Metric, ...] = (
     ),
     Metric(
         "yakujo_deliveries_total",
-        "Answers and copies that a client has taken.",
+        "Answers and copies delivered to a client.",
         _of_clients(lambda queue: queue.delivered),
         is_counter=True,
     ),
@@ -235,7 +235,7 @@ METRICS: tuple[Metric, ...] = (
     ),
     Metric(
         "yakujo_deliveries_oldest_timestamp_seconds",
-        "When the delivery was queued that waits longest for a client.",
+        "When a client's oldest pending delivery was queued.",
         _of_clients(lambda queue: _seconds(queue.oldest)),
     ),
     Metric("yakujo_client_connected", "1 while a client's session is logged on.", _of_sessions),
@@ -246,22 +246,22 @@ METRICS: tuple[Metric, ...] = (
     ),
     Metric(
         "yakujo_disk_free_bytes",
-        "Free on the file system of the data folder.",
+        "Free space on the file system of the data folder.",
         _alone(lambda status: status.disk.free_bytes),
     ),
     Metric(
         "yakujo_disk_used_ratio",
-        "How much of that file system is used, from 0 to 1.",
+        "The used share of the data folder's file system, from 0 to 1.",
         _alone(lambda status: round(status.disk.used_percent / 100, 3)),
     ),
     Metric(
         "yakujo_disk_growth_bytes_per_day",
-        "By how much the use of a disk grew on a day, as the mean of the last week.",
+        "Daily growth in disk usage, averaged over the last week.",
         _of_disks(lambda disk: disk.growth_bytes_per_day),
     ),
     Metric(
         "yakujo_disk_days_left",
-        "Calendar days until a disk has no room for the node, at that growth.",
+        "Calendar days until the node runs out of disk space, at the current growth.",
         _of_disks(lambda disk: disk.days_left),
     ),
     Metric("yakujo_store_bytes", "Size of the node's store.", _alone(lambda status: status.disk.store_bytes)),

@@ -43,7 +43,9 @@ def metrics_server(
 
     async def ready(_: HttpRequest) -> HttpResponse:
         if not is_ready():
-            raise http_error(503, "this host is a standby, is starting, or has lost the ledger")
+            raise http_error(
+                503, "this host is a standby, is starting, or has lost its connection to the ledger"
+            )
         return HttpResponse(HTTPStatus.OK, b"active\n", "text/plain")
 
     routes = [Route("GET", "/metrics", answer, is_open=True)]
@@ -63,5 +65,5 @@ async def serve_metrics(server: HttpServer | None) -> None:
         try:
             await server.run()
         except OSError as error:
-            log.error("the metrics cannot be served", reason=error.strerror, again_seconds=AGAIN_SECONDS)  # noqa: TRY400 - the cause is known
+            log.error("metrics_not_served", reason=error.strerror, again_seconds=AGAIN_SECONDS)  # noqa: TRY400 - the cause is known
         await asyncio.sleep(AGAIN_SECONDS)

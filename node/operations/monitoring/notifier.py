@@ -68,7 +68,7 @@ class AlarmNotifier:
             try:
                 status = await self._sampler.now()
             except (YakujoError, OSError, sqlite3.Error) as error:
-                log.warning("whether there are alarms cannot be told", reason=str(error))
+                log.warning("alarm_check_failed", reason=str(error))
             else:
                 if status.pid == os.getpid():  # before its first heartbeat, the status is the previous run's
                     await self._change(partial(self._noted, status=status))
@@ -88,11 +88,11 @@ class AlarmNotifier:
             try:
                 await send(waiting[0])
             except NoticeDeliveryError as error:
-                log.warning("a notice was not taken", by=name, reason=str(error), again_seconds=pause)
+                log.warning("notification_failed", by=name, reason=str(error), again_seconds=pause)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, PAUSE_SECONDS_MAX)
             else:
-                log.info("a notice was taken", by=name, about=waiting[0].about, state=waiting[0].state)
+                log.info("notification_sent", by=name, about=waiting[0].about, state=waiting[0].state)
                 pause = self._pause
                 await self._change(partial(mark_delivered, receiver=name, notice=waiting[0]))
 
@@ -104,7 +104,7 @@ class AlarmNotifier:
                 try:
                     await asyncio.to_thread(write_private, self._path, book.model_dump_json().encode())
                 except OSError as error:
-                    log.warning("what people were told cannot be written", reason=error.strerror)
+                    log.warning("notification_history_not_saved", reason=error.strerror)
                 self._book = book
 
 
@@ -114,5 +114,5 @@ def _read(path: Path) -> NoticeQueue:
     except FileNotFoundError:
         return NoticeQueue()
     except (OSError, ValidationError) as error:
-        log.warning("what people were told cannot be read: they are told again", reason=type(error).__name__)
+        log.warning("notification_history_unreadable", reason=type(error).__name__)
         return NoticeQueue()

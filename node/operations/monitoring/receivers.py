@@ -61,10 +61,10 @@ async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
         raise NoticeDeliveryError(f"no answer within {ANSWER_SECONDS:.0f} seconds") from error
     except (aiohttp.ClientError, OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
-        raise NoticeDeliveryError(f"the address cannot be reached: {reason}") from error
+        raise NoticeDeliveryError(f"the webhook cannot be reached: {reason}") from error
     told = _line(f"{answer.status} {answer.reason or ''} {said.decode(errors='replace')}")
     if not answer.ok or answer.status >= 300:  # noqa: PLR2004 - a redirection
-        raise NoticeDeliveryError(f"the address answered: {told}")
+        raise NoticeDeliveryError(f"the webhook answered: {told}")
     return told
 
 
@@ -74,7 +74,7 @@ async def _mail(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> str:
         refused = await asyncio.to_thread(_hand_over, mail, password, _letter(mail, zone, notice))
     except smtplib.SMTPRecipientsRefused as error:
         raise NoticeDeliveryError(
-            f"the mail server takes it for nobody: {_refusals(error.recipients)}"
+            f"the mail server rejected all recipients: {_refusals(error.recipients)}"
         ) from error
     except smtplib.SMTPResponseException as error:
         raise NoticeDeliveryError(
@@ -88,11 +88,14 @@ async def _mail(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> str:
         reason = getattr(error, "strerror", None) or str(error)
         text = f"the mail server cannot be used: {_line(reason).removesuffix('.')}"
         if isinstance(error, _ENCRYPTION) and not isinstance(error, ssl.SSLCertVerificationError):
-            text += f'. Perhaps port {mail.port} needs another security in node.toml than "{mail.security}"'
+            text += (
+                f". Perhaps port {mail.port} needs a security setting in node.toml other than"
+                f' "{mail.security}"'
+            )
         raise NoticeDeliveryError(text) from error
     count = len(mail.recipients) - len(refused)
     beside = f", but not for {_refusals(refused)}" if refused else ""
-    return f"the mail server has taken it for {count} recipient{'s' if count > 1 else ''}{beside}"
+    return f"the mail server accepted the message for {count} recipient{'s' if count > 1 else ''}{beside}"
 
 
 def _hand_over(mail: MailSettings, password: str, letter: EmailMessage) -> dict[str, tuple[int, bytes]]:

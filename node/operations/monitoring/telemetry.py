@@ -74,10 +74,10 @@ async def send_metrics(collector: TelemetryExporter | None, sampler: StatusSampl
             try:
                 status = await sampler.now()
             except (YakujoError, OSError, sqlite3.Error) as error:
-                log.warning("the metrics cannot be read", reason=str(error))
+                log.warning("metrics_unreadable", reason=str(error))
             else:
                 if not await asyncio.to_thread(collector.take, status):
-                    log.warning("the collector has not taken the metrics", again_seconds=collector.seconds)
+                    log.warning("metrics_export_failed", again_seconds=collector.seconds)
             await asyncio.sleep(collector.seconds)
     finally:
         collector.close()

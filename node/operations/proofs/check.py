@@ -116,8 +116,8 @@ def _check_network(proof: Proof, network: Network) -> None:
     if proof.network != network.id:
         raise ProofInvalidError(
             ProofFault.NETWORK,
-            f"the proof is of the network with the id {proof.network.hex()}, the network file of that with "
-            f"{network.id.hex()}: the proof was altered, or another network's file is needed",
+            f"the proof is for network {proof.network.hex()}, but the network file is for"
+            f" {network.id.hex()}: the proof was altered, or another network's file is needed",
         )
 
 
@@ -135,7 +135,8 @@ def _checkpoint(proof: Proof, network: Network) -> tuple[Checkpoint, tuple[NoteS
         ) from error
     if checkpoint.origin != network_origin(network.name, network.id):
         raise ProofInvalidError(
-            ProofFault.NETWORK, f"the checkpoint is of another ledger, {checkpoint.origin}, or altered"
+            ProofFault.NETWORK,
+            f"the checkpoint belongs to another ledger, {checkpoint.origin}, or was altered",
         )
     if root != checkpoint.root:
         raise ProofInvalidError(
@@ -183,7 +184,7 @@ def _author(proof: Proof, known: TrustedKeys) -> tuple[datetime | None, tuple[Me
     same = (header.network, header.sp, header.seq) == (proof.network, proof.sp, proof.number)
     if not same or proof.index >= header.count:
         raise ProofInvalidError(
-            ProofFault.HEADER, f"the signed header is not that of block {proof.number} of {proof.sp}"
+            ProofFault.HEADER, f"the signed header does not belong to block {proof.number} of {proof.sp}"
         )
     author = MemberKey(proof.sp, key.public_bytes_raw())
     return time if author.public in known.ever.get(proof.sp, ()) else None, (author,)
@@ -194,11 +195,14 @@ def _check_members(cosigners: Sequence[Cosigner], known: TrustedKeys, needed: in
     if len(counted) >= needed:
         return
     others = sorted({each.sp for each in cosigners} - set(counted))
-    hint = f"; {join_names(others)} signed with keys that are not known: name them if you know better"
+    hint = (
+        f"; {join_names(others)} signed with keys that are not known: if you trust those keys,"
+        " give them with --vkey"
+    )
     raise ProofInvalidError(
         ProofFault.MEMBERS,
-        f"of those whose keys are known, {join_names(counted)} signed the root, and {needed} of "
-        f"{join_names(sorted(known.current))} must have{hint if others else ''}",
+        f"of the members whose keys are known, {join_names(counted)} signed the root, and {needed} of"
+        f" {join_names(sorted(known.current))} must sign it{hint if others else ''}",
     )
 
 

@@ -139,7 +139,9 @@ def _opened(entry: SealedEntry, sp: str, secret: DaySecret) -> Submission | Atte
             return from_canonical_bytes(TRADE_NOTE, plaintext)
         return from_canonical_bytes(SUBMISSION, plaintext)
     except EncryptionError as error:
-        raise DisclosureInvalidError("the key in it does not open the entry: it was altered") from error
+        raise DisclosureInvalidError(
+            "the disclosure's key does not decrypt the entry: it was altered"
+        ) from error
     except ValueError as error:
         raise DisclosureInvalidError(
             "the entry's content is not in canonical form, so the nodes ignored it"

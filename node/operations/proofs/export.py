@@ -58,8 +58,8 @@ class NotCoveredError(TraceNotFoundError):
 
     def __init__(self, position: int) -> None:
         super().__init__(
-            f"position {position} is not yet under a root that more than half of the members have signed: "
-            "try again in a second"
+            f"position {position} is not yet covered by a checkpoint that more than half of the members have"
+            " signed: try again in a second"
         )
 
 
@@ -162,7 +162,7 @@ def list_vote_blocks(connection: sqlite3.Connection, size: int, admitted: Sequen
 
 def _damaged(position: int, error: Exception) -> StoreError:
     return StoreError(
-        f"this store does not prove position {position}: {error}. Look at it with `yakujo audit`"
+        f"this store does not prove position {position}: {error}. Check the store with `yakujo audit`"
     )
 
 

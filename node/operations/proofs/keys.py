@@ -82,7 +82,9 @@ def _keys_named_by_reader(network: Network, vkeys: Sequence[VerifierKey]) -> dic
                 f"{key.name} is not a member of this network: their names are {prefix}<sp>"
             )
         if key.kind is not SignatureKind.COSIGNATURE:
-            raise NonMemberKeyError(f"the key of {key.name} is not for cosignatures: ask {sp} for that one")
+            raise NonMemberKeyError(
+                f"the key of {key.name} is not for cosignatures: ask {sp} for its cosignature key"
+            )
         told[sp] = told.get(sp, frozenset()) | {key.public.public_bytes_raw()}
     return told
 
@@ -93,7 +95,7 @@ def _vote(register: NetworkState, number: int, raw: bytes) -> None:
         block = open_block(raw, register.signing_keys, register.id)
     except BlockInvalidError as error:
         raise ProofInvalidError(
-            ProofFault.ACTS, f"block {number + 1} of those with votes: {error}"
+            ProofFault.ACTS, f"block {number + 1} of the proof's governance blocks: {error}"
         ) from error
     for act in _votes(block):
         try:

@@ -94,7 +94,7 @@ def write_proof(proof: Proof) -> bytes:
 def read_proof(raw: bytes) -> Proof:
     """Decode a proof file, checking only its format. Raises ProofInvalidError(FORM)."""
     if len(raw) > PROOF_BYTES_MAX:
-        _refuse(f"a proof has at most {PROOF_BYTES_MAX} bytes")
+        _refuse(f"a proof may have at most {PROOF_BYTES_MAX} bytes")
     head, blank, checkpoint = raw.partition(b"\n\n")
     if not blank:
         _refuse("the empty line before the checkpoint is missing")
@@ -105,7 +105,7 @@ def read_proof(raw: bytes) -> Proof:
     except (SignedNoteError, cbor.CborInvalidError) as error:
         _refuse(str(error))
     if write_proof(proof) != raw:
-        _refuse("it is not in its one byte form")
+        _refuse("it is not in canonical encoding")
     return proof
 
 
@@ -114,7 +114,7 @@ def _proof(lines: list[str], checkpoint: bytes) -> Proof:
     if form != _FORM:
         _refuse(f"the first line is not {_FORM}")
     if not extra.startswith(_EXTRA):
-        _refuse("the second line is not `extra` and what it holds")
+        _refuse("the second line is not `extra` and its data")
     if not index.startswith(_INDEX) or not _DECIMAL.fullmatch(index.removeprefix(_INDEX)):
         _refuse("the third line is not `index` and the position")
     path = tuple(_hash(line, number) for number, line in enumerate(hashes[:-2], 4))
@@ -135,9 +135,9 @@ def _with_extra(extra: bytes, position: int, path: tuple[bytes, ...], checkpoint
         cbor.decode(extra), *kinds
     )
     if version != EXTRA_VERSION:
-        _refuse(f"its extra is of version {version}: read it with a newer version of this program")
+        _refuse(f"its `extra` line has version {version}: verify it with a newer release")
     if not all(type(act) is bytes for act in acts):
-        _refuse("its acts are not blocks")
+        _refuse("its governance acts are not ledger blocks")
     members = tuple(MemberKey(*cbor.as_record(key, str, bytes)) for key in keys)
     _check_keys(members)
     return Proof(network, sp, number, index, entry, header, position, path, checkpoint, members, tuple(acts))
@@ -147,7 +147,7 @@ def _check_keys(members: tuple[MemberKey, ...]) -> None:
     if any(len(key.public) != _KEY_BYTES for key in members):
         _refuse(f"a key in it does not have {_KEY_BYTES} bytes")
     if list(members) != sorted(set(members), key=lambda key: (key.sp, key.public)):
-        _refuse("its keys are not in order, or one stands twice")
+        _refuse("its keys are not in order, or one appears twice")
 
 
 def _refuse(text: str) -> NoReturn:

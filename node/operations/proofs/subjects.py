@@ -76,7 +76,7 @@ def _content_at(view: StoreReader, position: int) -> str | None:
     """Describe the submission at a position; None if this node has decrypted none there."""
     for _, sender, _, fault, text, *_ in decrypted_table.rows_at(view.connection, position):
         if fault is not None:
-            return f"a submission that does not count: {fault}"
+            return f"an invalid submission: {fault}"
         return f"{view.name_of(sender)}: {', '.join(_messages(SUBMISSION.validate_json(text)))}"
     return None
 

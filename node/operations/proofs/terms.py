@@ -83,7 +83,9 @@ def verify_terms(raw: bytes, network: Network, verify_entry: Callable[[Proof], P
     except ValueError as error:
         raise ProofInvalidError(ProofFault.FORM, "this is not a proof, or it was altered") from error
     if digest(terms.agreed) not in terms.digests[1:]:
-        raise ProofInvalidError(ProofFault.TERMS, "its terms are not the attested ones: they were altered")
+        raise ProofInvalidError(
+            ProofFault.TERMS, "the proof's terms are not the attested ones: they were altered"
+        )
     proofs = [read_proof(one.proof.encode()) for one in terms.attestations]
     opened = [
         (verify_entry(proof), read_key_id(proof.entry), attestation)

@@ -127,10 +127,10 @@ class LongerArchiveError(GenerationError):
 
     def __init__(self, own: int, said: int) -> None:
         super().__init__(
-            f"this node's archive goes on to sequence {own}, but the statement ends at {said}: acknowledged "
-            "blocks would be lost. Propose from this node instead: `yakujo rebuild FOLDER --propose FILE`. "
-            "If the others have already gone on without those blocks, `yakujo restore` copies their ledger "
-            "to this node"
+            f"this node's archive extends to sequence {own}, but the statement ends at {said}: acknowledged"
+            " blocks would be lost. Propose from this node instead: `yakujo rebuild FOLDER --propose FILE`."
+            " If the others have already continued without those blocks, `yakujo restore` copies their"
+            " ledger to this node"
         )
 
 
@@ -139,9 +139,9 @@ class OtherLedgerError(GenerationError):
 
     def __init__(self, own: ArchiveSummary) -> None:
         super().__init__(
-            f"this node's archive and the statement are of different ledgers: at sequence {own.sequence} "
-            f"the archive has {own.size} entries with the root {own.root}. Do not go on. Have each member "
-            "run `yakujo scrub` to find out whose archive is right"
+            f"this node's archive and the statement belong to different ledgers: at sequence {own.sequence}"
+            f" the archive has {own.size} entries with the root {own.root}. Do not continue. Have each"
+            " member run `yakujo scrub` to find out whose archive is right"
         )
 
 

@@ -136,7 +136,7 @@ def _find_marker_obstacle(marker: BackupMarker, sp: str, store: Path) -> str | N
     if marker.sp != sp:
         return f"it is a backup of {marker.sp}, and this node is {sp}"
     if marker.schema_version != SCHEMA_VERSION:
-        return "an earlier release took it"
+        return "an earlier release created it"
     if marker.fault is not None:
         return f"it failed its check: {marker.fault}"
     return None if store.exists() else "its store is gone"

@@ -59,9 +59,9 @@ def downgrade(data_folder: Path) -> Path:
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         with closing(read_store(store)) as reading:  # also checks that it is intact and current
             if reading.execute(_TAKEOVER_ENABLED).fetchone():
-                raise StoreError("the members have enabled takeover, which no earlier release can follow")
+                raise StoreError("the members have enabled takeover, which no earlier release supports")
             if reading.execute(_RELATIONSHIP_ENDED).fetchone():
-                raise StoreError("a firm has ended a relationship, which no earlier release can follow")
+                raise StoreError("a firm has ended a relationship, which no earlier release supports")
             if list_institutions(reading):
                 raise StoreError(
                     "messages wait for unknown codes, and an earlier release would lose them: run the node "

@@ -202,9 +202,9 @@ def check_majority(generation: Generation, network: Network, source: Path) -> tu
     members = sorted(members_at(generation, network))
     if len(have) < majority_size(len(members)):
         raise GenerationError(
-            f"{source} is signed by {join_names(have)}, and {majority_size(len(members))} "
-            f"of {join_names(members)} must "
-            "sign. Send it to those who have not; they sign with `yakujo rebuild FOLDER --sign FILE`"
+            f"{source} is signed by {join_names(have)}, and {majority_size(len(members))} of"
+            f" {join_names(members)} must sign. Send it to the members that have not signed; they sign with"
+            " `yakujo rebuild FOLDER --sign FILE`"
         )
     return have
 

@@ -198,8 +198,8 @@ def _archive(path: Path) -> ArchiveSummary:
             return read_archive(connection)
     except ArchiveDamagedError as error:
         raise GenerationError(
-            f"{path} cannot be used to rebuild the ledger: {error}. Another member must propose. Once the "
-            "others run again, `yakujo restore` brings this node back"
+            f"{path} cannot be used to rebuild the ledger: {error}. Another member must propose. Once the"
+            " others run again, `yakujo restore` recovers this node"
         ) from error
     except sqlite3.Error as error:
         raise as_store_error(path, "read", error) from error
@@ -249,7 +249,7 @@ def _key(node: OfflineNode, proposed: Generation) -> Ed25519PrivateKey:
     for key in (load_keys(folder, wrapping).signing, load_next_key(folder, wrapping)):
         if key is not None and key.public_key() == public:
             return key
-    raise GenerationError(f"the signing key in {folder} is not the one that the members know for {sp}")
+    raise GenerationError(f"the signing key in {folder} is not the registered key of {sp}")
 
 
 def _move_server_aside(settings: NodeSettings, number: int) -> Path | None:

@@ -56,13 +56,17 @@ def _list_parted(
     connection: sqlite3.Connection, settings: NodeSettings, network: Network, ring: KeyRing
 ) -> list[PartedChain]:
     if is_following(connection):
-        raise SettingsError("this host is a standby: rejoin on the active host, then set up the standby anew")
+        raise SettingsError(
+            "this host is a standby: rejoin on the active host, then set up the standby again"
+        )
     register = load_network_state(connection, network)
     secrets = DaySecrets(settings.sp, register, ring)
     secrets.load(connection)
     found = (find_parted(connection, register, secrets, last) for last in secrets.list_current())
     if not (parted := [one for one in found if one is not None]):
-        raise SettingsError("no day secrets have parted here: use --rejoin where an alarm asks for it")
+        raise SettingsError(
+            "no day secrets differ from a counterparty's: use --rejoin only when an alarm asks for it"
+        )
     signed = {row for block in list_block_rows(connection) for row in block.rows}
     if any(row in signed for (row,) in fetch_all(connection, "SELECT id FROM outbox WHERE broker <> ''")):
         raise SettingsError("messages are on their way to the ledger: run the node until they are on it")

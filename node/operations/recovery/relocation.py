@@ -68,7 +68,7 @@ async def _moved(settings: NodeSettings, sp: str, stream: str) -> StreamReplicas
             if sp not in copies.servers and copies.are_complete:
                 return copies
         await asyncio.sleep(LOOK_SECONDS)
-    raise LedgerUnavailableError("the new copy is still being made: look again with `yakujo status`")
+    raise LedgerUnavailableError("the new copy is still being made: check again with `yakujo status`")
 
 
 async def _copies(settings: NodeSettings, stream: str) -> StreamReplicas:
@@ -90,6 +90,7 @@ async def _request(settings: NodeSettings, subject: str, body: dict[str, Any]) -
     if "error" in answer:
         said = answer["error"].get("description", "no reason given")
         raise SetupError(
-            f"the servers reject it: {said}. Check that another member's server can take the copy over"
+            f"the servers rejected the move: {said}."
+            " Check that another member's server can take the copy over"
         )
     return answer

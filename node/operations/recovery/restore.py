@@ -62,7 +62,7 @@ def restore_store(data_folder: Path, days: ArchivedDayFiles | None = None) -> St
             _refuse_other_release(old)
             report = _make(new, old if old.exists() else None, days)
             if read_seal(new) is None:
-                raise StoreError(f"{new} cannot be completed: make room on the disk, and try again")
+                raise StoreError(f"{new} cannot be completed: free disk space, and try again")
         aside = move_store_aside(data_folder)
         new.replace(old)
         seal_path(new).replace(seal_path(old))

@@ -50,9 +50,9 @@ class LedgerRewoundError(LedgerGapError):
     def __init__(self, archived: int, last: int) -> None:
         super().__init__(archived, last)
         self.args = (
-            f"the servers' stream ends at sequence {last}, but this node has archived {archived} blocks. "
-            "The servers have lost acknowledged blocks, so this node stops. If most of the servers have "
-            "lost their data for good, see `yakujo rebuild`",
+            f"the servers' stream ends at sequence {last}, but this node has archived {archived} blocks. The"
+            " servers have lost acknowledged blocks, so this node stops. If most of the servers have lost"
+            " their data permanently, see `yakujo rebuild`",
         )
 
 
@@ -133,7 +133,7 @@ async def _carry_over(
         await _check_archive(archive, statement)
     await _until_filled(stream, archive if is_whole else None, statement)
     await _check_blocks(stream, archive, statement)
-    log.info("the stream of a new generation is complete", generation=statement.generation)
+    log.info("stream_refill_complete", generation=statement.generation)
 
 
 async def _check_archive(archive: sqlite3.Connection, statement: GenerationStatement) -> None:
@@ -262,4 +262,4 @@ class _FillProgress:
             )
         if now - self._told > TELL_SECONDS:
             self._told = now
-            log.info("the stream of a new generation is being filled", sequence=max(0, reached), of=last)
+            log.info("stream_refill_running", sequence=max(0, reached), of=last)

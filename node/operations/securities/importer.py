@@ -117,4 +117,4 @@ def _list_warnings(reader: SecurityListReader, known: SecurityDirectory) -> Iter
         if (voted := known.network.by_isin.get(isin)) is not None and voted.kind is not None:
             coupon = voted.coupon.model_dump_json(exclude_none=True) if voted.coupon else ""
             if record.kind not in ("", voted.kind) or record.coupon not in ("", coupon):
-                yield f"{isin}: the members have voted another kind or coupon, which stays in force"
+                yield f"{isin}: the members have voted for a different kind or coupon, which stays in force"

@@ -84,7 +84,9 @@ class SecurityListReader:
         except FileRejectedError as error:
             raise SecurityListError(f"{path}: {error.problems[0].text}") from error
         except csv.Error as error:
-            raise SecurityListError(f"{path}: after line {self._line}, a quotation mark is wrong") from error
+            raise SecurityListError(
+                f"{path}: after line {self._line}, a quotation mark is misplaced or not closed"
+            ) from error
         except ValueError as error:
             raise SecurityListError(f"{path}: {error}") from error
         for isin in self._contradicted:
@@ -126,7 +128,7 @@ class SecurityListReader:
             self._note("no ISIN is known for the code: first import a list that has both")
             return None
         if "kind" in row and not kind and not counted:
-            self._note(f"the type {row['kind'][:_CODE_MAX]} is unknown, so the kind stays open")
+            self._note(f"the type {row['kind'][:_CODE_MAX]} is unknown, so the kind is not set")
         name = INVISIBLE.sub(" ", row.get("name", "")[:_NAME_MAX])
         english = INVISIBLE.sub(" ", row.get("english_name", "")[:_NAME_MAX])
         coupon = self._read_coupon(row, kind) if is_bond and "coupon" in row else ""
@@ -184,13 +186,13 @@ class SecurityListReader:
 def _open_rows(path: Path) -> tuple[int, Iterator[tuple[int, list[str]]]]:
     """Return the number of lines, and each row with its line. Raises FileRejectedError, ValueError."""
     if path.stat().st_size > BYTES_MAX:
-        raise ValueError(f"it has more than {BYTES_MAX:,} bytes: split it")
+        raise ValueError(f"the file has more than {BYTES_MAX:,} bytes: split it")
     if is_workbook(raw := path.read_bytes()):
         rows = read_grid(raw, bytes_max=BYTES_MAX, rows_max=ROWS_MAX).rows
         return len(rows), ((row.line, _read_cells(row.cells)) for row in rows)
     text = decode_table(raw)
     if (total := text.count("\n") + 1) > ROWS_MAX:
-        raise ValueError(f"it has more than {ROWS_MAX:,} lines: split it")
+        raise ValueError(f"the file has more than {ROWS_MAX:,} lines: split it")
     top = "".join(islice(split_lines(text), _TITLE_ROWS_MAX))
     reader = csv.reader(split_lines(text), delimiter=max("\t;|,", key=top.count), strict=True)
     return total, ((reader.line_num, cells) for cells in reader)

@@ -144,7 +144,7 @@ def read_attestation(
     statement = _statement(found, secret.network + secret.key_id, sp)
     for one in found.signatures:
         if one.institution not in (secret.broker, secret.investor):
-            raise AttestationInvalidError("signed for an institution that is no party")
+            raise AttestationInvalidError("signed for a firm that is not a party")
         _check(one, statement, sp, register.delegation(one.institution, sp, position))
     return found
 
@@ -161,12 +161,12 @@ def is_signed_with(attestation: Attestation, lei: str, delegation: Delegation, s
 
 def _check(one: InstitutionSignature, statement: bytes, sp: str, delegation: Delegation | None) -> None:
     if delegation is None:
-        raise AttestationInvalidError(f"{sp} attests for an institution that it does not act for")
+        raise AttestationInvalidError(f"{sp} attests for a firm that it does not act for")
     try:
         signature = base64.b64decode(one.signature, validate=True)
         parse_signing_key(delegation.signing_key).verify(signature, statement)
     except (InvalidSignature, binascii.Error, ValueError) as error:
-        raise AttestationInvalidError(f"not signed by the key that {sp} has for the institution") from error
+        raise AttestationInvalidError(f"not signed by the key that {sp} has for the firm") from error
 
 
 def _statement(said: Attestation, scope: bytes, sp: str) -> bytes:

@@ -100,7 +100,10 @@ def check_imports(tree: ast.Module) -> Found:
             names = [] if node.level else [node.module or ""]
         for name in names:
             if name.split(".")[0] not in PURE_IMPORTS:
-                yield node.lineno, f"imports {name}: what a contract needs to know must stand on the ledger"
+                yield (
+                    node.lineno,
+                    f"imports {name}: a matching version must get all its input from the ledger",
+                )
 
 
 def check_floats(tree: ast.Module) -> Found:

@@ -178,7 +178,9 @@ class FinalityTracker:
         """Raise unless the attested position is an earlier entry encrypted with the same secret."""
         is_known = decrypted_table.key_at(connection, position) == secret.key_id
         if not is_known and not is_deferred(connection, position, secret.key_id):
-            raise AttestationInvalidError(f"attests position {position}, which is not of its secret")
+            raise AttestationInvalidError(
+                f"attests position {position}, which was encrypted with a different secret"
+            )
 
     def _judge(
         self,

@@ -60,7 +60,7 @@ def list_version_sources(names: Iterable[str], package: Path) -> list[Path]:
         family, _, version = name.partition("/")
         own = sorted((package / "contracts" / family / f"v{version}").glob("*.py"))
         if not own:
-            raise ValueError(f"there is no contract {name}")
+            raise ValueError(f"there is no matching version {name}")
         waiting += own
     found: set[Path] = set()
     named: set[str] = set()

@@ -138,10 +138,10 @@ class SubmissionMatcher:
             return _NO_SUBMISSION  # as on earlier releases that run this matching version
         delegation = self._register.delegation(submission.sender, opened.sp, opened.position)
         if delegation is None or not delegation.is_valid_on(secret.day):
-            return f"{opened.sp} may not speak for its sender"
+            return f"{opened.sp} has no delegation from the sender"
         for message in submission.messages:
             if (message.broker.lei, message.investor.lei) != (secret.broker, secret.investor):
-                return "sealed for another relationship than its own"
+                return "encrypted for a different relationship than the one it names"
         return None
 
     def _entry(self, opened: DecryptedEntry, read: ReadSubmission) -> tuple[Entry, RulesOn]:

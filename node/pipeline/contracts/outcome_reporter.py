@@ -153,5 +153,5 @@ def _with_advice(
         return [advise(answer) for answer in plain] if advise else plain
     except Exception as error:  # noqa: BLE001 - an alarm is raised
         subject = f"adding advice to the answer to position:{outcome.position}"
-        raise_error_alarm(connection, subject, "The answer went out without it", error)
+        raise_error_alarm(connection, subject, "The answer was sent without the advice", error)
         return plain

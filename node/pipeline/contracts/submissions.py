@@ -116,7 +116,7 @@ class SubmissionProcessor:
                 decrypted_table.insert(
                     connection, DecryptedRow(position, "", "", decided, text, sp, secret.key_id)
                 )
-                log.warning("submission passed over", position=position, sp=sp, fault=decided)
+                log.warning("submission_skipped", position=position, sp=sp, fault=decided)
                 return
             submission = decided.submission
             row = DecryptedRow(position, submission.sender, submission.source, None, text, sp, secret.key_id)
@@ -184,7 +184,12 @@ class SubmissionProcessor:
                 reminder = reminding.due(plain, place, rules, now, network.markets, network.calendars)
             except Exception as error:  # noqa: BLE001 - an alarm is raised
                 subject = f"looking for trades of {day} between {broker} and {investor} that are overdue"
-                raise_error_alarm(connection, subject, "These two are not reminded; all others are", error)
+                raise_error_alarm(
+                    connection,
+                    subject,
+                    "These two firms get no reminder; other firms are not affected",
+                    error,
+                )
                 continue
             if reminder is not None:
                 yield reminder

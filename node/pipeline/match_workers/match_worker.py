@@ -91,7 +91,7 @@ class MatchWorker:
                 self._submissions.finish(self._connection)
             except Exception as error:  # noqa: BLE001 - the writer hits it too and raises the alarm
                 if not isinstance(error, LeftToWriterError):
-                    log.warning("a judge leaves a batch to the writer", error=describe_error(error))
+                    log.warning("match_batch_left_to_writer", error=describe_error(error))
                 self._records.forget()
                 return None
             self._before = (lot.upto, written)
@@ -113,7 +113,7 @@ class MatchWorker:
             try:
                 clients, removed = lot.served.build_clients(self._register.now, self._setup.provider_bic)
             except (YakujoError, OSError) as error:
-                log.warning("the node decides all itself until a reload", reason=str(error))
+                log.warning("match_workers_disabled_until_reload", reason=str(error))
                 return
             self._deliveries.serve({**removed, **clients})
             self._deliveries.serve(clients)
@@ -158,7 +158,7 @@ class MatchWorker:
         try:
             return decrypt_entry(one.entry, self._secrets[one.entry.key_id], one.sp)
         except EncryptionError as error:
-            self._lines.warning("entry passed over", position=one.position, sp=one.sp, reason=str(error))
+            self._lines.warning("ledger_entry_skipped", position=one.position, sp=one.sp, reason=str(error))
             return None
 
     def _opened(self, one: PositionedEntry, plaintext: bytes) -> DecryptedEntry:
@@ -172,7 +172,7 @@ class MatchWorker:
         try:
             self._results.record_attestation(self._connection, one.sp, one.position, plaintext, secret)
         except AttestationInvalidError as error:
-            self._lines.warning("entry passed over", position=one.position, sp=one.sp, reason=str(error))
+            self._lines.warning("ledger_entry_skipped", position=one.position, sp=one.sp, reason=str(error))
 
 
 class _NoSecrets:

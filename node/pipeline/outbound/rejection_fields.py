@@ -67,7 +67,7 @@ def _naming_the_other(
     for said in islice(decrypted_table.submissions_of(connection, source), 1):
         earlier = find_earlier_fund_message(connection, said, problem.value)
         if earlier is not None and (advice := _how_to_correct(mapping, earlier)):
-            text = f"this fund stands in {earlier} already. {advice}"
+            text = f"this fund is already in {earlier}. {advice}"
             return problem.model_copy(update={"text": text, "path": "account.code"})
     return problem
 
@@ -84,7 +84,7 @@ def _how_to_correct(mapping: MappingFile, reference: str) -> str:
     """Explain how to correct a message in this format; empty if it states no trade."""
     for rule in mapping.field:
         if rule.reads and rule.to[0] == _REPLACES:
-            steps = [f"name that in {strip_selectors(rule.at[0])}"]
+            steps = [f"name it in {strip_selectors(rule.at[0])}"]
             for at, (code, *_) in rule.when.items():
                 if code not in mapping.says[0].when.get(at, ())[:1]:
                     steps.append(f"write {code} in {at}")
@@ -97,7 +97,7 @@ def _precise(connection: sqlite3.Connection, source: str, problems: tuple[Proble
     for problem in problems:
         told: dict[str, str] = {}
         if problem.path == _ANSWERS and _UNDECIDED in problem.text:
-            told["text"] = "no message of the other side with this reference is in force: check it"
+            told["text"] = "no message of the counterparty with this reference is in force: check it"
         elif problem.path == _ACCOUNT:
             told["path"] = _place_of(connection, source, problem)
         unknown = list(_unknown_funds(connection, source)) if told else []

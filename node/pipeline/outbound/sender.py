@@ -148,7 +148,7 @@ class DeliverySender:
                 plan, again = self._next(client, collects)
             except Exception as error:  # noqa: BLE001 - an alarm is raised
                 subject = f"joining the answers to a file of client {client}"
-                await self._raise_alarm(subject, "They go out one by one", error)
+                await self._raise_alarm(subject, "The answers are sent one by one", error)
                 plan, again = self._next(client, None)
             if plan.answered or plan.to_hold:
                 await self._store.write(partial(_resolve, plan=plan))
@@ -199,10 +199,12 @@ class DeliverySender:
         except ClientUnreachableError as error:
             progress.exposed = 0
             if is_news or progress.taken:
-                log.info("client is away, its deliveries wait", client=client.name, reason=str(error))
+                log.info("deliveries_waiting_for_client", client=client.name, reason=str(error))
         except Exception as error:  # noqa: BLE001 - an alarm is raised; other clients must not suffer
             subject = f"sending delivery {progress.current.delivery.id} to client {client.name}"
-            await self._raise_alarm(subject, "It is tried again, and that client's later answers wait", error)
+            await self._raise_alarm(
+                subject, "The delivery is retried, and that client's later answers wait", error
+            )
             if not any(attempt.is_instruction for attempt in batch):
                 progress.exposed = 0  # a bug must not use up the copies of one answer after another
         finally:
@@ -227,7 +229,7 @@ class DeliverySender:
     def _note_doubt(self, progress: _Progress, error: DeliveryInDoubtError) -> None:
         attempt, delivery = progress.current, progress.current.delivery
         if not delivery.resumes:
-            log.warning("a delivery is in doubt", client=delivery.client, id=delivery.id, reason=str(error))
+            log.warning("delivery_in_doubt", client=delivery.client, id=delivery.id, reason=str(error))
         self._unfinished.pop(delivery.client, None)
         if isinstance(error, DeliveryUnfinishedError):
             self._unfinished[delivery.client] = [row.id for row in attempt.rows]
@@ -247,7 +249,7 @@ class DeliverySender:
     def _check_lease(self) -> None:
         """Raise ClientUnreachableError without the lease: the host may have been frozen since any await."""
         if not self._lease.is_held:
-            raise ClientUnreachableError("this host's lease has lapsed")
+            raise ClientUnreachableError("this host's lease has expired")
 
     async def _raise_alarm(self, subject: str, consequence: str, error: Exception) -> None:
         raise_if_fatal(error)

@@ -52,4 +52,4 @@ class HostRecords:
         if (handler := self._handlers.get(topic.decode())) is not None:
             handler(connection, content)
         else:
-            log.debug("a record of the other host has no handler here", topic=topic.decode())
+            log.debug("host_record_without_handler", topic=topic.decode())

@@ -286,7 +286,7 @@ def queue_custodian(connection: sqlite3.Connection, sender: str, content: bytes)
 def queue_dispatch(connection: sqlite3.Connection, lei: str, record: bytes, key_id: bytes | None) -> None:
     """Queue a dispatch record. key_id: of its instruction's day secret. Raises ValueError if too large."""
     if len(record) > BATCH_BYTES_MAX:
-        raise ValueError(f"a message to a custodian and its record have at most {BATCH_BYTES_MAX} bytes")
+        raise ValueError(f"a message to a custodian and its record may have at most {BATCH_BYTES_MAX} bytes")
     query = "INSERT INTO outbox (kind, body, sender, broker, investor, key_id) VALUES (?, ?, ?, ?, ?, ?)"
     connection.execute(query, ("dispatch", record, lei, lei, lei, key_id))
 

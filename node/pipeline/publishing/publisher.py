@@ -168,14 +168,14 @@ class OwnBlockTracker:
         elif not self._is_restoring:
             left = "; ".join(list_unpublished(connection))
             told = (
-                f". Only this store has these messages: {left}. Have the other node take them: put files "
-                "from the clients' archive folders here into their folders `in` there, and ask clients "
-                "without folders to send theirs again"
+                f". Only this store has these messages: {left}. Resend them to the other node: copy the"
+                " files from the clients' archive folders here to their `in` folders there, and ask clients"
+                " without folders to send theirs again"
             )
             raise ForeignBlockError(
-                f"block {block.seq} of {self._sp} is on the ledger but did not come from this store. Either "
-                "another node runs with the same key, or this store is an old copy. Find out which. If no "
-                f"other node runs, `yakujo restore` brings this one back{told if left else ''}"
+                f"block {block.seq} of {self._sp} is on the ledger but did not come from this store. Either"
+                " another node runs with the same key, or this store is an old copy. Find out which. If no"
+                f" other node runs, `yakujo restore` recovers this one{told if left else ''}"
             )
 
     def confirm_takeover(self, connection: sqlite3.Connection, block: Block, host: str, last: int) -> None:
@@ -306,7 +306,7 @@ class _Trouble:
         if not self._told or now - self._told >= TELL_AGAIN_SECONDS:
             self._told = now
             log.warning(
-                "the ledger has not confirmed a block yet: it is sent again",
+                "ledger_block_resent",
                 seq=seq,
                 seconds=round(now - self._since),
                 reason=reason,
@@ -314,5 +314,5 @@ class _Trouble:
 
     def is_over(self) -> None:
         if self._since:
-            log.info("the ledger takes blocks again", seconds=round(monotonic() - self._since))
+            log.info("ledger_publishing_resumed", seconds=round(monotonic() - self._since))
         self._since = self._told = 0.0

@@ -233,7 +233,7 @@ class StandbyReplication(Replication):
         row, day = None, self._today()
         for content in split_update(cbor2.dumps([kind.value, *arguments])):
             if (row := self._records.queue(connection, lei, day, TOPIC, content)) is None:
-                log.warning("the standby gets no changes: this node lacks the day key", institution=lei)
+                log.warning("replication_lacks_day_key", institution=lei)
                 return None
         with suppress(RuntimeError):  # the node has ended, and publishes it at its next start
             self._wake()

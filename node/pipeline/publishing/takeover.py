@@ -48,8 +48,8 @@ def find_takeover_obstacle(
         return f"takeover needs at least {TAKEOVER_MEMBERS_MIN} members: admit another"
     if not has_standby(connection, sp):
         return (
-            "the active host works without a lease, and could go on delivering: give it [standby] with "
-            "primary = true, and restart it"
+            "the active host works without a lease, and could keep delivering: give it [standby] with"
+            " primary = true, and restart it"
         )
     if key.now() is None:
         return f"this host lacks the current signing key of {sp}: copy the active host's keys, and restart"

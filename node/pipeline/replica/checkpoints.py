@@ -65,7 +65,7 @@ class CheckpointHandler:
         try:
             said, signed = self._opened(entry.note, sp)
         except CheckpointInvalidError as error:
-            _lines.warning("checkpoint passed over", position=position, sp=sp, fault=str(error))
+            _lines.warning("checkpoint_skipped", position=position, sp=sp, fault=str(error))
             if sp == self._sp:  # signed with a key replaced since: sign again
                 self._queued = 0
             return
@@ -96,11 +96,13 @@ class CheckpointHandler:
         said, signatures = parse_checkpoint(note)
         if said.origin != self._origin or len(signatures) != 1 or cosigner(said, signatures[0]) != sp:
             raise CheckpointInvalidError(
-                "not one signature, of the SP whose block it is in, for this network"
+                "expected one signature for this network, by the provider that published the block"
             )
         key = self._register.signing_keys.get(sp)
         if key is None:
-            raise CheckpointInvalidError("not of a member, since an act before it in the same block")
+            raise CheckpointInvalidError(
+                "an earlier act in the same block removed the signer from the members"
+            )
         return said, verify_member_cosignature(said, signatures[0], sp, key)
 
     def is_due(self, connection: sqlite3.Connection) -> bool:

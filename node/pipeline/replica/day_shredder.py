@@ -76,7 +76,7 @@ class DayShredder:
         recall_highest(connection)
         remove_with_keys(connection, [one.key_id for one in gone])
         self._secrets.forget(connection, gone)
-        log.info("a day is destroyed", day=day.isoformat(), secrets=len(gone))
+        log.info("day_destroyed", day=day.isoformat(), secrets=len(gone))
 
     def _queue_standing_state(
         self,

@@ -96,7 +96,7 @@ class DestroyedDayJudgements:
         try:
             return from_canonical_bytes(ENTRY_JUDGEMENTS, plaintext)
         except ValueError:
-            log.warning("entry passed over", position=position, sp=sp, reason="not in canonical form")
+            log.warning("ledger_entry_skipped", position=position, sp=sp, reason="not in canonical form")
             return None
 
 

@@ -181,7 +181,7 @@ class EntryApplier:
                 self._open_waiting(connection, waiting, contract)
             done += 1
         if done:
-            log.info("what has waited is decided", entries=done)
+            log.info("deferred_entries_decided", entries=done)
             self._handlers.submissions.finish(connection)
             self._handlers.deferral.update_alarms(connection, self._size)
         return done
@@ -246,7 +246,7 @@ class EntryApplier:
             return None
         waits = handlers.deferral.is_held(*sides) or handlers.deferral.contract(position) is None
         if waits or handlers.secrets.has_gaps(*sides):
-            raise LeftToWriterError("it rests on what judges do not have")
+            raise LeftToWriterError("it needs data that match workers do not have")
         return entry, secret
 
     def state_token(self) -> object:
@@ -307,7 +307,9 @@ class EntryApplier:
         try:
             self._apply(connection, place, raw)
         except (AttestationInvalidError, EntryInvalidError, EncryptionError) as error:
-            self._lines.warning("entry passed over", position=place.position, sp=place.sp, reason=str(error))
+            self._lines.warning(
+                "ledger_entry_skipped", position=place.position, sp=place.sp, reason=str(error)
+            )
 
     def _apply(self, connection: sqlite3.Connection, place: EntryPlace, raw: bytes) -> None:
         handlers = self._handlers
@@ -448,7 +450,7 @@ class EntryApplier:
 
         were_read: this node could decrypt them when they arrived.
         """
-        log.info("a relationship can be judged now", position=position)
+        log.info("relationship_ready_for_matching", position=position)
         held = self._handlers.secrets.key_ids(*sides)
         since, granted = find_matched_end(connection, held), list_granted_keys(connection)
         has_gaps = self._handlers.secrets.has_gaps(*sides)

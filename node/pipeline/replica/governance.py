@@ -66,13 +66,13 @@ class GovernanceHandler:
             in_effect = self._register.apply(sp, act, position, day)
         except (ActInvalidError, ActRejectedError) as error:
             fault = str(error)
-            log.warning("act passed over", position=position, sp=sp, fault=fault)
+            log.warning("governance_act_rejected", position=position, sp=sp, fault=fault)
         connection.execute(
             "INSERT INTO act VALUES (?, ?, ?, ?, ?, ?)",
             (position, sp, day.isoformat(), raw.decode("utf-8", "backslashreplace"), in_effect, fault),
         )
         if in_effect and act is not None:
-            log.info("act in effect", position=position, sp=sp, act=act.act)
+            log.info("governance_act_in_force", position=position, sp=sp, act=act.act)
             match act:
                 case Delegate() | Revoke() | ReplaceIdentity():
                     self._load_added_keys()
@@ -126,7 +126,7 @@ class GovernanceHandler:
                     (sp, entry.delegation, day.isoformat(), key, position),
                 )
         except (ActRejectedError, OverflowError) as error:
-            _lines.warning("announced keys passed over", sp=sp, fault=str(error))
+            _lines.warning("announced_keys_skipped", sp=sp, fault=str(error))
 
     def _load_added_keys(self) -> None:
         """Load new keys without waiting for a reload: the very next entry may be encrypted for them."""
@@ -134,7 +134,7 @@ class GovernanceHandler:
             try:
                 self.ring.add(self.ring.read_added())
             except (YakujoError, OSError) as error:  # the alarm `membership` follows
-                log.warning("new keys not loaded", reason=str(error))
+                log.warning("new_keys_not_loaded", reason=str(error))
 
     def _shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> None:
         contract = self._deferral.contract(position)

@@ -90,7 +90,7 @@ class InvalidBlockHandler:
     def log(self, sequence: int, author: tuple[str | None, int | None], fault: str) -> None:
         """Note a block in the log. author: its SP and number, where it is signed."""
         sp, seq = author
-        self._lines.warning("block passed over", sequence=sequence, sp=sp, seq=seq, fault=fault)
+        self._lines.warning("ledger_block_skipped", sequence=sequence, sp=sp, seq=seq, fault=fault)
 
     def bytes_to_archive(self, connection: sqlite3.Connection, raw: bytes, fault: str) -> bytes:
         """Return the bytes to archive for an invalid block: a stub once the size limit is reached."""

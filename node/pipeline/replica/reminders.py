@@ -74,7 +74,7 @@ class DeadlineMonitor:
         source = hashlib.sha256(canonical_bytes(reminder)).hexdigest()
         submission = Submission(sender=sender, source=source, messages=(reminder,))
         queue_submission(connection, canonical_bytes(submission), sender, broker, investor)
-        log.info("a deadline has passed", trade_date=str(reminder.trade_date), at=str(reminder.deadline))
+        log.info("deadline_passed", trade_date=str(reminder.trade_date), at=str(reminder.deadline))
 
     def _sender(self, broker: str, investor: str) -> str | None:
         return next((lei for lei in (broker, investor) if self._secrets.acts_for(lei)), None)

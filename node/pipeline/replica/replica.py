@@ -78,7 +78,7 @@ class CatchUpReporter:
         self._began = self._shown = monotonic()
         self._watcher(start, target)
         if target - start >= WORTH_TELLING_BLOCKS:
-            log.info("catching up", blocks=target - start)
+            log.info("ledger_catching_up", blocks=target - start)
 
     def note(self, sequence: int) -> None:
         """Report that all blocks up to `sequence` are applied."""
@@ -91,7 +91,7 @@ class CatchUpReporter:
             rate = (sequence - self._start) / (now - self._began)
             left = self._target - sequence
             log.info(
-                "catching up",
+                "ledger_catching_up",
                 blocks_left=left,
                 blocks_per_second=round(rate),
                 seconds_left=round(left / rate),
@@ -103,7 +103,7 @@ class CatchUpReporter:
         if blocks >= WORTH_TELLING_BLOCKS:
             seconds = monotonic() - self._began
             log.info(
-                "caught up",
+                "ledger_caught_up",
                 blocks=blocks,
                 seconds=round(seconds, 1),
                 blocks_per_second=round(blocks / seconds),
@@ -241,7 +241,7 @@ class Replica:
                 if (last := await self._ledger.head()) >= reached:
                     return last
             except LedgerUnavailableError as error:
-                log.warning("the ledger does not answer yet", reason=str(error))
+                log.warning("ledger_not_answering_yet", reason=str(error))
             await asyncio.sleep(PAUSE_SECONDS)
 
     async def _note_caught_up(self, at: LedgerHead, target: int) -> None:

@@ -28,8 +28,8 @@ def find_coverage_errors(
         if twice := [code for code in known if len(holding[code]) > 1]:
             them = " and ".join(dict.fromkeys(each for code in twice for each in holding[code]))
             yield (
-                f"{name}: {them} are both instructed for {_listed(twice)}, which would settle twice. Name"
-                " under `funds` of each the accounts that it holds"
+                f"{name}: {them} are both instructed for {_listed(twice)}, which would settle twice. In each"
+                " custodian's file, list only its own accounts under `funds`"
             )
         if none := [code for code in known if not holding[code]]:
             yield (

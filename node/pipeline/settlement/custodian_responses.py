@@ -137,14 +137,14 @@ class CustodianResponseHandler:
         raw = decrypt_entry(entry, secret, sp)
         lei = secret.broker
         if lei not in self._register.served_by(sp):
-            raise BadCiphertextError(f"{sp} tells of an institution that it does not act for")
+            raise BadCiphertextError(f"{sp} sent a settlement note for a firm that it does not act for")
         if entry.kind is EntryKind.DISPATCH:
             self._dispatches.apply(connection, lei, sp, decode_records(unpack_records(raw)))
             return
         try:
             note = from_canonical_bytes(NOTE, raw)
         except ValueError as error:
-            raise BadCiphertextError("not a note about settlement that this release knows") from error
+            raise BadCiphertextError("not a settlement note that this release can read") from error
         match note:
             case HandoverInstruction():
                 self._take_earlier(connection, lei, note)

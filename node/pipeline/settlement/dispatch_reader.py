@@ -51,7 +51,7 @@ class DispatchReader:
         for record in records:
             known = instruction_table.read_dispatch(connection, record.row.reference)
             if record.row.institution != lei or known.institution not in ("", lei):
-                raise ValueError("a dispatch record names an instruction of another institution")
+                raise ValueError("a dispatch record names an instruction of another firm")
             if record.function == DELIVERED:
                 end_transit(connection, record.reference, is_needless=True)
             elif record.function == DISMISSED:

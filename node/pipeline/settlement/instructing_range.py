@@ -54,7 +54,9 @@ def apply_range_notice(connection: sqlite3.Connection, document: PrivateDocument
     try:
         said = from_canonical_bytes(BEGUN, document.text).since
     except ValueError as error:
-        raise BadCiphertextError("it does not say from where on custodians are instructed") from error
+        raise BadCiphertextError(
+            "the entry does not state the position from which custodians are instructed"
+        ) from error
     lei = document.broker
     span = load_instructing_range(connection, lei)
     if said < 0:

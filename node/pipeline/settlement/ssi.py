@@ -320,4 +320,4 @@ def _parse_steps(rows: Iterable[tuple[bytes, str]]) -> Iterator[tuple[str, SsiSt
         try:
             yield name.hex(), _SAID.validate_json(text)
         except ValidationError:
-            log.warning("this release cannot read a change of standing details", document=name.hex())
+            log.warning("ssi_change_needs_newer_release", document=name.hex())

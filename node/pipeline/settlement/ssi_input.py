@@ -70,7 +70,7 @@ def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> Stan
     if wrong := dict(_check_chain(chain, has_agent=bool(side["agent"] or side["participant"]))):
         raise SsiFieldsError(wrong, line)
     if typed["market"] == "UK" and (typed["place"] or any(side.values())):  # it can still be removed
-        raise SsiFieldsError({"market": "no trade has the market UK: write GB"}, line)
+        raise SsiFieldsError({"market": "UK is not a market code: write GB"}, line)
     side["chain"] = build_side(chain).chain
     try:
         return StandingDetail.model_validate({**typed, "own": side if any(side.values()) else None})
@@ -81,7 +81,7 @@ def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> Stan
 def _check_chain(chain: Mapping[str, str | None], *, has_agent: bool) -> Iterator[tuple[str, str]]:
     """Yield each faulty field of a chain with its error."""
     if any(chain.values()) and not has_agent:
-        yield "agent", "a chain begins with an agent or a participant number"
+        yield "agent", "a chain must begin with an agent or a participant number"
     for name, text in chain.items():
         try:
             ChainParty(role=ChainRole.OWNER, party=text)

@@ -29,7 +29,7 @@ class CaseworkRecorder:
         try:
             word = from_canonical_bytes(TRADE_NOTE, raw)
         except ValueError as error:
-            raise BadCiphertextError("not a word that this release knows") from error
+            raise BadCiphertextError("not a trade note that this release can read") from error
         sides = (secret.broker, secret.investor)
         self._check(word.institution, sides, sp, position)
         said = (find_stored_id(connection, word.trade, *sides), word.saying.value, sp, raw.decode())
@@ -47,7 +47,7 @@ class CaseworkRecorder:
         try:
             deed = from_canonical_bytes(USER_ACTION, raw)
         except ValueError as error:
-            raise BadCiphertextError("not a deed that this release knows") from error
+            raise BadCiphertextError("not a user action that this release can read") from error
         self._check(deed.institution, (secret.broker,), sp, position)
         day = secret.day.isoformat()
         row = (position, deed.institution, deed.id, day, deed.trade, sp, raw.decode())
@@ -62,7 +62,7 @@ class CaseworkRecorder:
     def _check(self, lei: str, may: Iterable[str], sp: str, position: int) -> None:
         """Raise BadCiphertextError where an SP speaks for somebody whom it does not act for."""
         if lei not in may or self._register.delegation(lei, sp, position) is None:
-            raise BadCiphertextError(f"{sp} speaks for an institution that it does not act for")
+            raise BadCiphertextError(f"{sp} sent a note for a firm that it does not act for")
 
 
 def qualify_trade_notes(connection: sqlite3.Connection, half: HalfId) -> None:

@@ -107,7 +107,7 @@ def queue_user_action(connection: sqlite3.Connection, deed: UserAction) -> bool:
     """Queue a user action for the ledger; False if its id is known. Raises ValueError if too long."""
     content = canonical_bytes(deed)
     if len(content) > BYTES_MAX:
-        raise ValueError(f"a deed has at most {BYTES_MAX} bytes, this one {len(content)}")
+        raise ValueError(f"a user action may have at most {BYTES_MAX} bytes, but this one has {len(content)}")
     if fetch_all(connection, _IS_KNOWN, deed.institution, deed.id):
         return False
     queue_casework(connection, "deed", content, *[deed.institution] * 3)

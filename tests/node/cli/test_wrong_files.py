@@ -16,7 +16,7 @@ def folder(tmp_path: Path) -> Path:
 @pytest.mark.parametrize(
     ("command", "told"),
     [
-        (("submit",), "is not an institution's statement: name the file that `yakujo delegate` or a similar"),
+        (("submit",), "is not a firm's statement: name the file that `yakujo delegate` or a similar"),
         (("admit",), "is not a member's card: name the file member.toml that `yakujo init --member` wrote"),
         (("rebuild", "--sign"), "is not the statement of a generation, as `yakujo rebuild --propose` writes"),
     ],

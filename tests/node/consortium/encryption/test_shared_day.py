@@ -156,7 +156,7 @@ async def test_a_parted_relationship_rejoins(scene: Scene, tmp_path: Path, earli
             assert len(node.rows("SELECT 1 FROM said WHERE sender = ?", BROKER)) == earlier + 1 + number
             assert list_alarms(node) == []
             await node.stop()
-        with pytest.raises(SettingsError, match="no day secrets have parted"):
+        with pytest.raises(SettingsError, match="no day secrets differ"):
             prepare_rejoin(node.settings, node.network, node.ring)
 
 

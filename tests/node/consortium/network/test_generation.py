@@ -179,7 +179,7 @@ def test_the_members_of_the_last_block_sign(tmp_path: Path, file: Path):
     assert len(propose_generation(members["sp1"].settings, file).acts) == len(votes)
     with pytest.raises(GenerationError, match="sp3 is not a member at the statement's last block"):
         sign_generation(members["sp3"].settings, file)
-    with pytest.raises(GenerationError, match="not the one that the members know for sp2"):
+    with pytest.raises(GenerationError, match="not the registered key of sp2"):
         sign_generation(members["sp2"].settings, file)
     (renewed.folder / "keys").rename(members["sp2"].folder / "keys" / "next")
     assert signers(sign_generation(members["sp2"].settings, file)) == ["sp1", "sp2"]

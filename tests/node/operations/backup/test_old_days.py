@@ -131,7 +131,7 @@ async def test_old_days_go_into_a_file_and_are_read_from_there(
         before, size = contents(node), len(node.bytes_on_disk())
         async with Store(node.folder / STORE_FILE) as store:
             async with nightly(node, folder / "not mounted", store):
-                await until(lambda: "make or mount the folder" in node.alarms().get("old days/files", ""))
+                await until(lambda: "create or mount the folder" in node.alarms().get("old days/files", ""))
             await store.write(lambda connection: save_setting(connection, FOLDER, str(folder)))
             for name in ("_write", "_published", "_find_unfinished", "_compared", "_finish"):
                 with monkeypatch.context() as patch:

@@ -99,7 +99,7 @@ def test_a_former_member_is_told_how_to_come_back(settings: NodeSettings, runnin
         running.execute(
             "INSERT INTO act VALUES (?, ?, '2026-11-20', ?, ?, NULL)", (position, sp, act, position)
         )
-    with pytest.raises(IneffectiveActError, match="Let sp3 make a new one with `yakujo keys renew`"):
+    with pytest.raises(IneffectiveActError, match="Have sp3 create a new key with `yakujo keys renew`"):
         submit_act(settings, AdmitMember(member=former), wait_seconds=0)
     assert outbox(settings) == []
 
@@ -161,7 +161,7 @@ def test_of_a_list_in_parts_it_is_told_what_is_left_to_do():
         "the list has 2 parts, entries 4 to 5; so far from sp1, each needs 2 more votes. Other members"
         " propose the same list, or approve each part by its id in `yakujo decisions`"
     )
-    assert "entries 4 to 5, in effect" in describe_list_outcome(
+    assert "entries 4 to 5, in force" in describe_list_outcome(
         combine_outcomes([part(4, in_effect=True), part(5, in_effect=True)])
     )
     assert "they wait in the outbox" in describe_list_outcome(
@@ -169,7 +169,7 @@ def test_of_a_list_in_parts_it_is_told_what_is_left_to_do():
     )
     failed = combine_outcomes([part(4, fault="no"), part(5, in_effect=True)])
     assert (failed.in_effect, failed.fault) == (False, "no")
-    assert describe_list_outcome(failed) == "list JP3435000009: entry 4, without effect: no"
+    assert describe_list_outcome(failed) == "list JP3435000009: entry 4, rejected: no"
 
 
 def test_of_several_acts_all_are_submitted_or_none(settings: NodeSettings):

@@ -43,7 +43,7 @@ def test_a_dry_run_lists_the_open_trade_of_a_fund_and_submits_nothing(node: Path
     command = ("apply", file, node, "--identity", node / "institutions" / MANAGER, "--dry-run")
     [trade], [touched] = as_data("trades", node), as_data(*command)["trades"]
     assert touched["trade"] == trade["trade"]
-    assert run(*command).startswith("- fund F1\nOpen trades that it touches at this node: 1\n")
+    assert run(*command).startswith("- fund F1\nOpen trades affected at this node: 1\n")
     assert as_data("members", node)["history"] == history
 
 
@@ -64,17 +64,17 @@ def test_an_offline_signer_merges_with_a_snapshot_and_removes_nothing_without(no
     )
     assert "or give --number" in run(*sign, tmp_path / "network.toml", code=2)
     assert f"would remove {BROKER}: BIC NEWBJPJT" in run("submit", tmp_path / "bare.json", node, code=2)
-    assert "in effect" in run("submit", tmp_path / "bare.json", node, "--replace")
+    assert "in force" in run("submit", tmp_path / "bare.json", node, "--replace")
     snapshot.write_text(snapshot.read_text().replace("NEWBJPJT", "ELSEJPJT"))
     assert "is damaged" in run(*sign, snapshot, "--output", tmp_path / "never.json", code=2)
 
 
 def test_a_calendar_grows_year_by_year(node: Path, tmp_path: Path):
     days = '[calendar]\nname = "JPX"\nfirst = 2026-01-01\nlast = 2026-12-31\nclosed = [2026-11-23]'
-    assert "Open trades that it touches" in run("apply", write(tmp_path / "a.toml", days), node)
+    assert "Open trades affected" in run("apply", write(tmp_path / "a.toml", days), node)
     extended = run("calendar", "extend", "JPX", node, "--to", "2027")
     assert "+ calendar JPX: holiday 2027-01-11" in extended
-    assert "touches no open trade" in extended
+    assert "affects no open trade" in extended
     later = write(tmp_path / "b.toml", days.replace("2026", "2028"))
     assert "from 2026-01-01 to 2028-12-31" in run("propose", "master-data", later, node)
 
@@ -93,7 +93,7 @@ def test_one_side_ends_a_relationship_and_sees_the_open_trade(node: Path, tmp_pa
     )
     shown = run("submit", file, node)
     assert as_data("trades", node)[0]["trade"] in shown
-    assert "in effect" in shown
+    assert "in force" in shown
     notice = "Example Asset Management has ended your relationship"
     assert notice in str(as_data("today", node, "--institution", BROKER))
     assert "has ended" not in str(as_data("today", node, "--institution", MANAGER))

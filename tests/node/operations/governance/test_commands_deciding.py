@@ -68,7 +68,7 @@ def test_a_member_alone_decides_by_proposing(node: Daemon):
     )
     both = refused("propose", "contract", "matching/2", node.folder, "--from", "1", "--notice", "1")
     assert "give either --from or --notice" in both
-    assert "in effect from there on" in said("propose", "contract", "matching/2", node.folder)
+    assert "in force from there on" in said("propose", "contract", "matching/2", node.folder)
     found = as_data("decisions", node.folder)
     *_, one = [one for one in found["decisions"] if one["kind"] == "activate_contract"]
     assert (one["state"], one["effective_from"]) == ("decided", one["said"][0]["position"] + 1)
@@ -138,7 +138,7 @@ def test_two_sides_agree_on_rules(node: Daemon, tmp_path: Path):
     approval = tmp_path / "approval.json"
     who = ("--identity", identity(node, BROKER), "--output", approval)
     said("approve", pending["id"][:8], node.folder, *who)
-    assert "in effect" in said("submit", approval, node.folder)
+    assert "in force" in said("submit", approval, node.folder)
     rules = [one for one in decided(node) if one["kind"] == "agree_rules"]
     assert [one["state"] for one in rules] == ["withdrawn", "decided"]
     assert {word["by"] for word in rules[1]["said"]} == {BROKER, MANAGER}
@@ -222,7 +222,7 @@ def test_a_list_longer_than_an_entry_of_the_ledger_is_submitted_at_once(node: Da
     funds.write_text("account\n" + "".join(f"MANY-{number}\n" for number in range(400)))
     signed = signing(node, MANAGER, statements)
     assert "the list needs" in said("propose", "own-data", identity(node, MANAGER), funds, *signed)
-    assert ", in effect from there on" in said("submit", statements, node.folder)
+    assert ", in force from there on" in said("submit", statements, node.folder)
     told = " ".join(one["act"] for one in as_data("members", node.folder)["history"] if one["in_effect"])
     assert all(one in told for one in isins)
     assert "MANY-0," in told

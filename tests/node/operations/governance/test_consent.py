@@ -111,7 +111,7 @@ def test_the_rules_of_a_new_admission_wait_for_both_signatures(node: Daemon, tmp
         "--output",
         second,
     )
-    assert "in effect" in run("submit", second, node.folder)
+    assert "in force" in run("submit", second, node.folder)
 
 
 def test_an_older_members_admission_gets_no_vote_and_is_named_if_it_passes(node: Daemon, tmp_path: Path):

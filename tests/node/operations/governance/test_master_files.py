@@ -31,7 +31,7 @@ def test_funds_that_are_only_named_are_refused_with_the_reason(tmp_path: Path):
         load_own_changes(path, identity_of(INVESTOR), network(), 1)
 
 
-ROUNDED = "is what a spreadsheet has made of a longer code"
+ROUNDED = "looks like a longer code that a spreadsheet has rounded"
 FUND = "[[funds]]\naccount = { code = %s }\n"
 WRONG_FUNDS = {
     FUND % '"1.23E+11"': rf"funds\[1\]\.account\.code: 1\.23E\+11 {ROUNDED}",
@@ -39,7 +39,7 @@ WRONG_FUNDS = {
     FUND % '"F9"' + FUND % '"F9"': r"funds\[2\]: F9 .*funds\[1\]",
     FUND % '"F8"' + FUND % '"F9"' + 'aliases = [{ code = "F8" }]': r"funds\[2\]: F8 .*funds\[1\]",
     FUND % "1.23E+11": "is a number: write all its digits in quotation marks",
-    'closed = [{ code = "F8" }]\n' + FUND % '"F8"': r"closed\[1\]: F8 stands under funds too",
+    'closed = [{ code = "F8" }]\n' + FUND % '"F8"': r"closed\[1\]: F8 is also listed under funds",
     'name = "One"\n[[codes]]\ncode = "1.2E+05"\nissuer = "TSE"': rf"codes\[1\]\.code.*{ROUNDED}",
     'name = "One"\n' + FUND % '"F9"': "two files",
     'bic = "ASMGJPJT"': "name: it is missing",
@@ -131,13 +131,13 @@ def test_securities_come_as_a_workbook(tmp_path: Path):
 WRONG_LISTS = {
     "isin,japan_code\n\nJP3435000009,Sony\n": "line 3, japan_code: Sony is not .*such as 7203",
     "isin,japan_code\nJP3435000008,6758\n": "line 2, isin: ISIN has a wrong check digit",
-    "isin\nJP3435000009\nJP3435000009\n": "line 3: JP3435000009 stands in line 2 already",
+    "isin\nJP3435000009\nJP3435000009\n": "line 3: JP3435000009 is already listed in line 2",
     "isin,japan_code\nJP3435000009,6.7E+03\n": "line 2, japan_code: scientific notation",
     "isin,japan_cod\nJP3435000009,6758\n": "line 1, japan_cod: .*\nThe columns may be isin, jap",
     "isin,japan_code\n": "has a header but no rows",
-    "isin\n" + "JP3435000009\n" * 201: "line 3: JP3435000009 stands in line 2 already",
+    "isin\n" + "JP3435000009\n" * 201: "line 3: JP3435000009 is already listed in line 2",
     "isin\n" + "JP3435000009\n" * 299 + "JP3435000008\n": "line 301, isin: ISIN has a wrong check digit",
-    "isin\n" + "JP3435000009\n" * 20_001: "there are 20,001, at most 20,000 may be in a file",
+    "isin\n" + "JP3435000009\n" * 20_001: "the file has 20,001, but at most 20,000 are allowed",
 }
 
 
@@ -192,7 +192,7 @@ def test_of_a_long_list_only_what_is_new_is_voted_on(tmp_path: Path):
     every = [security for vote in load_member_votes(path) for security in vote.securities]
     [vote] = load_member_votes(path, known=every[:-2])
     assert list(vote.securities) == every[-2:]
-    with pytest.raises(SetupError, match="lists all 900 securities as they are here"):
+    with pytest.raises(SetupError, match="already has all 900 securities with the same details"):
         load_member_votes(path, known=every)
 
 

@@ -76,9 +76,9 @@ def test_a_program_is_not_asked(tmp_path: Path, capsys: pytest.CaptureFixture[st
 @pytest.mark.parametrize(
     ("members", "told", "remedy"),
     [
-        (2, "the ledger stops when its server does", "rebuilt its stream"),
+        (2, "the ledger stops when its server does", "rebuild the ledger's stream"),
         (3, "needs the servers of both members that are left", "Admit another member first"),
-        (4, "needs the servers of all 3 members that are left", "rebuilt its stream"),
+        (4, "needs the servers of all 3 members that are left", "rebuild the ledger's stream"),
     ],
 )
 def test_a_removal_that_leaves_no_server_to_spare(

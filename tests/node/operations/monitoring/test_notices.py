@@ -214,14 +214,17 @@ async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
             done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
             assert (done.returncode, done.stderr) == (0, "")
             assert "webhook: taken: 200 OK understood\n" in done.stdout
-            assert "taken it for 1 recipient, but not for nobody@sp1.example: 550 no such user" in done.stdout
+            assert (
+                "accepted the message for 1 recipient, but not for nobody@sp1.example: 550 no such user"
+                in done.stdout
+            )
             assert heard.tokens == {"Bearer a-secret"}
             assert "a-secret" not in done.stdout + json.dumps(heard.notices)
             heard.status = 302
             done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path, "--json")
             assert done.returncode == 1
             [webhook, _] = json.loads(done.stdout)
-            assert webhook["answer"] == "the address answered: 302 Found understood"
+            assert webhook["answer"] == "the webhook answered: 302 Found understood"
     (tmp_path / "node.toml").write_text(f'sp = "sp1"\n[ledger]\n{ledger}')
     done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
     assert done.returncode == 2
@@ -244,7 +247,7 @@ async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         with pytest.raises(NoticeDeliveryError, match=r"(?i)certificate"):
             await send(notice)
         monkeypatch.setenv("SSL_CERT_FILE", str(files[0]))
-        assert await send(notice) == "the mail server has taken it for 1 recipient"
+        assert await send(notice) == "the mail server accepted the message for 1 recipient"
         password.write_text("other")
         with pytest.raises(NoticeDeliveryError, match="the mail server answered: 535 wrong password"):
             await send(notice)
@@ -253,7 +256,7 @@ async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         send = build_senders(AlarmSettings(mail=secured.model_copy(update={"port": port})), "Asia/Tokyo")[
             "mail"
         ]
-        with pytest.raises(NoticeDeliveryError, match=f"port {port} needs another security"):
+        with pytest.raises(NoticeDeliveryError, match=f"port {port} needs a security setting"):
             await send(notice)
 
 

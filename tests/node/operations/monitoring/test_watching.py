@@ -106,7 +106,7 @@ async def test_a_ledger_without_a_majority_is_told_once(tmp_path: Path):
             return [
                 each["event"]
                 for each in logs
-                if each["event"].startswith(("the ledger takes", "the ledger has not"))
+                if each["event"] in ("ledger_publishing_resumed", "ledger_block_resent")
             ]
 
         async with running(scene):
@@ -118,8 +118,8 @@ async def test_a_ledger_without_a_majority_is_told_once(tmp_path: Path):
             ledger.available = True
             await scene.settled()
         assert told() == [
-            "the ledger has not confirmed a block yet: it is sent again",
-            "the ledger takes blocks again",
+            "ledger_block_resent",
+            "ledger_publishing_resumed",
         ]
 
 

@@ -155,7 +155,7 @@ def test_what_is_no_proof_is_told_with_its_reason(change: Callable[[str], str], 
         ({"header": b"x"}, ProofFault.HEADER, "header of the entry's block"),
         ({"checkpoint": b"x\n"}, ProofFault.FORM, "checkpoint rejected"),
         ({"keys": ()}, ProofFault.SIGNATURE, "lacks the key that the cosignature of"),
-        ({"acts": (b"x",)}, ProofFault.ACTS, "block 1 of those with votes"),
+        ({"acts": (b"x",)}, ProofFault.ACTS, "block 1 of the proof's governance blocks"),
     ],
 )
 def test_what_does_not_fit_is_told(change: dict[str, Any], fault: ProofFault, said: str | None):

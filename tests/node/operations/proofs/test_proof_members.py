@@ -33,7 +33,9 @@ def test_one_member_alone_convinces_nobody():
     """More than half of the founders must have signed; the reader may ask for more or for less."""
     reason, text = refused(small_proof("sp2"))
     assert reason is ProofFault.MEMBERS
-    assert text == ("of those whose keys are known, sp2 signed the root, and 2 of sp1, sp2 and sp3 must have")
+    assert text == (
+        "of the members whose keys are known, sp2 signed the root, and 2 of sp1, sp2 and sp3 must sign it"
+    )
     assert signers(verify(small_proof("sp2"), NETWORK, at_least=1)) == ["sp2"]
     assert refused(small_proof("sp1", "sp2"), at_least=3)[0] is ProofFault.MEMBERS
     assert verify(small_proof("sp1", "sp2", "sp3"), NETWORK, at_least=3).needed == 3
@@ -45,7 +47,7 @@ def test_strangers_do_not_count_however_many_they_are():
     note = ledger.note(30, "sp1", "sp4", "sp1 later")
     reason, text = refused(ledger.proof(13, note, 30))
     assert reason is ProofFault.MEMBERS
-    assert "of those whose keys are known, sp1 signed the root" in text
+    assert "of the members whose keys are known, sp1 signed the root" in text
     assert "sp4 signed with keys that are not known" in text
 
 

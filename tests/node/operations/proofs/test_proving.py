@@ -206,7 +206,7 @@ async def test_one_entry_is_disclosed_and_no_other(scene: Scene, tmp_path: Path)
         with pytest.raises(DisclosureInvalidError, match="the proof is for another entry"):
             decrypt_proven_entry(other, read_disclosure(raw))
         moved = replace_in(raw, position=other.position, entry=hashlib.sha256(other.entry).hexdigest())
-        with pytest.raises(DisclosureInvalidError, match="does not open the entry"):
+        with pytest.raises(DisclosureInvalidError, match="does not decrypt the entry"):
             decrypt_proven_entry(other, read_disclosure(moved))
     shown = disclose(attested[0].entry, attested[0].sp, attested[0].position, secret)
     word = decrypt_proven_entry(attested[0], shown)
@@ -237,9 +237,9 @@ async def test_a_disclosure_that_is_none_is_refused(scene: Scene, tmp_path: Path
     for altered in (raw[:-2], raw + b" ", b"", replace_in(raw, key="0" * 63), replace_in(raw, more=1)):
         with pytest.raises(DisclosureInvalidError, match="not a disclosure"):
             read_disclosure(altered)
-    with pytest.raises(DisclosureInvalidError, match="does not open"):
+    with pytest.raises(DisclosureInvalidError, match="does not decrypt"):
         decrypt_proven_entry(proof, read_disclosure(replace_in(raw, key="0" * 64)))
-    with pytest.raises(DisclosureInvalidError, match="does not open"):
+    with pytest.raises(DisclosureInvalidError, match="does not decrypt"):
         disclose(proof.entry, "sp9", proof.position, secret)
     with pytest.raises(DisclosureInvalidError, match="public"):
         disclose(other.entry, other.sp, other.position, secret)

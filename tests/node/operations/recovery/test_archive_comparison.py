@@ -45,7 +45,7 @@ def test_who_has_more_does_not_sign_but_proposes(members: dict[str, StoppedNode]
     """No block that any archive has is left out; the others then sign the longer statement."""
     members["sp2"].has([members["sp3"].block(b"acknowledged")])
     propose_generation(members["sp1"].settings, file)
-    with pytest.raises(LongerArchiveError, match="goes on to sequence 47, but the statement ends at 46"):
+    with pytest.raises(LongerArchiveError, match="extends to sequence 47, but the statement ends at 46"):
         sign_generation(members["sp2"].settings, file)
     longer = tmp_path / "longer.toml"
     assert propose_generation(members["sp2"].settings, longer).statement.generation == 3, (
@@ -98,7 +98,7 @@ def test_another_ledger_is_not_signed(tmp_path: Path, file: Path, rounds: int):
     with pytest.raises(OtherLedgerError, match="at sequence 14 the archive has"):
         sign_generation(members["sp2"].settings, file)
     sign_generation(members["sp3"].settings, file)
-    with pytest.raises(OtherLedgerError, match="Do not go on"):
+    with pytest.raises(OtherLedgerError, match="Do not continue"):
         adopt_generation(members["sp2"].settings, file)
 
 

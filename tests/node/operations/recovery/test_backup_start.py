@@ -230,5 +230,5 @@ def test_an_earlier_releases_backup_restores_by_a_full_replay(archive: Path, tmp
     written = yakujo("backup", "restore", tmp_path / "vault", back, "--key", reader)
     assert written.returncode == 0, written.stdout + written.stderr
     done = json.loads(yakujo("restore", back, "--no-catch-up", "--json").stdout)
-    assert (done["backup_sequence"], done["backup_not_used"]) == (None, "an earlier release took it")
+    assert (done["backup_sequence"], done["backup_not_used"]) == (None, "an earlier release created it")
     assert done["salvaged"]["tables"][0]["kept"] == messages > 0

@@ -99,7 +99,7 @@ def test_what_decides_nothing_does_not_count(copy: Path, unchanged: str, file: s
 
 @pytest.mark.parametrize("name", ["matching/0", "matching", "other/1", ""])
 def test_unknown_contract(name: str):
-    with pytest.raises(ValueError, match="no contract"):
+    with pytest.raises(ValueError, match="no matching version"):
         contract_id(name)
 
 

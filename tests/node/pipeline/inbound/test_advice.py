@@ -113,7 +113,7 @@ async def test_a_file_sent_again_with_one_figure_changed(tmp_path: Path):
         status, text = last(scene)
         assert status == "refused"
         assert ",取引参照番号,A-1," in text
-        assert "To correct A-1, name that in 元参照番号 and write 訂正 in 処理区分" in text
+        assert "To correct A-1, name it in 元参照番号 and write 訂正 in 処理区分" in text
 
 
 async def test_a_cancellation_by_the_reference_of_the_trade(tmp_path: Path):

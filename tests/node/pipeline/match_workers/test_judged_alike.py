@@ -91,7 +91,7 @@ async def test_what_does_not_count_stands_between_what_does(scene: Scene) -> Non
         await applied(other, forged("sp2", 2, broken, words[0], no_attestation, *words[1:]))
         assert other.sp1.rows("SELECT fault FROM said WHERE sp = 'sp2' ORDER BY position") == [
             ("not a submission in canonical form",),
-            ("sp2 may not speak for its sender",),
+            ("sp2 has no delegation from the sender",),
             (None,),
         ]
         assert other.sp1.rows("SELECT status FROM outcome WHERE kind = 'result'") == [("MAGR",)]

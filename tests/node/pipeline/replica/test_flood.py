@@ -53,7 +53,7 @@ async def test_a_flood_leaves_digests_and_hides_no_other_alarm(
                 assert Counter(fault for *_, fault in rows) == {"key": 15, "malformed": 30, "repeated": 5}
                 published = [hashlib.sha256(raw).digest() for raw in flood]
                 assert [digest for digest, *_ in rows] == published[:45] + published[46:]
-    assert sum(log["event"] == "block passed over" for log in logs) <= 10 * len(scene.nodes)
+    assert sum(log["event"] == "ledger_block_skipped" for log in logs) <= 10 * len(scene.nodes)
     for sp in scene.nodes:
         store = tmp_path / sp / STORE_FILE
         assert (await audit(store, network(), own(sp))).findings == ()

@@ -110,8 +110,8 @@ def cancellation(sender: str, investor: str = INVESTOR) -> bytes:
 
 
 MISUSED = {
-    "sp2 may not speak for its sender": cancellation(BROKER),
-    "sealed for another relationship than its own": cancellation(RIVAL, RIVAL),
+    "sp2 has no delegation from the sender": cancellation(BROKER),
+    "encrypted for a different relationship than the one it names": cancellation(RIVAL, RIVAL),
     "not a submission in canonical form": cancellation(INVESTOR) + b" ",
 }
 

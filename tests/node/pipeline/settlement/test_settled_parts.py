@@ -34,7 +34,7 @@ async def test_no_other_instruction_follows_one_that_has_settled_in_part(scene: 
     assert await custodians.told("sp2") == []
     assert scene.sp2.rows(F1) == [(reference, "kept")]
     assert to_do(scene) == ["Your custodian has settled all or a part of it by an earlier instruction."]
-    with viewed(scene.sp2) as view, pytest.raises(SetupError, match="no other one takes its place"):
+    with viewed(scene.sp2) as view, pytest.raises(SetupError, match="it cannot be replaced"):
         build_phone_cancellation(view, reference, "Hanako Tanaka")
 
 

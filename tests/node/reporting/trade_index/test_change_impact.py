@@ -38,5 +38,5 @@ async def test_the_scope_selects_open_trades_and_live_instructions(tmp_path: Pat
             assert count(**other) == (0, 0)
         assert count("OTHER") == (0, 0)
         lines = list(format_preview(preview_change(view, [revoke(BROKER, "sp1", 1)])))
-        assert "Held or live instructions that it touches at this node: 2" in lines
+        assert "Held or live instructions affected at this node: 2" in lines
         assert "has no other provider" in lines[-1]
