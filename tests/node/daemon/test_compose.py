@@ -160,7 +160,7 @@ def test_a_node_is_the_member_that_the_ledger_knows():
     missing = faults(register, "sp1", NodeKeys(keys_of("sp1").signing, {}))
     assert f"lacks the keys of {BROKER}" in missing[f"keys/{BROKER}"]
     strange = faults(register, "sp1", keys_of("sp1"), "investor")
-    assert f"institution {INVESTOR} has not delegated to sp1" in strange["client/investor"]
+    assert f"firm {INVESTOR} has not delegated to sp1" in strange["client/investor"]
     enact(register, revoke(BROKER, "sp1", 1), RemoveMember(sp="sp3"))
     assert faults(register, "sp1", keys_of("sp1"), "broker").keys() == {"client/broker"}
     assert faults(register, "sp3", keys_of("sp1")).keys() == {"member"}

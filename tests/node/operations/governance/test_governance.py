@@ -214,7 +214,7 @@ async def test_two_blocks_with_one_number_are_shown_to_everybody(without_sp2: Sc
         places = [sequence for (sequence,) in scene.sp1.rows(query, one, other)]
         for node in scene.nodes.values():
             text = node.alarms()["two blocks/sp2/1"]
-            assert f"at the sequences {places[0]} and {places[1]}" in text
+            assert f"at sequences {places[0]} and {places[1]}" in text
         assert_alike(scene)
 
 
