@@ -57,7 +57,7 @@ _PHRASES: dict[Aspect, dict[str, str]] = {
     Aspect.UNIT: {
         "1": "gives it in full",
         "0.01": "leaves the decimal point out",
-        "percent": "takes the percentage for a price per unit",
+        "percent": "treats the percentage as a price per unit",
     },
     Aspect.CALENDAR: {
         "business_days": "observes holidays",
@@ -68,7 +68,7 @@ _PHRASES: dict[Aspect, dict[str, str]] = {
         "yes": "charges it",
         "no": "charges none",
         "in_commission": "has it in the commission",
-        "other_side": "charges it as for the other side",
+        "other_side": "charges it with buy and sell reversed",
     },
     Aspect.BASE: {
         "gross": "starts from the gross amount",
@@ -109,7 +109,7 @@ _PHRASES: dict[Aspect, dict[str, str]] = {
         "lower": "uses the next lower band",
         "higher": "uses the next higher band",
         "of_block": "uses the band of the block's amount",
-        "on_border": "counts an amount on the border to the higher band",
+        "on_border": "puts an amount on the boundary in the higher band",
     },
     Aspect.MINIMUM: {
         "applied": "applies the minimum",
@@ -153,7 +153,7 @@ _PHRASES: dict[Aspect, dict[str, str]] = {
     },
     Aspect.SIGN: {
         "own": "counts charges as for this side",
-        "reversed": "counts charges as for the other side",
+        "reversed": "counts charges with buy and sell reversed",
     },
 }
 _SPECIAL = {
@@ -211,8 +211,8 @@ _TEXTS = {
     "reason": "{both}: {}",
     "reason brief": "{}",
     "follows": "follows from {}",
-    "no calendar": "{both}: no calendar is known to count business days by",
-    "not computed": "{both}: what is agreed and given is not enough to compute it",
+    "no calendar": "{both}: no business day calendar covers these dates",
+    "not computed": "{both}: the rules and messages lack the data to compute it",
     "fund": "fund {}: {} names it, {} does not",
     "funds": "funds {}: {} names them, {} does not",
     "as agreed": "computes it as agreed",

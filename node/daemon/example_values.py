@@ -20,7 +20,7 @@ def find_example_values(settings: NodeSettings, network: Network) -> Iterator[st
         remedy = f"write {own or 'your own BIC'} into node.toml, or clients get messages from a wrong sender"
         yield f"provider_bic is the example's {PROVIDER_BIC}: {remedy}"
     if examples:
-        yield f"the network has the example's institutions {', '.join(examples)}: use it for trials only"
+        yield f"the network has the example's firms {', '.join(examples)}: use it for trials only"
     for institution in network.institutions:
         if institution.bic in _EXAMPLE_BICS and institution.lei not in _EXAMPLE_LEIS:
             yield f"{institution.name} has the example's BIC {institution.bic}: have it corrected"

@@ -99,7 +99,7 @@ class HostRoles:
                 if settings.file is not None:  # the active host may have added users
                     self.apply_settings(self.current().with_users(read_user_files(settings.file)))
                 await self.store.write(end_following)
-                log.warning("this host has taken over, and is active", host=settings.standby.host)
+                log.warning("host_took_over", host=settings.standby.host)
             # A task for each role: on Python 3.11 a failed TaskGroup leaves its task marked as cancelled.
             await asyncio.create_task(self._serve_until_superseded(serve), name="active")
             await self.store.write(_demote)
@@ -115,7 +115,7 @@ class HostRoles:
         try:
             await run_together((("active host", serve()), ("other host", self._monitor(None))))
         except* HostSupersededError:
-            log.warning("another host has taken over: this host is a standby from now on")
+            log.warning("host_became_standby")
         finally:
             self.lease.revoke()
 

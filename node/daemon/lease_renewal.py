@@ -91,7 +91,7 @@ class LeaseRenewer:
                 with suppress(LedgerUnavailableError):
                     await claim.publish(self._ledger)
             await asyncio.sleep(_LOOKS_PER_CLAIM * self._timing.look)
-        log.info("this host works under a lease from now on", host=host)
+        log.info("host_lease_enabled", host=host)
 
     async def _prove_active(self, host: str) -> None:
         """Return once a block that is built after this call has been read back as valid."""
@@ -101,7 +101,7 @@ class LeaseRenewer:
         while self._store.read(partial(read_last_number, sp=self._sp)) < number:
             if not (has_logged or self._lease.is_held):
                 has_logged = True
-                log.info("this host serves no clients until the ledger confirms its lease", host=host)
+                log.info("clients_wait_for_host_lease", host=host)
             await asyncio.sleep(self._timing.look)
 
     def _queue_renewal(self, connection: sqlite3.Connection, host: str) -> int:

@@ -57,7 +57,7 @@ class LedgerGrowth:
                     await self._step(state)
                 except (LedgerUnavailableError, ValidationError, OSError) as error:
                     if trouble != str(error):
-                        log.info("a change of the ledger's servers has to wait", reason=str(error))
+                        log.info("ledger_server_change_deferred", reason=str(error))
                     trouble = str(error)
                 await asyncio.sleep(POLL_SECONDS)
 
@@ -125,7 +125,7 @@ class LedgerGrowth:
         is_ready = await self._find_next_store(members) is None
         if is_ready and await _count_voting_servers(monitoring) == len(members):
             await self._ledger.set_replicas(GROWN_REPLICAS)
-            log.info("the ledger is copied to other members' servers", replicas=GROWN_REPLICAS)
+            log.info("ledger_replicas_added", replicas=GROWN_REPLICAS)
 
     async def _find_next_store(self, members: Sequence[str]) -> str | None:
         """Return the first member whose server cannot take a replica yet.

@@ -59,7 +59,7 @@ async def _check_peer(link: Link | None, client: str) -> Sequence[LinkFinding]:
         async with asyncio.timeout(CHECK_SECONDS_MAX):
             return await link.check_peer(client)
     except TimeoutError:
-        text = f"its server has not answered in {CHECK_SECONDS_MAX:g} s: check host, port and firewalls"
+        text = f"its server did not respond within {CHECK_SECONDS_MAX:g} s: check host, port and firewalls"
         return (LinkFinding("error", text),)
 
 

@@ -64,7 +64,7 @@ def send_command(settings: NodeSettings, order: OperatorCommand) -> OperatorResu
     """
     if not is_running(settings.data_folder):
         raise NodeNotRunningError(
-            f"no node runs on {settings.data_folder}: start it with `yakujo run`, which reads all files"
+            f"no node runs on {settings.data_folder}: start it with `yakujo run`, which loads the settings"
         )
     return OperatorResult.model_validate_json(
         send_request(settings.data_folder, order.model_dump_json().encode())
@@ -136,7 +136,7 @@ class OperatorCommandHandler:
         elif order.word == DISMISS:
             outcome = await self._retrying.dismiss(order.reference)
         elif order.word in (TAKE_OVER, FETCH_SETTINGS):
-            outcome = OperatorResult(refused=("this host is no standby: run the command on the standby",))
+            outcome = OperatorResult(refused=("this host is not a standby: run the command on the standby",))
         else:
             outcome = await self._order(order)
         for text in (*outcome.done, *(f"not done, {text}" for text in outcome.refused)):
@@ -147,7 +147,7 @@ class OperatorCommandHandler:
         about = f"client {order.client}"
         if order.client not in self._serving.clients:
             names = ", ".join(sorted(self._serving.clients))
-            return OperatorResult(refused=(f"{about}: this node serves {names}",))
+            return OperatorResult(refused=(f"{about} is unknown: this node serves {names}",))
         link = self._serving.clients[order.client].settings.link
         try:
             count, left_out = await self._redelivery.queue(order, as_new=link.delivers_once)
@@ -155,9 +155,9 @@ class OperatorCommandHandler:
             return OperatorResult(refused=(f"{about}: {error}",))
         notes = tuple(f"{about}: instruction {one} is cancelled or replaced: not resent" for one in left_out)
         if not count:
-            return OperatorResult(refused=notes or (f"{about}: nothing went out that fits",))
-        what = "1 answer goes" if count == 1 else f"{count} answers go"
-        return OperatorResult(done=(f"{about}: {what} out again", *notes))
+            return OperatorResult(refused=notes or (f"{about}: no sent answer matches the selection",))
+        what = "1 answer" if count == 1 else f"{count} answers"
+        return OperatorResult(done=(f"{about}: {what} will be resent", *notes))
 
     async def _order(self, order: OperatorCommand) -> OperatorResult:
         found = [link for link in self._serving.links.values() if isinstance(link, SessionLink)]
@@ -165,7 +165,7 @@ class OperatorCommandHandler:
         about = f"client {order.client}"
         if link is None:
             return OperatorResult(
-                refused=(f"{about} has no session at this node: `yakujo status` lists them",)
+                refused=(f"{about} has no session at this node: `yakujo status` lists the sessions",)
             )
         try:
             return OperatorResult(

@@ -202,7 +202,7 @@ class PeriodicTasks:
             await asyncio.to_thread(self._forget)
             await asyncio.to_thread(delete_uploads, self._data_folder, lei)
             await asyncio.to_thread(self._ring.destroy_day, lei, day)
-            log.info("the key of a day is destroyed", day=day.isoformat())
+            log.info("day_key_destroyed", day=day.isoformat())
 
     async def _end_waits(self) -> None:
         while True:

@@ -22,7 +22,7 @@ class PortTakenError(YakujoError):
 
 
 _REMEDIES = {
-    errno.EADDRINUSE: "end the program that uses it, or choose another port",
+    errno.EADDRINUSE: "stop the program that uses it, or choose another port",
     errno.EADDRNOTAVAIL: "set `host` to an address of this machine",
 }
 

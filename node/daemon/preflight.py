@@ -97,14 +97,14 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
         checks += [_describe_network(settings, network), *_network(network)]
     except NetworkError as error:
         rest = [*_without_secret(settings), *_ports(settings), *_catch_os_error("data", _disk(settings))]
-        return [*checks, _error("network", f"{error}. Keys and clients can be checked then"), *rest]
+        return [*checks, _error("network", f"{error}. Keys and clients cannot be checked until then"), *rest]
     try:
         register = load_known_state(settings, network)
     except StoreDowngradedError as error:
         return [*checks, _error("data", error)]
     except StoreOutdatedError as error:  # the network's membership is in the store
         rest = [*await _ledger(settings, network), *_ports(settings), *_disk(settings)]
-        return [*checks, _warning("data", f"{error}; keys and clients can be checked then"), *rest]
+        return [*checks, _warning("data", f"{error}; keys and clients cannot be checked until then"), *rest]
     except (StoreError, NetworkError) as error:
         return [*checks, _error("data", error)]
     checks += _catch_os_error("keys", _keys(settings, register))
@@ -179,7 +179,7 @@ def check_processors(settings: NodeSettings, there: int) -> PreflightCheck:
     """Check that the machine's processors (`there`) suffice for the node's processes."""
     usual = default_process_count(there)
     if (wanted := settings.process_count) > max(usual, there):
-        text = f"{wanted} work for the node, and this machine has {there} processors for them"
+        text = f"the node uses {wanted} processes, but this machine has {there} processors"
         return _warning("processes", f"{text}: set `processes` in node.toml to {usual}, or leave it out")
     return _ok("processes", f"{wanted} for the node")
 
@@ -198,7 +198,7 @@ def _network(network: Network) -> Iterator[PreflightCheck]:
         if unknown := [lei for lei in (broker, investor) if lei not in network.by_lei]:
             yield _error(
                 "network",
-                f"a relationship names {', '.join(unknown)}, which is not an institution of it",
+                f"a relationship names {', '.join(unknown)}, which is not a firm in this network",
             )
     names = {member.sp for member in network.members}
     for institution in network.institutions:
@@ -244,12 +244,10 @@ def _keys(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightC
     faults = find_membership_problems(settings, register, keys, BlockKey(settings.sp, register, owned))
     for about, fault in faults.items():
         yield _warning(about, fault) if about == "member" else _error("member", fault)
-    encrypted = "in clear, readable by this user alone"
+    encrypted = "unencrypted, readable only by this user"
     if settings.passphrase_file or settings.token:
         encrypted = "encrypted"
-    yield _ok(
-        "keys", f"those of {settings.sp} and of {_many(len(keys.institutions), 'institution')}, {encrypted}"
-    )
+    yield _ok("keys", f"for {settings.sp} and {_many(len(keys.institutions), 'firm')}, {encrypted}")
 
 
 def _without_secret(settings: NodeSettings) -> list[PreflightCheck]:
@@ -260,9 +258,9 @@ def _without_secret(settings: NodeSettings) -> list[PreflightCheck]:
     try:
         path.stat()
     except FileNotFoundError:
-        remedy = "copy it from another member, all need the same"
+        remedy = "copy it from another member, as all members share this secret"
         if not settings.ledger.routes:
-            remedy += ". A network's only member writes 32 random letters into it, with mode 0600"
+            remedy += ". If you are the only member, write 32 random letters into it, with mode 0600"
         return [_error("ledger", f"there is no {path}: {remedy}")]
     except OSError as error:
         return [_error("ledger", describe_read_error(path, error))]
@@ -277,7 +275,9 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[PreflightChe
         return faults
     checks = []
     if chosen.cluster_secret_file.stat().st_mode & 0o077:
-        checks.append(_error("ledger", f"{chosen.cluster_secret_file} is open to others: chmod 600"))
+        checks.append(
+            _error("ledger", f"{chosen.cluster_secret_file} is open to other users: run chmod 600 on it")
+        )
     if (others := network.replicas - 1) > len(chosen.routes):
         text = (
             f"{network.replicas} replicas need routes to {others} other members, and {len(chosen.routes)} "
@@ -309,9 +309,7 @@ def _routes(settings: NodeSettings, network: Network, server: NatsServerSettings
         hosts = ", ".join(list_cluster_hosts(server))
         yield _ok("routes", f"encrypted. The other members must reach this nats-server as one of {hosts}")
     elif server.routes and server.cluster_host not in LOOPBACK:
-        text = (
-            "in clear: whoever is on the way reads the cluster's secret. Encrypt them: route_tls in node.toml"
-        )
+        text = "unencrypted, so the cluster secret can be intercepted: set route_tls in node.toml"
         yield _warning("routes", text)
 
 
@@ -328,7 +326,7 @@ def _clients(settings: NodeSettings, register: NetworkState) -> Iterator[Preflig
     except SettingsError as error:
         yield _error("links", error)
     if not settings.clients:
-        yield _warning("clients", "there are none: add their files to clients/")
+        yield _warning("clients", "no clients are set up: add their files to clients/")
     served = register.served_by(settings.sp)
     for lei in sorted(served - {client.institution for client in settings.clients}):
         name = register.now.by_lei[lei].name
@@ -354,7 +352,7 @@ def _page(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightC
 def _client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Iterator[PreflightCheck]:
     subject = f"client {settings.name}"
     if settings.institution not in network.by_lei:
-        text = "is not in this network, as far as this node knows"
+        text = "is not in this network: check the LEI, or add the firm"
         yield _error(subject, f"institution {settings.institution} {text}")
         return
     try:
@@ -363,7 +361,7 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
     except (MappingError, SettingsError, SecretFileError) as error:
         yield _error(subject, error)
     else:
-        does = f"reads {', '.join(settings.reads)}" if settings.reads else "gets copies alone"
+        does = f"reads {', '.join(settings.reads)}" if settings.reads else "receives only copies"
         format_and_link = f"{settings.format.kind}, {does}, {settings.link.description}"
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
 
@@ -394,7 +392,7 @@ def _unusable(folder: Path, needed: str) -> str:
     if not os.access(existing, os.R_OK | os.W_OK | os.X_OK):
         return f"{shown} {describe_unwritable(existing)}"
     if os.statvfs(existing).f_blocks == 0:  # such as /proc
-        return f"{normpath(folder)} cannot be made: {shown} holds no files of anybody's"
+        return f"{normpath(folder)} cannot be created: {shown} cannot store files. Choose another folder"
     return ""
 
 
@@ -405,9 +403,7 @@ def _ports(settings: NodeSettings) -> Iterator[PreflightCheck]:
         uses.setdefault((port.host, port.port), {})[port.setting] = port
     running, old = is_running(settings.data_folder), has_orphaned_server(settings)
     if old and not running:
-        yield _warning(
-            "ports", "the nats-server of a node that was killed still runs: `yakujo run` ends it first"
-        )
+        yield _warning("ports", "a killed node's nats-server is still running: `yakujo run` stops it first")
     own = tuple(server_ports(settings.ledger)) if old and isinstance(settings.ledger, EmbeddedLedger) else ()
     for (host, number), by_setting in uses.items():
         first = next(iter(by_setting.values()))
@@ -427,7 +423,7 @@ def _disk(settings: NodeSettings) -> Iterator[PreflightCheck]:
     if want := find_space_shortage(space, disk_marks(settings), is_low=False):
         yield _warning("data", f"clients' messages will be rejected: {want}")
     elif space.free_bytes < FREE_BYTES_MIN:
-        yield _warning("data", f"{shown}: make room")
+        yield _warning("data", f"{shown}: free up disk space")
     else:
         yield _ok("data", shown)
 
@@ -455,7 +451,7 @@ def _names(settings: NodeSettings) -> Iterator[PreflightCheck]:
         for path in {path for part in (settings, *settings.clients) for path in paths_named_in(part)}:
             parts = path.parts[len(own.parts) :] if path.is_relative_to(own) else ()
             if strange := next((part for part in parts if part == "~" or part.startswith("$")), ""):
-                text = f"{normpath(path)} has a folder of the name {strange}: write the whole path instead"
+                text = f"{normpath(path)} contains {strange}, which is not expanded: write the full path"
                 yield _warning("settings", text)
         for subject in ("clients", "people"):
             for text in find_misnamed_files(settings.file.parent / subject):
@@ -467,9 +463,9 @@ def check_destinations(settings: NodeSettings) -> Iterator[PreflightCheck]:
     if settings.old_days is not None:
         folder = settings.old_days.folder
         if folder.is_dir() and os.access(folder, os.W_OK | os.X_OK):
-            yield _ok("old days", f"they go to {folder}")
+            yield _ok("old days", f"archived in {folder}")
         else:
-            text = "is no folder that this user can write to: make or mount it, or old days stay in the store"
+            text = "is not a writable folder: create or mount it, or no days can be archived"
             yield _warning("old days", f"{folder} {text}")
     try:
         if collector := build_exporter(settings):

@@ -56,7 +56,7 @@ async def _run_until_stopped(settings: NodeSettings) -> None:
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # ignore repeats while children stop
             loop.remove_signal_handler(number)
             signal.signal(number, signal.SIG_IGN)
-        log.info("node is asked to stop")
+        log.info("node_stop_requested")
         notify("STOPPING=1")
         running.cancel()
 

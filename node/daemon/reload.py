@@ -149,7 +149,7 @@ class SettingsReloader:
                 known = LoadedSettings(files=read.files, needs_restart=later)
                 await asyncio.to_thread(known.write, self._settings.data_folder)
             outcome = _outcome(read, changes)
-            log.info("settings read again", done=outcome.done, refused=outcome.refused)
+            log.info("settings_reloaded", done=outcome.done, refused=outcome.refused)
             return outcome
 
     async def _remove_people(self, removed: set[str]) -> None:

@@ -157,7 +157,7 @@ class RouteTlsManager:
             if wanted != self._encrypted:
                 self._encrypted, self._switched = wanted, current_time() if wanted else None
                 await self._renew()
-                log.info("new connections to other nats-servers", encrypted=wanted)
+                log.info("route_encryption_set", encrypted=wanted)
             elif wanted and (changed or self._files.renewal_is_due()):
                 await self._renew()
             elif not self._is_read:

@@ -31,7 +31,7 @@ def diff_clients(before: Clients, after: Clients, waiting: Mapping[str, int]) ->
         if name not in after:
             text = f"client {name} is removed"
             if name in waiting:
-                text += f"; answers that wait for it in the store: {waiting[name]}"
+                text += f"; undelivered answers kept in the store: {waiting[name]}"
             yield SettingsChange(what="client", name=name, change="removed", text=text)
             continue
         told = after[name].settings.link.description
@@ -55,7 +55,7 @@ def diff_users(before: Entries, after: Entries) -> Iterator[SettingsChange]:
             text = f"{about} is removed, and signed out"
             yield SettingsChange(what="person", name=name, change="removed", text=text)
         elif before[name].mark != after[name].mark:
-            text = f"{about} has other rights or another password, and is signed out"
+            text = f"{about} has new rights or a new password, and is signed out"
             yield SettingsChange(what="person", name=name, change="changed", text=text)
         elif before[name].person != after[name].person:
             yield SettingsChange(what="person", name=name, change="changed", text=f"{about} has changed")

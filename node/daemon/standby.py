@@ -120,7 +120,7 @@ class Standby:
                 self._silence = 0.0
                 result = await self.take_over()
                 if result.done or self._active.epoch:
-                    log.warning("the active host is silent", result=[*result.done, *result.refused])
+                    log.warning("active_host_silent", result=[*result.done, *result.refused])
 
     async def take_over(self) -> OperatorResult:
         """Publish a takeover and wait for the ledger's decision."""
@@ -141,7 +141,7 @@ class Standby:
         if obstacle := find_takeover_obstacle(connection, self._register, self._key, self._sp):
             return obstacle
         if read_active_host(connection, self._sp).name == host:
-            return f"the ledger names {host} already: it starts once no other host uses that name or a lease"
+            return f"{host} is already the active host: it starts once no other host has its name or a lease"
         last = read_last_number(connection, self._sp)
         signed = sign_takeover(self._register, self._key, self._sp, host, last=last)
         assert signed is not None, "a missing key is an obstacle"
@@ -156,7 +156,7 @@ class Standby:
 
     def _describe(self, epoch: int) -> OperatorResult:
         if self._active.epoch < epoch:
-            text = "the ledger has not answered, so the takeover may yet take effect: see `yakujo status`"
+            text = "the ledger did not respond, but the takeover may still take effect: see `yakujo status`"
             return OperatorResult(refused=(text,))
         if self._active.name != self._settings.host:
             return OperatorResult(refused=(f"host {self._active.name} has taken over first",))

@@ -66,14 +66,14 @@ class StartupReplay:
                 answered = loop.time()
             except LedgerUnavailableError as error:
                 if not self.serves and loop.time() - answered >= self._away_seconds:
-                    log.warning("clients are served without the ledger", reason=str(error))
+                    log.warning("serving_clients_without_ledger", reason=str(error))
                     self._let_in()
             with suppress(TimeoutError):
                 async with asyncio.timeout(min(LOOK_SECONDS, self._away_seconds)):
                     await caught_up.wait()
         self._let_in()
         if self._last > self._began:
-            notify("STATUS=all of the ledger is read")
+            notify("STATUS=caught up with the ledger")
 
     async def run_while_serving(self, serve: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Run a task whenever clients are served, and cancel it while they must wait."""
@@ -95,7 +95,7 @@ class StartupReplay:
             return
         self._last = last
         if self.serves:
-            log.warning("clients wait until the ledger is read", blocks=last - self._reached)
+            log.warning("clients_wait_for_ledger_replay", blocks=last - self._reached)
             self._serves.clear()
             self._waits.set()
         if (now := self.now()) is not None:

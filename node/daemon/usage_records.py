@@ -31,7 +31,7 @@ async def keep_usage_records(settings: NodeSettings, store: Store) -> None:
             await asyncio.to_thread(record_disk_use, settings, epoch_seconds())
             await update_counts(store, settings.data_folder, settings.sp)
         except (StoreError, OSError) as error:
-            log.warning("the counts and the use of the disk cannot be recorded", reason=str(error))
+            log.warning("usage_not_recorded", reason=str(error))
         await asyncio.sleep(UPDATE_SECONDS)
 
 

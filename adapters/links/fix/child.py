@@ -103,7 +103,7 @@ class EngineChild:
         Raises SessionCommandError if the command fails or the process exits meanwhile.
         """
         if self._writer is None or self.pid is None:
-            raise SessionCommandError("the FIX engine is being started: try again in a moment")
+            raise SessionCommandError("the FIX engine is starting: try again in a moment")
         token, done = next(self._tokens), asyncio.get_running_loop().create_future()
         self._ordered[token] = done
         self._writer.write(
@@ -194,7 +194,7 @@ class EngineChild:
         elif frame.kind == FrameKind.LOGGED_ON:
             self._logged_on(words["client"], is_there=bool(words["connected"]))
         elif frame.kind == FrameKind.FLOODED:
-            self._front.cut(str(words["client"]), "too much came behind a message that is missing")
+            self._front.cut(str(words["client"]), "too many messages arrived after a sequence gap")
         elif frame.kind == FrameKind.EVENT:
             log.info("fix_engine_event", client=words["client"], text=words["event"])
         elif frame.kind == FrameKind.DONE:

@@ -71,7 +71,7 @@ class EmbeddedMqttBroker:
                 if self._is_to_begin_anew:
                     self._is_to_begin_anew = False
                     continue
-                fault = f"the node's own MQTT broker has ended: {_exit_reason(self._server)}"
+                fault = f"the node's own MQTT broker exited: {_exit_reason(self._server)}"
             except (OSError, YakujoError) as error:
                 fault = f"the node's own MQTT broker cannot be started: {error}"
             self.ready.clear()

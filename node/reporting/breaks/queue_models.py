@@ -101,10 +101,10 @@ class QueueItem(OutputModel):
 
 
 class WorkQueue(OutputModel):
-    """Everything that needs an institution: by deadline, then currency code, then the largest amount first.
+    """A firm's work queue: by deadline, then currency code, then the largest amount first.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
-    the `offset` of the following items; None at the end. complete: false while old days are still being read.
+    the `offset` of the following items; None at the end. complete: false while archived days are being read.
     """
 
     institution: str

@@ -80,7 +80,7 @@ class TradeActs(OutputModel):
     """The actions that you can take on a trade now.
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
-    and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
+    and the next one has to wait for it. acts: those that accept the counterparty's figures or answer its
     request. further_acts: withdraw, dispute, retract, pair, release and reinstruct.
     amendable: the figures of an agreed trade. Sent as `figures`, they ask the counterparty for its consent.
     """
@@ -118,19 +118,19 @@ class ActTaken(OutputModel):
 
 @operation(PATH)
 async def get_acts(call: ApiCall, _query: NoParameters) -> TradeActs:
-    """What you can do about a trade now: accept, consent, refuse, correct, cancel, reject or pair."""
+    """The actions available on a trade now, such as accept, consent, correct, cancel, reject or pair."""
     name, own = call.request.names["name"], with_right_to_act(call.rights)
     return await call.ask(lambda view: _acts_of(view, own, name))
 
 
 @operation(PATH, 202, errors=(404, 409))
 async def act(call: ApiCall, body: ActWanted) -> ActTaken:
-    """Do one of these things. It counts only if the trade is still as you have seen it."""
+    """Take an action on a trade. It is rejected if the trade has changed since you fetched its actions."""
     name, own = call.request.names["name"], with_right_to_act(call.rights)
     if bool(body.act) is (body.seen is not None):
-        raise http_error(400, "send an act's name, or `seen` and `figures`, and not both")
+        raise http_error(400, "send either `act`, or `seen` with `figures`")
     if body.reason and not body.act:
-        raise http_error(400, "a correction takes no `reason`: leave it out")
+        raise http_error(400, "a correction cannot have a `reason`: leave it out")
     trade, problems = await call.ask(lambda view: _looked_at(view, own, name, body))
     if problems:
         raise http_error(400, "nothing was sent, as some figures are wrong: correct them", problems)
@@ -139,7 +139,7 @@ async def act(call: ApiCall, body: ActWanted) -> ActTaken:
         what = {"trade": trade, "seen": body.seen, "figures": body.figures}
     answer = await dispatch(call, "act" if body.act else "correct", what)
     if answer.told not in (ActionStatus.DONE, ActionStatus.PROPOSED):
-        raise http_error(409, "nothing was sent, as the trade has changed: ask again what can be done")
+        raise http_error(409, "nothing was sent, as the trade has changed: fetch its actions again")
     return ActTaken(trade=trade, waits=answer.told is ActionStatus.PROPOSED)
 
 
@@ -154,7 +154,9 @@ async def dispatch(call: ApiCall, handler: str, what: Mapping[str, object]) -> A
     )
     answer = await desk.handle_as(person, handler, what) if desk else ActionResponse(ActionStatus.LATER)
     if answer.told is ActionStatus.LATER:
-        raise http_error(503, "the node takes nothing now: send it again soon", headers={"Retry-After": "5"})
+        raise http_error(
+            503, "the node cannot accept actions now: try again shortly", headers={"Retry-After": "5"}
+        )
     if answer.told is ActionStatus.BAD_REASON:
         raise http_error(
             400, "nothing was sent: a dispute needs a `reason`, and only a withdrawal may have one too"
@@ -196,7 +198,7 @@ def _wrong(standing: PartyTradeState, figures: Mapping[str, str]) -> Iterator[Pr
     known = {f"{fund.place}/{one.name}": one for fund in funds for one in fund.figures if not one.follows}
     for name, value in figures.items():
         if name not in known:
-            text = "no figure that you can correct: take its name from `figures` of this path"
+            text = "not a figure that you can correct: use a name from `figures` in the GET response"
             yield _problem(name, value, Rule.UNKNOWN_FIELD, text)
     for name, one in known.items():
         if one.fault is not None:
@@ -207,8 +209,8 @@ def _wrong(standing: PartyTradeState, figures: Mapping[str, str]) -> Iterator[Pr
 _FAULTS: Final = {
     FigureFault.NUMBER: (Rule.MALFORMED, 'not a number: write it as "56910"'),
     FigureFault.DECIMALS: (Rule.DECIMALS, "more decimals than the currency has: round it"),
-    FigureFault.RANGE: (Rule.OUT_OF_RANGE, "negative, nothing or too long: correct it"),
-    FigureFault.DATE: (Rule.MALFORMED, 'not a date from the trade date on: write it as "2026-11-25"'),
+    FigureFault.RANGE: (Rule.OUT_OF_RANGE, "negative, zero or too long: correct it"),
+    FigureFault.DATE: (Rule.MALFORMED, 'not a date on or after the trade date: write it as "2026-11-25"'),
     FigureFault.SUM: (Rule.SUM, "the funds do not add up to the whole trade any more: correct one of them"),
     FigureFault.CONVERSION: (Rule.SUM, "the net amount at this rate is {calculated}: correct amount or rate"),
     FigureFault.ARITHMETIC: (Rule.SUM, "the other figures give {calculated}: correct it, or leave it out"),

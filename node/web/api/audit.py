@@ -33,7 +33,7 @@ class AuditQuery(BaseModel):
 def load_audit(view: StoreReader, rights: AccessRights, asked: AuditQuery) -> AuditPage:
     """Load one page of the audit trail of the client's institution."""
     if asked.first is not None and asked.last is not None and asked.first > asked.last:
-        raise http_error(400, "`first` is after `last`: exchange them")
+        raise http_error(400, "`first` is after `last`: swap them")
     search = AuditSearch(**asked.model_dump(exclude_none=True))
     try:
         with TradeIndex(view.settings.data_folder) as index:

@@ -85,16 +85,16 @@ class BulkActsTaken(OutputModel):
 
 @operation("/v1/acts/review")
 async def review_acts(call: ApiCall, body: BulkReviewWanted) -> BulkReview:
-    """What one action would do to many trades, and why it leaves some out. Nothing is sent."""
+    """Preview one action on many trades, with the reason for each excluded trade. Nothing is sent."""
     return await call.ask(lambda view: _build_review(view, with_right_to_act(call.rights), body))
 
 
 @operation("/v1/acts", 202, errors=(404, 409))
 async def act_on_many(call: ApiCall, body: BulkActsWanted) -> BulkActsTaken:
-    """Take actions on many trades. Each counts only if its trade is still as you have seen it."""
+    """Take actions on many trades. A trade that has changed since your review is skipped."""
     answer = await dispatch(call, "act on many", body.model_dump())
     if answer.told is not ActionStatus.DONE:
-        raise http_error(409, "nothing was sent: ask again what can be done")
+        raise http_error(409, "nothing was sent: review the trades again with /v1/acts/review")
     outcomes = {name: tuple(trades) for name, trades in answer.more.items()}
     return BulkActsTaken(**outcomes)
 

@@ -23,23 +23,23 @@ _OF_NODES = (*NODE_KINDS, Kind.TRUST_BANK_AFFIRMATION)  # a trust bank itself se
 _SIDES = {"broker", "investor"}
 _EXAMPLES = Path(__file__).parent / "examples"
 _EVENTS = (
-    "`answer`: one of your answers, as /v1/answers gives it. `trade`: how one of your institution's trades "
-    "stands, whichever client sent its messages; it can come twice. If there is none, a comment comes every "
-    "15 s. After a break, send the last id as Last-Event-ID."
+    "`answer`: one of your answers, as /v1/answers gives it. `trade`: the state of one of your firm's "
+    "trades, whichever client sent it; it may be repeated. An idle stream gets a comment every "
+    "15 s. To resume, send the last id as Last-Event-ID."
 )
 _PARAMETERS = {
-    "after": "The id of the last answer that you have taken: it acknowledges all answers up to this one.",
-    "limit": "At most so many. Trades that were opened by one message stay together.",
-    "wait": "How many seconds to wait if there is none.",
-    "trade_date": "Trades of this date only, or the rules that hold for it.",
-    "counterparty": "Trades with this institution only, by its LEI.",
+    "after": "The id of the last answer that you have processed. It acknowledges all answers up to it.",
+    "limit": "The maximum number of items. Trades that were opened by one message stay together.",
+    "wait": "How many seconds to wait if no answer is ready.",
+    "trade_date": "Trades of this date only, or the rules in force on it.",
+    "counterparty": "Trades with this counterparty only, by its LEI.",
     "status": "Trades with this status only.",
-    "before": "The `next` of the page before.",
-    "by": "Until when a match is on time, by the clock of the trade's market.",
-    "at": "The entry of the ledger up to which to count.",
+    "before": "The `next` value of the previous page.",
+    "by": "The cut-off for an on-time match, in the time zone of the trade's market.",
+    "at": "The last ledger entry to count.",
     "format": "JSON with everything, or one table as CSV. The header Accept can ask for text/csv, too.",
-    "search": "Securities with this text in a code or a name only.",
-    "table": "Which table, as CSV.",
+    "search": "Only items with this text in a code or a name.",
+    "table": "The table to return as CSV.",
     "market": "Items of this market only.",
     "cause": "Items with this cause only, or those of this `group`.",
     "day": "Items of this trade date only.",
@@ -52,9 +52,9 @@ _PARAMETERS = {
 _REJECTIONS = {
     400: "some parameters are wrong: correct them",
     401: "the token is missing or unknown: send the header `Authorization: Bearer` with your token",
-    404: "there is nothing of this name: check it",
+    404: "nothing was found with this name: check it",
     408: "the body did not arrive within 30 s",
-    409: "this does not go with what the node has: change the request",
+    409: "the request conflicts with the current state: change the request",
     413: "the body may have at most 2097152 bytes: split it",
     415: "send JSON, with Content-Type: application/json",
     429: "you send more than 50 requests a second: slow down",
@@ -182,7 +182,7 @@ def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
         told = "A submission that is sent again with the same key is processed only once."
         yield {"name": "Idempotency-Key", "in": "header", "description": told, "schema": text}
     if operation.events:
-        told = "The id of the last event that you have. Without it: your answers that are not acknowledged."
+        told = "The id of the last event received. By default the stream starts at unacknowledged answers."
         schema = {"type": "string", "maxLength": 256}
         yield {"name": "Last-Event-ID", "in": "header", "description": told, "schema": schema}
 

@@ -58,9 +58,7 @@ class EventEndpoint:
         )
         if number is None:
             await self._mailbox.replication.wait(call.client)  # the id may be a successor's
-            text = (
-                "you had no event with this id: leave Last-Event-ID out to begin with what you have not taken"
-            )
+            text = "you had no event with this id: omit Last-Event-ID to start at your unacknowledged answers"
             raise http_error(404, text)
         return HttpResponse(
             200, b"", EVENT_STREAM, {"X-Accel-Buffering": "no"}, self._events(call.client, number)

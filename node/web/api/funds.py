@@ -109,7 +109,7 @@ async def propose_fund(call: ApiCall, body: FundRequest) -> HttpResponse:
         return json_response(effect)
     answer = await dispatch(call, "propose fund", {"request": body})
     if answer.told is not ActionStatus.PROPOSED:
-        raise http_error(409, "nothing was proposed, as the fund or your rights have changed: look again")
+        raise http_error(409, "nothing was proposed, as the fund or your rights have changed: fetch it again")
     return json_response(effect.model_copy(update={"waits": True}), HTTPStatus.ACCEPTED)
 
 

@@ -59,7 +59,7 @@ class TradeNotes(OutputModel):
 
 @operation(PATH)
 async def get_notes(call: ApiCall, _query: NoParameters) -> TradeNotes:
-    """What people of both sides have written about a trade, and who has it in hand."""
+    """Both sides' notes on a trade, and the user to whom it is assigned."""
     return _build_trade_notes(await call.ask(lambda view: _find_thread(view, call.rights, call.name)))
 
 

@@ -20,7 +20,7 @@ def _day(value: Any) -> Any:
 
 def _time(value: Any) -> Any:
     if isinstance(value, str) and not re.fullmatch(CLOCK_TIME, value):
-        raise violation(Rule.MALFORMED, "not a time of the network's time zone: write it as 15:30")
+        raise violation(Rule.MALFORMED, "not a time: write it as 15:30, in the network's time zone")
     return value
 
 

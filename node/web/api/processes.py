@@ -48,7 +48,7 @@ class QueryProcessPool:
         except (OSError, EOFError, pickle.UnpicklingError):  # it was killed
             self._busy.remove(process)
             _end(process)
-            text = "the query was broken off: try again"
+            text = "the query was interrupted: try again"
             raise http_error(503, text, headers={"Retry-After": "5"}) from None
         with self._changing:
             self._busy.remove(process)
@@ -66,7 +66,7 @@ class QueryProcessPool:
         """Take an idle worker, or start one."""
         with self._changing:
             if self._has_ended:
-                raise http_error(503, "the node ends: try again later", headers={"Retry-After": "5"})
+                raise http_error(503, "the node is stopping: try again later", headers={"Retry-After": "5"})
             while self._idle:
                 process = self._idle.pop()
                 if process.poll() is None:

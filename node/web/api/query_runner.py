@@ -67,7 +67,7 @@ class QueryRunner:
     ) -> Answer:
         client = current_client.get()
         if places.count(client) >= QUESTIONS_MAX:
-            text = "too many of your queries wait already: try again later"
+            text = "you have too many queries waiting: try again later"
             raise http_error(503, text, headers={"Retry-After": "5"})
         await places.take(client)
         found = asyncio.get_running_loop().run_in_executor(self._threads, answer, question)

@@ -59,7 +59,7 @@ def run_query(
                 return question(StoreReader(settings, network, connection, rules))
         except ArchivedDayError as error:
             report_unreadable_day(settings.data_folder, error.day)
-            text = f"the file of an old day cannot be read ({error.day}): tell the service provider"
+            text = f"the file of an archived day cannot be read ({error.day}): contact your provider"
             raise http_error(503, text, headers={UNREADABLE_DAY: error.day}) from error
         except sqlite3.OperationalError as error:
             if error.sqlite_errorcode != sqlite3.SQLITE_INTERRUPT:
@@ -91,7 +91,7 @@ def _reply(given: tuple[NodeSettings, Network, float], question: StoreQuery[Any]
     except HttpError as error:
         return False, error.reply
     except Exception as error:  # noqa: BLE001 - no error may affect the next query
-        log.error("a query failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
+        log.error("query_failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
         report_request_error(settings.data_folder, "a query", error)
         return False, None
 

@@ -91,7 +91,7 @@ async def list_trades(call: ApiCall, query: TradeListQuery) -> TradePage:
 
 @operation("/v1/audit")
 async def get_audit(call: ApiCall, query: AuditQuery) -> AuditPage:
-    """What your people did and approved, with the values before and after, the latest first."""
+    """Your users' actions and approvals, with the values before and after, the latest first."""
     return await call.ask(lambda view: load_audit(view, call.rights, query))
 
 
@@ -103,13 +103,13 @@ async def get_trade(call: ApiCall, _query: NoParameters) -> TradeShown:
 
 @operation("/v1/today")
 async def get_today(call: ApiCall, query: OverviewQuery) -> Today:
-    """What is open on a trade date, by cause, and who must act. In English and Japanese."""
+    """The open trades of a trade date, by cause, and who must act. In English and Japanese."""
     return await call.ask(lambda view: load_day_overview(view, call.rights, query))
 
 
 @operation("/v1/queue")
 async def get_queue(call: ApiCall, query: WorkQueueQuery) -> WorkQueue:
-    """Everything that needs your institution, of all days, by deadline and amount."""
+    """Your firm's work queue for all days, by deadline and amount."""
     return await call.ask(lambda view: load_work_queue(view, call.rights, query))
 
 
@@ -165,7 +165,7 @@ OPERATIONS = (
     ApiOperation(
         "get_answers",
         ANSWERS_PATH,
-        "Receive your answers in order: results, rejections and copies of the other side's messages.",
+        "Receive your answers in order: results, rejections and copies of the counterparty's messages.",
         {200: ToldAnswers},
         AnswersQuery,
     ),

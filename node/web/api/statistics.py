@@ -46,7 +46,7 @@ class ScorecardsQuery(ReportQuery):
 
 
 class Scorecards(OutputModel):
-    """An institution's scorecards, one for each counterparty. Other fields: as in the statistics."""
+    """A firm's scorecards, one for each counterparty. Other fields: as in the statistics."""
 
     network: str
     network_id: str

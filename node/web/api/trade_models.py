@@ -51,7 +51,7 @@ class TradeListQuery(BaseModel):
 class ListedTrade(TradeRow):
     """A trade in a list.
 
-    broker_lei, investor_lei: the two sides. finality: final, or provisional while the other side's node has
+    broker_lei, investor_lei: the two sides. finality: final, or provisional while the counterparty's node has
     not confirmed the result. awaited: whether a later result still waits for that node.
     """
 

@@ -59,9 +59,7 @@ class PageAccess:
         async def answer(call: HttpRequest) -> HttpResponse:
             reader, form = self.authorize(call, right), self.parse_form(call)
             if form is None:
-                raise http_error(
-                    403, "this form is not from the page as it is now: open it again, and repeat it"
-                )
+                raise http_error(403, "this form has expired: reload the page and try again")
             return await handler(call, reader, form)
 
         return Route("POST", path, answer, bytes_max, bodies=bodies)
@@ -70,10 +68,10 @@ class PageAccess:
         """Reject a request for an unknown host, or a POST from another origin. See BrowserPolicy."""
         origin = self._origin(headers)
         if origin is None:
-            text = "the page has another address: the service provider names it, in `addresses` under [page]"
+            text = "the page is not served at this address: your provider sets `addresses` under [page]"
             raise http_error(421, text)
         if method not in _LOOKING and headers.get("Origin") != str(origin):
-            raise http_error(403, f"only a form of the page itself can do this: open {origin}")
+            raise http_error(403, f"this request came from another site: open {origin}")
 
     def authenticate(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
         """Return the signed-in user's name, or raise a redirect to sign-in or a 401. See BrowserPolicy."""
@@ -163,7 +161,7 @@ class PageAccess:
         """Return the request's user. Raises HttpError if they lack the right; None needs none."""
         entry = self.sign_ins.roster.entries.get(call.client)
         if entry is None:  # the user was just removed
-            raise http_error(401, "the service provider does not know you any more: ask it")
+            raise http_error(401, "your user has been removed: contact your provider")
         person = entry.person
         if right is not None and not person.may(right):
             raise http_error(403, _LACKS[right])
@@ -204,16 +202,14 @@ class PageAccess:
 
 
 _LACKS = {
-    Permission.OWN: "this shows what an institution has sent, and you belong to none",
-    Permission.TRADES: "this shows an institution's trades, and you belong to none",
-    Permission.INSTITUTION: "your institution gets only copies: ask the broker or the asset manager",
-    Permission.CASH: "your institution receives no amounts: ask the broker or the asset manager",
-    Permission.ACT: "your role lets you look alone: ask your service provider for the role `act`",
-    Permission.APPROVE: (
-        "your role does not let you approve: ask your service provider for the role `approve`"
-    ),
+    Permission.OWN: "only a firm's users can see its messages: sign in as one",
+    Permission.TRADES: "only a firm's users can see its trades: sign in as one",
+    Permission.INSTITUTION: "your firm receives only drop copies: ask the broker or the asset manager",
+    Permission.CASH: "your firm receives no amounts: ask the broker or the asset manager",
+    Permission.ACT: "your role is read-only: ask your provider for the role `act`",
+    Permission.APPROVE: ("your role does not let you approve: ask your provider for the role `approve`"),
     Permission.ADMINISTER: "this is for your firm's administrators, who have the role `administer`",
-    Permission.NODE: "this is for the service provider's operators",
+    Permission.NODE: "this is for the provider's operators, who have the role `operate`",
 }
 
 

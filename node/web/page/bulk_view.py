@@ -160,7 +160,7 @@ class _BulkForms:
         action = form.get("action", "")
         self.guard.authorize(call, Permission.APPROVE if action == APPROVE else Permission.ACT)
         if action != APPROVE and action not in set(BulkAction):
-            raise http_error(400, "the page has no such action: open the queue again, and repeat it")
+            raise http_error(400, "unknown action: reload the queue and try again")
         return action
 
     async def _show(

@@ -93,7 +93,7 @@ class StoreChangeWatcher:
         return True
 
     def _cannot_read(self, error: Exception) -> None:
-        log.warning("the store cannot be read", reason=type(error).__name__)
+        log.warning("store_unreadable", reason=type(error).__name__)
         self.tell()  # so that pages show the error
         self._connection = None
         self._is_waited_for.set()  # so that `run` opens it again

@@ -88,7 +88,7 @@ class _Correcting:
 
         found = await self.sources.ask(question, reader.language)
         if found is None:
-            raise http_error(404, "there is no such trade among those that you may see")
+            raise http_error(404, "this trade does not exist, or you have no access to it")
         return found
 
 

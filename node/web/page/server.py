@@ -89,7 +89,7 @@ def _publish_roster(settings: NodeSettings) -> None:
     entries, faults = build_roster(settings, load_current_network(settings))
     PageSessions(settings.data_folder).update_roster(entries)
     for fault in faults:
-        log.error("a person cannot sign in to the page", reason=fault)
+        log.error("page_user_invalid", reason=fault)
 
 
 async def _run(asking: ActionClient) -> None:

@@ -76,7 +76,7 @@ class SignInPages:
                 return redirect_page(to, self._guard.choose_language(call.headers, person))
         cookie = self._sign_ins.begin(name, Way.PROXY)
         if cookie is None:
-            self._note_refusal(call, "the proxy has signed somebody in who has no file in people/", None)
+            self._note_refusal(call, "the user signed in by the proxy has no file in people/", None)
             return self._form(call, to, said="unknown_to_us", status=HTTPStatus.FORBIDDEN)
         return self._welcomed(call, name, Way.PROXY, cookie, to)
 
@@ -97,10 +97,10 @@ class SignInPages:
                 form.get("code", ""),
             )
         except TotpNotEnrolledError:
-            self._note_refusal(call, "the person has yet to set up an app for codes", known)
+            self._note_refusal(call, "the user has not set up an authenticator app", known)
             return self._form(call, to, said="no_app_yet", status=HTTPStatus.FORBIDDEN)
         except LoginThrottledError as error:
-            self._note_refusal(call, "there were too many tries: see docs/reference/users.md", known)
+            self._note_refusal(call, "too many sign-in attempts: see docs/reference/users.md", known)
             wait = {"Retry-After": f"{error.seconds + 1:.0f}"}
             status = HTTPStatus.TOO_MANY_REQUESTS
             return self._form(call, to, said="too_many_tries", status=status, headers=wait)

@@ -129,9 +129,9 @@ class PageData:
             return await self._questions.ask(answer)
         except (YakujoError, sqlite3.Error, OSError) as error:
             log.error(  # noqa: TRY400 - its text may quote the store
-                "the page cannot read the store", error=type(error).__name__, where=error_location(error)
+                "page_query_failed", error=type(error).__name__, where=error_location(error)
             )
-            text = "the trades cannot be read at the moment: the page shows them as soon as they can"
+            text = "the trades cannot be read at the moment: try again shortly"
             raise http_error(503, text, headers={"Retry-After": "5"}) from error
 
     async def query_cached(

@@ -198,7 +198,7 @@ async def _export(sources: PageData, file: str, _call: HttpRequest, reader: View
 
     rows = await sources.ask(lambda store, _: tabulate(_open(sources, reader, store)))
     if len(rows) > ROWS_MAX and file.endswith(".xlsx"):
-        raise http_error(400, f"an Excel file takes at most {ROWS_MAX} SSIs: export them as CSV")
+        raise http_error(400, f"an Excel export is limited to {ROWS_MAX} SSIs: export them as CSV")
     return await table_response(file, "SSI", COLUMNS, batches())
 
 

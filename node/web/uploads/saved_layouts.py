@@ -62,7 +62,7 @@ class LayoutFolder:
         except FileNotFoundError:
             return None
         except ValidationError:
-            log.warning("a saved layout is damaged, and is asked for again", file=str(path))
+            log.warning("saved_layout_damaged", file=str(path))
             return None
 
     def start_form(self, layout_id: str, given: Mapping[str, str]) -> Questionnaire:

@@ -132,7 +132,7 @@ def _delete(path: Path, older_than: float | None = None) -> None:
         if older_than is None or _age(path) > older_than:
             path.unlink(missing_ok=True)
     except OSError as error:  # trades go on, and the next sweep tries again
-        log.error("an uploaded spreadsheet cannot be deleted", file=str(path), reason=error.strerror)  # noqa: TRY400 - the cause is known
+        log.error("upload_not_deleted", file=str(path), reason=error.strerror)  # noqa: TRY400 - the cause is known
 
 
 def _pack(given: Upload) -> bytes:

@@ -27,4 +27,4 @@ def find_unserved_users(entries: Entries, served: Collection[str]) -> Iterator[s
     for name, entry in entries.items():
         lei = entry.person.rights.institution
         if lei and lei not in served:
-            yield f"person {name}: this SP does not act for {lei}, so the page has nothing of it"
+            yield f"person {name}: this provider does not act for {lei}, so the page shows no trades"

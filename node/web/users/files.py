@@ -14,7 +14,7 @@ from node.web.users.passwords import HASHED
 
 FOLDER = "people"
 NAME = r"[a-z0-9][a-z0-9._@+-]{0,127}"
-_REMEDY = "write up to 128 small letters, digits and . _ - + @, such as tanaka or tanaka@am.example"
+_REMEDY = "write up to 128 lowercase letters, digits and . _ - + @, such as tanaka or tanaka@am.example"
 Language = Literal["en", "ja"]
 
 
@@ -77,4 +77,4 @@ def user_file(folder: Path, name: str) -> Path:
 
 def _check_name(name: str) -> None:
     if not re.fullmatch(NAME, name):
-        raise SettingsError(f"{name!r} cannot be a person's file and name: {_REMEDY}")
+        raise SettingsError(f"{name!r} is not a valid user name: {_REMEDY}")

@@ -42,7 +42,7 @@ async def publish_people(
             try:
                 roster.replace_records(records)
             except OSError as error:
-                log.error("the page's users cannot be updated", reason=error.strerror)  # noqa: TRY400 - the cause is known
+                log.error("page_users_not_updated", reason=error.strerror)  # noqa: TRY400 - the cause is known
                 await asyncio.sleep(_RETRY_SECONDS)
                 continue
             published = count, served

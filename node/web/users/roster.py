@@ -60,7 +60,7 @@ def _person(
         client = build_client(clients[one.client], network, settings.provider_bic)
     elif one.institution is not None and one.institution not in network.by_lei:
         raise SettingsError(
-            f"institution: {one.institution} is not in this network, as far as this node knows"
+            f"institution: {one.institution} is not in this network: check the LEI, or add the firm"
         )
     shown = frozenset(settings.page.operators_see if settings.page else ())
     return User(

@@ -133,13 +133,15 @@ def test_a_home_folder_in_a_path(folder: Path):
     """The node would make a folder with the name ~, and who deletes that loses his own."""
     edit(folder / "node.toml", 'data_folder = "data"', 'data_folder = "~/data"')
     told = warnings(folder)
-    assert f"{folder}/~/data has a folder of the name ~: write the whole path instead" in told
+    assert f"{folder}/~/data contains ~, which is not expanded: write the full path" in told
 
 
 @pytest.mark.skipif(not Path("/proc/self").exists(), reason="there is no /proc here")
 def test_a_data_folder_that_nobody_can_make(folder: Path):
     edit(folder / "node.toml", 'data_folder = "data"', 'data_folder = "/proc/x/data"')
-    assert errors(folder) == ["/proc/x/data cannot be made: /proc holds no files of anybody's"]
+    assert errors(folder) == [
+        "/proc/x/data cannot be created: /proc cannot store files. Choose another folder"
+    ]
 
 
 @pytest.mark.parametrize("name", ["manager-cp932.toml.txt", "manager-cp932.TOML", "manager-cp932.Toml.txt"])

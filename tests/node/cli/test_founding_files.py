@@ -37,5 +37,5 @@ def test_check_warns_of_the_examples_bic_unless_init_was_given_one(tmp_path: Pat
     first, second = (yakujo("check", "--json", folder).stdout for folder in folders)
     assert "provider_bic is the example's SPAAJPJT" in first
     assert "provider_bic" not in second
-    assert "the example's institutions" in second
+    assert "the example's firms" in second
     assert tomllib.loads((two / "node.toml").read_text())["provider_bic"] == "SPBBJPJT"

@@ -184,7 +184,7 @@ async def test_a_client_moves_to_another_link(tmp_path: Path) -> None:
             before = file.read_text()
             file.unlink()
             told = await operator.reloads()
-            assert f"client {MANAGER} is removed; answers that wait for it in the store: 1" in told
+            assert f"client {MANAGER} is removed; undelivered answers kept in the store: 1" in told
             link = f'kind = "mqtt"\nhost = "127.0.0.1"\nport = {broker.port}\nversion = "{broker.version}"\n'
             topics = 'in_topic = "in"\nout_topic = "out"\n'
             file.write_text(before[: before.index("kind = ")] + link + topics)

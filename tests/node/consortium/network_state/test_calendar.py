@@ -23,7 +23,7 @@ FIRST, LAST = datetime.date(2026, 1, 1), datetime.date(2026, 12, 31)
 OPEN = Calendar(name="JPX", first=FIRST, last=LAST)
 HOLIDAY = OPEN.model_copy(update={"closed": (datetime.date(2026, 11, 23),)})
 TOLD = [
-    "settlement date: broker 2026-11-25, investor 2026-11-24: no calendar is known to count business days by",
+    "settlement date: broker 2026-11-25, investor 2026-11-24: no business day calendar covers these dates",
     "settlement date: broker settles on T+3 (2026-11-25), investor settles on T+2 (2026-11-24)",
     "settlement date: broker observes holidays (2026-11-25), "
     "investor counts the holiday Monday 2026-11-23 as a business day (2026-11-24)",

@@ -89,7 +89,7 @@ def test_the_first_person_of_a_node_without_a_page_is_told_of_it(folder: Path):
     [
         ("sato", (), "give the LEI"),
         ("sato", ("--institution", "X"), "institution"),
-        ("../sato", ("--institution", MANAGER), "small letters"),
+        ("../sato", ("--institution", MANAGER), "lowercase letters"),
         ("trial", ("--institution", MANAGER), "not overwritten"),
     ],
 )

@@ -87,7 +87,7 @@ def test_mistakes_name_the_file_and_what_to_do(tmp_path: Path):
     assert "do you mean roles?" in told["misspelt"]
     assert "yakujo page password" in told["open"]
     assert "correct horse" not in told["open"]
-    assert any("small letters" in line and "Large" in line for line in faults)
+    assert any("lowercase letters" in line and "Large" in line for line in faults)
 
 
 def test_people_of_nobody_are_named(tmp_path: Path):
