@@ -1474,7 +1474,7 @@ class ListedSecurities(TypedDict):
 class ListedTrade(TypedDict):
     """A trade in a list.
 
-    broker_lei, investor_lei: the two sides. finality: final, or provisional while the other side's node has
+    broker_lei, investor_lei: the two sides. finality: final, or provisional while the counterparty's node has
     not confirmed the result. awaited: whether a later result still waits for that node.
     """
 
@@ -1879,7 +1879,7 @@ class SaidOfTrade(TypedDict):
 
 
 class Scorecards(TypedDict):
-    """An institution's scorecards, one for each counterparty. Other fields: as in the statistics."""
+    """A firm's scorecards, one for each counterparty. Other fields: as in the statistics."""
 
     network: str
     network_id: str
@@ -2758,7 +2758,7 @@ class TradeActs(TypedDict):
     """The actions that you can take on a trade now.
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
-    and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
+    and the next one has to wait for it. acts: those that accept the counterparty's figures or answer its
     request. further_acts: withdraw, dispute, retract, pair, release and reinstruct.
     amendable: the figures of an agreed trade. Sent as `figures`, they ask the counterparty for its consent.
     """
@@ -2883,10 +2883,10 @@ class Words(TypedDict):
 
 
 class WorkQueue(TypedDict):
-    """Everything that needs an institution: by deadline, then currency code, then the largest amount first.
+    """A firm's work queue: by deadline, then currency code, then the largest amount first.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
-    the `offset` of the following items; None at the end. complete: false while old days are still being read.
+    the `offset` of the following items; None at the end. complete: false while archived days are being read.
     """
 
     institution: str
@@ -3067,11 +3067,11 @@ class Client(Caller):
     def get_answers(
         self, *, after: str | None = None, limit: int | None = None, wait: float | None = None
     ) -> ToldAnswers:
-        """Receive your answers in order: results, rejections and copies of the other side's messages.
+        """Receive your answers in order: results, rejections and copies of the counterparty's messages.
 
-        after: The id of the last answer that you have taken: it acknowledges all answers up to this one.
-        limit: At most so many. Trades that were opened by one message stay together.
-        wait: How many seconds to wait if there is none.
+        after: The id of the last answer that you have processed. It acknowledges all answers up to it.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
+        wait: How many seconds to wait if no answer is ready.
         """
         found: ToldAnswers = json.loads(
             self._call("GET", "/v1/answers", {"after": after, "limit": limit, "wait": wait})
@@ -3081,8 +3081,8 @@ class Client(Caller):
     def follow_events(self, *, last_event_id: str | None = None) -> Iterator[Event]:
         """Follow your answers and your trades live, as server-sent events. This acknowledges no answer.
 
-        last_event_id: The id of the last event that you have. Without it: your answers that are not
-        acknowledged.
+        last_event_id: The id of the last event received. By default the stream starts at unacknowledged
+        answers.
         """
         found: Iterator[Event] = self._events("/v1/events", last_event_id)
         return found
@@ -3098,11 +3098,11 @@ class Client(Caller):
     ) -> TradePage:
         """Your trades, the latest first.
 
-        trade_date: Trades of this date only, or the rules that hold for it.
-        counterparty: Trades with this institution only, by its LEI.
+        trade_date: Trades of this date only, or the rules in force on it.
+        counterparty: Trades with this counterparty only, by its LEI.
         status: Trades with this status only.
-        before: The `next` of the page before.
-        limit: At most so many. Trades that were opened by one message stay together.
+        before: The `next` value of the previous page.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
         """
         found: TradePage = json.loads(
             self._call(
@@ -3129,14 +3129,14 @@ class Client(Caller):
         before: int | None = None,
         limit: int | None = None,
     ) -> AuditPage:
-        """What your people did and approved, with the values before and after, the latest first.
+        """Your users' actions and approvals, with the values before and after, the latest first.
 
         person: Actions by or approved by this person only: a part of a name or login.
         trade: Actions on this trade only: its id, or any reference.
         first: Actions from this day on, in the network's time zone.
         last: Actions up to and including this day.
-        before: The `next` of the page before.
-        limit: At most so many. Trades that were opened by one message stay together.
+        before: The `next` value of the previous page.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
         """
         found: AuditPage = json.loads(
             self._call(
@@ -3155,7 +3155,7 @@ class Client(Caller):
         return found
 
     def get_notes(self, name: str) -> TradeNotes:
-        """What people of both sides have written about a trade, and who has it in hand.
+        """Both sides' notes on a trade, and the user to whom it is assigned.
 
         name: A reference of the trade, or its id.
         """
@@ -3179,7 +3179,7 @@ class Client(Caller):
         return found
 
     def get_acts(self, name: str) -> TradeActs:
-        """What you can do about a trade now: accept, consent, refuse, correct, cancel, reject or pair.
+        """The actions available on a trade now, such as accept, consent, correct, cancel, reject or pair.
 
         name: A reference of the trade, or its id.
         """
@@ -3187,7 +3187,7 @@ class Client(Caller):
         return found
 
     def act(self, name: str, body: ActWanted) -> ActTaken:
-        """Do one of these things. It counts only if the trade is still as you have seen it.
+        """Take an action on a trade. It is rejected if the trade has changed since you fetched its actions.
 
         name: A reference of the trade, or its id.
         """
@@ -3195,12 +3195,12 @@ class Client(Caller):
         return found
 
     def review_acts(self, body: BulkReviewWanted) -> BulkReview:
-        """What one action would do to many trades, and why it leaves some out. Nothing is sent."""
+        """Preview one action on many trades, with the reason for each excluded trade. Nothing is sent."""
         found: BulkReview = json.loads(self._call("POST", "/v1/acts/review", body=body))
         return found
 
     def act_on_many(self, body: BulkActsWanted) -> BulkActsTaken:
-        """Take actions on many trades. Each counts only if its trade is still as you have seen it."""
+        """Take actions on many trades. A trade that has changed since your review is skipped."""
         found: BulkActsTaken = json.loads(self._call("POST", "/v1/acts", body=body))
         return found
 
@@ -3217,8 +3217,8 @@ class Client(Caller):
     ) -> FundPage:
         """Funds by code.
 
-        search: Securities with this text in a code or a name only.
-        limit: At most so many. Trades that were opened by one message stay together.
+        search: Only items with this text in a code or a name.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
         offset: How many items to skip.
         """
         found: FundPage = json.loads(
@@ -3237,9 +3237,9 @@ class Client(Caller):
         return found
 
     def get_today(self, *, trade_date: str | None = None) -> Today:
-        """What is open on a trade date, by cause, and who must act. In English and Japanese.
+        """The open trades of a trade date, by cause, and who must act. In English and Japanese.
 
-        trade_date: Trades of this date only, or the rules that hold for it.
+        trade_date: Trades of this date only, or the rules in force on it.
         """
         found: Today = json.loads(self._call("GET", "/v1/today", {"trade_date": trade_date}))
         return found
@@ -3254,14 +3254,14 @@ class Client(Caller):
         offset: int | None = None,
         limit: int | None = None,
     ) -> WorkQueue:
-        """Everything that needs your institution, of all days, by deadline and amount.
+        """Your firm's work queue for all days, by deadline and amount.
 
-        counterparty: Trades with this institution only, by its LEI.
+        counterparty: Trades with this counterparty only, by its LEI.
         market: Items of this market only.
         cause: Items with this cause only, or those of this `group`.
         day: Items of this trade date only.
         offset: How many items to skip.
-        limit: At most so many. Trades that were opened by one message stay together.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
         """
         found: WorkQueue = json.loads(
             self._call(
@@ -3309,9 +3309,9 @@ class Client(Caller):
     ) -> str:
         """One table of `get_statistics`, as CSV.
 
-        by: Until when a match is on time, by the clock of the trade's market.
-        at: The entry of the ledger up to which to count.
-        table: Which table, as CSV.
+        by: The cut-off for an on-time match, in the time zone of the trade's market.
+        at: The last ledger entry to count.
+        table: The table to return as CSV.
         """
         found: str = self._call(
             "GET", "/v1/statistics", {"by": by, "at": at, "format": "csv", "table": table}
@@ -3321,8 +3321,8 @@ class Client(Caller):
     def get_statistics(self, *, by: str | None = None, at: int | None = None) -> FiguresReport:
         """Statistics on how your trades were confirmed. docs/reference/statistics.md explains them.
 
-        by: Until when a match is on time, by the clock of the trade's market.
-        at: The entry of the ledger up to which to count.
+        by: The cut-off for an on-time match, in the time zone of the trade's market.
+        at: The last ledger entry to count.
         """
         found: FiguresReport = json.loads(self._call("GET", "/v1/statistics", {"by": by, "at": at}))
         return found
@@ -3336,9 +3336,9 @@ class Client(Caller):
     ) -> str:
         """One table of `get_scorecards`, as CSV.
 
-        by: Until when a match is on time, by the clock of the trade's market.
-        at: The entry of the ledger up to which to count.
-        table: Which table, as CSV.
+        by: The cut-off for an on-time match, in the time zone of the trade's market.
+        at: The last ledger entry to count.
+        table: The table to return as CSV.
         """
         found: str = self._call(
             "GET", "/v1/scorecards", {"by": by, "at": at, "format": "csv", "table": table}
@@ -3348,8 +3348,8 @@ class Client(Caller):
     def get_scorecards(self, *, by: str | None = None, at: int | None = None) -> Scorecards:
         """A scorecard for each counterparty: how quickly and correctly you confirm trades with each other.
 
-        by: Until when a match is on time, by the clock of the trade's market.
-        at: The entry of the ledger up to which to count.
+        by: The cut-off for an on-time match, in the time zone of the trade's market.
+        at: The last ledger entry to count.
         """
         found: Scorecards = json.loads(self._call("GET", "/v1/scorecards", {"by": by, "at": at}))
         return found
@@ -3358,7 +3358,7 @@ class Client(Caller):
         """All versions of the rules that you and a counterparty have agreed on.
 
         name: The counterparty's LEI.
-        trade_date: Trades of this date only, or the rules that hold for it.
+        trade_date: Trades of this date only, or the rules in force on it.
         """
         found: RelationshipRules = json.loads(
             self._call("GET", f"/v1/rules/{_in_path(name)}", {"trade_date": trade_date})
@@ -3368,7 +3368,7 @@ class Client(Caller):
     def list_securities(self, *, search: str | None = None) -> ListedSecurities:
         """The network's securities, with the kinds and coupon terms that the calculation uses.
 
-        search: Securities with this text in a code or a name only.
+        search: Only items with this text in a code or a name.
         """
         found: ListedSecurities = json.loads(self._call("GET", "/v1/securities", {"search": search}))
         return found

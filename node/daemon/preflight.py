@@ -392,7 +392,7 @@ def _unusable(folder: Path, needed: str) -> str:
     if not os.access(existing, os.R_OK | os.W_OK | os.X_OK):
         return f"{shown} {describe_unwritable(existing)}"
     if os.statvfs(existing).f_blocks == 0:  # such as /proc
-        return f"{normpath(folder)} cannot be created: {shown} cannot store files. Choose another folder"
+        return f"{normpath(folder)} cannot be created: {shown} cannot store files"
     return ""
 
 

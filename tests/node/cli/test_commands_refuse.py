@@ -139,9 +139,7 @@ def test_a_home_folder_in_a_path(folder: Path):
 @pytest.mark.skipif(not Path("/proc/self").exists(), reason="there is no /proc here")
 def test_a_data_folder_that_nobody_can_make(folder: Path):
     edit(folder / "node.toml", 'data_folder = "data"', 'data_folder = "/proc/x/data"')
-    assert errors(folder) == [
-        "/proc/x/data cannot be created: /proc cannot store files. Choose another folder"
-    ]
+    assert errors(folder) == ["/proc/x/data cannot be created: /proc cannot store files"]
 
 
 @pytest.mark.parametrize("name", ["manager-cp932.toml.txt", "manager-cp932.TOML", "manager-cp932.Toml.txt"])

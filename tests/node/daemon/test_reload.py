@@ -82,7 +82,7 @@ async def test_what_changes_while_the_node_starts_is_told(tmp_path: Path) -> Non
     assert yakujo("init", folder).returncode == 0
     operator = Operator(folder, 0)
     async with served(folder, lambda: operator.replace("people/trial.toml", "operate", "approve")):
-        assert "person trial has other rights" in await operator.reloads()
+        assert "person trial has new rights" in await operator.reloads()
 
 
 @pytest.mark.process
