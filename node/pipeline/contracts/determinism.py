@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "60807adabd717e1393664987539c7ca564f2d42d93c643f93bae383820603020"
+JUDGED = "e74fc84276abb4ca19d4a8aac49df21fd554c2dd6592332abbd594dbcdc1ebcb"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
