@@ -137,7 +137,7 @@ async def test_a_fault_is_told_without_what_was_asked():
     async with serving() as server:
         with capture_logs() as logged:
             status, problem = await server.ask("/fail?word=confidential")
-        assert (status, "error at the service provider" in detail(problem)) == (500, True)
+        assert (status, "error at the provider" in detail(problem)) == (500, True)
         assert [entry["error"] for entry in logged if "error" in entry] == ["RuntimeError"]
         assert "confidential" not in f"{problem}{logged}"
 

@@ -114,7 +114,7 @@ async def test_another_network_is_refused(settings: NodeSettings):
 async def test_a_missing_password_is_told(settings: NodeSettings, monkeypatch: pytest.MonkeyPatch):
     """A password for somebody else's server is never made up."""
     monkeypatch.undo()
-    with pytest.raises(SecretMissingError, match=r"there is no .*password: make it"):
+    with pytest.raises(SecretMissingError, match=r"there is no .*password: create it"):
         await run_node(settings)
     assert not (settings.keys_folder.parent / "password").exists()
 

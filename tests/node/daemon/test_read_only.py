@@ -33,4 +33,4 @@ def test_a_full_disk_under_the_keys(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     done = yakujo("identity", tmp_path / "broker", "--institution", "YAKUJOTRIALBROKER023")
     assert done.returncode == 2
     assert f"{tmp_path}/broker" in done.stderr
-    assert "No space left on device. Make room there" in done.stderr
+    assert "No space left on device. Free some disk space" in done.stderr
