@@ -245,7 +245,7 @@ class HttpServer(Reconfigurable):
         except Exception as error:  # noqa: BLE001 whatever it is, one request must not stop the node
             log.error("http_request_failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 its text may quote the request
             self._on_error(f"{request.method} {_route(request)}", error)
-            text = "an error at the service provider: try again, and contact the provider if it persists"
+            text = "an error at the provider: try again, and contact the provider if it persists"
             reply = http_error(500, text).reply
         finally:
             self._connections.end(request.transport)

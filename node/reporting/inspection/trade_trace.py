@@ -135,7 +135,7 @@ def _set_aside(
             yield f"{state}: {item.subject} has failed, and waits for `yakujo retry` ({item.id})"
     for item in list_dismissed(view.connection, WorkKind.INSTRUCTION):
         if item.trade in trades:
-            yield f"dismissed: {item.subject} has failed, so the custodian must be instructed manually"
+            yield f"dismissed: {item.subject} has failed, so the custodian must be instructed by hand"
 
 
 def _settling(view: StoreReader, trade: str) -> Iterator[FundSettlement]:
