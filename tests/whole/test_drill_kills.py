@@ -10,4 +10,4 @@ def test_no_message_is_lost_or_doubled_whatever_is_killed(processes: int, second
     """
     report = held("kills", seconds=seconds, count=count, processes=processes)
     assert told(report, "kill -9") == count
-    assert (told(report, ": judge") > 0) is (processes > 1)
+    assert (told(report, ": match worker") > 0) is (processes > 1)

@@ -10,18 +10,19 @@ bank receives drop copies. Earlier days are played first, with the daemons' cloc
 import asyncio
 import signal
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AsyncExitStack, contextmanager, suppress
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
-from datetime import date, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 import structlog
 from rich.console import Console
 
 from node.core.base.logs import LogLevel, configure_logging
-from node.trials.demo.colleagues import add_colleagues
+from node.trials.demo.colleagues import add_pages
 from node.trials.demo.custodians import INSTRUCTING, add_custodians, grant_fund_management, wait_for_ssis
 from node.trials.demo.dates import TOKYO, in_tokyo, list_trade_dates
 from node.trials.demo.earlier_days import script_earlier_days
@@ -68,6 +69,7 @@ class DemoOptions:
     days: int = 0
 
 
+Result = TypeVar("Result")
 ReportCallback = Callable[[DemoReport, Sequence[DemoProvider]], None]
 
 
@@ -76,29 +78,31 @@ def run_demo(options: DemoOptions, stay: ReportCallback | None = None) -> DemoRe
 
     stay: called with the report while the providers still run; they then keep running until Ctrl-C.
     """
-    if options.folder is not None:
-        _make_empty(options.folder)
-        return _run(options, options.folder.absolute(), stay)
-    with tempfile.TemporaryDirectory(prefix="yakujo-demo-") as folder:
-        return _run(options, Path(folder), stay)
+    return run_in_folder(options.folder, "demo", lambda folder: _play(options, folder, stay))
 
 
-def _make_empty(folder: Path) -> None:
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if any(folder.iterdir()):
-        raise DemoError(f"{folder} is not empty: remove it, or name another folder")
+def run_in_folder(kept: Path | None, name: str, play: Callable[[Path], Awaitable[Result]]) -> Result:
+    """Run a demo or drill in the empty folder `kept`, or in a temporary one. Raises DemoError."""
 
+    async def main(folder: Path) -> Result:
+        cancel_on_signals()
+        return await play(folder)
 
-def _run(options: DemoOptions, folder: Path, stay: ReportCallback | None) -> DemoReport:
-    with quiet_logs():
+    if kept is not None:
+        kept.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if any(kept.iterdir()):
+            raise DemoError(f"{kept} is not empty: remove it, or name another folder")
+    place = tempfile.TemporaryDirectory(prefix=f"yakujo-{name}-") if kept is None else nullcontext(str(kept))
+    with place as folder, quiet_logs():
         try:
-            return asyncio.run(_play(options, folder, stay))
+            return asyncio.run(main(Path(folder).absolute()))
         except asyncio.CancelledError:
-            raise DemoError("ended by a signal; nothing of it runs any more") from None
+            raise DemoError(
+                f"the {name} was interrupted by a signal, and has stopped its processes"
+            ) from None
 
 
 async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None) -> DemoReport:
-    cancel_on_signals()
     loop = asyncio.get_running_loop()
     days = list_trade_dates(datetime.now(TOKYO).date(), options.days)
     earlier = script_earlier_days(days, options.seed, pages=options.pages)
@@ -106,14 +110,21 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
     scenario = Scenario(add_to_scenario(latest, days[-1].traded).blocks, tuple(earlier.blocks))
     clock = ReplayClock(folder / "clock")
     clock.advance_to(earlier.steps[0].at - timedelta(minutes=2))
-    prepared = partial(_prepared, traded=days[-1].traded, clock=clock, pages=options.pages)
-    demo = Demo(scenario, folder, prepared, THIRD_PARTIES, EXTRA_MANAGERS)
     began = loop.time()
+    plan = add_to_plan(add_english_names(build_network_plan(EXTRA_MANAGERS)), days[-1].traded)
+    prepared = partial(prepare_providers, planned=plan, also=(*EXTRA_MANAGERS, *THIRD_PARTIES), sftp=True)
+    demo = Demo(scenario, folder, prepared, THIRD_PARTIES, EXTRA_MANAGERS)
+    for provider in demo.providers.values():
+        add_custodians(provider, INSTRUCTING, all_markets=True)
+        grant_fund_management(provider, INSTRUCTING)
+        provider.program = replace(provider.program, command=clock.command)
+    if options.pages:
+        add_pages(demo.providers, demo.firms)
     async with AsyncExitStack() as stack:
         if not options.quiet:
             await stack.enter_async_context(show_progress(demo, Console(stderr=True)))
         await stack.enter_async_context(demo)
-        await wait_for_ssis(demo.providers.values(), INSTRUCTING)
+        await wait_for_ssis(demo, INSTRUCTING)
         ready = loop.time()
         await play_earlier_days(demo, earlier, clock)
         clock.advance_to(in_tokyo(days[-1].traded, 15, 31))
@@ -129,23 +140,6 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
             stay(report, tuple(demo.providers.values()))
             await wait_for_interrupt(demo)
     return report
-
-
-def _prepared(folder: Path, *, traded: date, clock: ReplayClock, pages: bool) -> tuple[DemoProvider, ...]:
-    providers = prepare_providers(
-        folder,
-        planned=add_to_plan(add_english_names(build_network_plan(EXTRA_MANAGERS)), traded),
-        also=(*EXTRA_MANAGERS, *THIRD_PARTIES),
-        pages=pages,
-        sftp=True,
-    )
-    add_custodians(providers, INSTRUCTING, all_markets=True)
-    grant_fund_management(providers, INSTRUCTING)
-    if pages:
-        add_colleagues(providers)
-    for provider in providers:
-        provider.program = replace(provider.program, command=clock.command)
-    return providers
 
 
 async def wait_for_interrupt(demo: Demo) -> None:

@@ -87,24 +87,30 @@ class AnswerChecker:
             if key in self.expected:
                 found[key] += _wrong(self.expected[key], answers)
             else:
-                found[key] = [f"nothing was due, heard {_statuses(answers)}"]
+                found[key] = [f"expected no answer, got {_statuses(answers)}"]
         return {key: texts for key, texts in found.items() if texts}
+
+    def describe_deviations(self) -> Iterator[str]:
+        """Yield a line for each missing, unexpected or malformed answer."""
+        for key, texts in self.deviations().items():
+            yield from (f"{' '.join(key)}: {text}" for text in texts)
+        yield from self.unsound
 
     def _missing(self, key: tuple[str, str], expected: ExpectedAnswers) -> Iterator[str]:
         answers = self.heard.get(key, [])
         counts = Counter(answer.status for answer in answers)
         for status, due in ((RECEIVED, expected.received), (REFUSED, len(expected.refusals))):
             if counts[status] < due:
-                yield f"{status} {counts[status]} times, due {due} times"
+                yield f"{status} {counts[status]} times, expected {due}"
         if expected.again and len(answers) < expected.received + bool(expected.final) + expected.again:
-            yield f"sent {expected.again + 1} times, heard {_statuses(answers)}"
+            yield f"sent {expected.again + 1} times, got only {_statuses(answers)}"
         if expected.final and _final(answers) != expected.final:
-            yield f"{expected.final} is due, heard {_statuses(answers)}"
+            yield f"expected {expected.final}, got {_statuses(answers)}"
         told = _reported_differences(answers)
         if expected.final == MISMATCHED and not any(answer.cut for answer in answers):
             for scope, name in expected.differences.keys() - told.keys():
                 if _is_shown(scope, told):
-                    yield f"the difference in {name} of {scope or 'the block'} is not told"
+                    yield f"the difference in {name} of {scope or 'the block'} was not reported"
 
 
 def _final(answers: list[ParsedAnswer]) -> str:
@@ -132,12 +138,12 @@ def _wrong(expected: ExpectedAnswers, answers: list[ParsedAnswer]) -> Iterator[s
     for status, due in ((RECEIVED, expected.received + expected.again), (REFUSED, len(expected.refusals))):
         if counts[status] > due and not expected.parts:
             why = {"; ".join(answer.problems) for answer in answers if answer.status == status} - {""}
-            yield ": ".join((f"{status} {counts[status]} times, due {due} times", *sorted(why)))
+            yield ": ".join((f"{status} {counts[status]} times, expected {due}", *sorted(why)))
     allowed = {RECEIVED, REFUSED, PENDING, expected.final} | ({MISMATCHED} if expected.passing else set())
     if expected.taken_back:
         allowed.add(CANCELLED)
     if stray := [answer.status for answer in answers if answer.status not in allowed]:
-        yield f"not due: {', '.join(stray)}"
+        yield f"unexpected status: {', '.join(stray)}"
     if expected.received and answers[0].status not in (RECEIVED, REFUSED):
         yield f"the first answer was {answers[0].status}"
     # A match is reported per fund and once for the whole trade. A resend repeats the final status.
@@ -155,7 +161,7 @@ def _unequal(expected: ExpectedAnswers, answers: list[ParsedAnswer]) -> Iterator
         due = expected.differences.get(key)
         if due != values:
             scope, name = key
-            yield f"{name} of {scope or 'the block'} is told as {values}, due is {due}"
+            yield f"{name} of {scope or 'the block'} was reported as {values}, expected {due}"
 
 
 def _unnamed(expected: ExpectedAnswers, answers: list[ParsedAnswer]) -> Iterator[str]:
@@ -166,4 +172,4 @@ def _unnamed(expected: ExpectedAnswers, answers: list[ParsedAnswer]) -> Iterator
         if fitting is not None:
             texts.remove(fitting)
         elif texts or expected.reference != UNKNOWN:
-            yield f"no refusal names {', '.join(names)}: {texts}"
+            yield f"no rejection mentions {', '.join(names)}: {texts}"

@@ -16,18 +16,7 @@ from node.trials.demo import csv_messages, fixed_width_messages, iso_messages, m
 from node.trials.demo.clients import RawAnswer
 from node.trials.demo.figures import BLOCK, Differences
 from node.trials.demo.fix_messages import fix_format
-from node.trials.demo.market import (
-    BROKER,
-    MANAGER_A,
-    MANAGER_B,
-    MANAGER_C,
-    MANAGER_D,
-    MANAGER_E,
-    MANAGER_F,
-    MANAGER_G,
-    MANAGER_H,
-    TRUST_BANK,
-)
+from node.trials.demo.market import BY_CLIENT
 
 RECEIVED, REFUSED, PENDING, MISMATCHED, MATCHED, CANCELLED = (
     "received",
@@ -67,7 +56,7 @@ class MalformedAnswerError(Exception):
 
 def parse_answer(client: str, native: RawAnswer) -> ParsedAnswer:
     """Parse a native answer in the format that `client` uses. Raises MalformedAnswerError."""
-    return _READERS[client](native)
+    return _READERS[BY_CLIENT[client].format](native)
 
 
 def decode_fix(raw: bytes) -> tuple[str, dict[str, Any]]:
@@ -80,7 +69,7 @@ def decode_fix(raw: bytes) -> tuple[str, dict[str, Any]]:
 def _check(decoded: NativeMessage) -> None:
     if wrong := (*decoded.problems, *decoded.objections):
         text = "; ".join(f"{problem.field} {problem.text}" for problem in wrong)
-        raise MalformedAnswerError(f"{decoded.message or 'a file'} is not sound: {text}")
+        raise MalformedAnswerError(f"{decoded.message or 'a file'} is invalid: {text}")
 
 
 def _fix(native: RawAnswer) -> ParsedAnswer:
@@ -231,16 +220,12 @@ def _reasons(status: dict[str, Any]) -> Iterator[str]:
 
 
 _READERS: Final[dict[str, Callable[[RawAnswer], ParsedAnswer]]] = {
-    BROKER.client: _fix,
-    MANAGER_A.client: _csv,
-    MANAGER_B.client: _iso,
-    MANAGER_C.client: _fix,
-    MANAGER_D.client: _mt,
-    MANAGER_E.client: _records,
-    MANAGER_F.client: _json,
-    MANAGER_G.client: _json,
-    MANAGER_H.client: _json,
-    TRUST_BANK.client: _iso,
+    "fix": _fix,
+    "delimited": _csv,
+    "iso20022": _iso,
+    "swift_mt": _mt,
+    "fixed_width": _records,
+    "canonical": _json,
 }
 
 

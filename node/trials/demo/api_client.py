@@ -4,11 +4,11 @@ import asyncio
 import json
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from aiohttp import ClientError, ClientSession, ClientTimeout
 
-from node.trials.demo.clients import AWAY_SECONDS, RawAnswer
+from node.trials.demo.clients import AWAY_SECONDS, DemoClient
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import DemoFirm
 from node.trials.demo.providers import DemoProvider
@@ -18,13 +18,11 @@ POLL_SECONDS: Final = 30
 _TIMEOUT: Final = ClientTimeout(total=2 * POLL_SECONDS)
 
 
-class DemoApiClient:
+class DemoApiClient(DemoClient):
     """A simulated firm on the HTTP API. Polling for the next answer acknowledges the previous one."""
 
     def __init__(self, firm: DemoFirm, provider: DemoProvider, folder: Path) -> None:
-        self.firm = firm
-        self.answers: tuple[Path, ...] = (folder / "received.json",)
-        self._heard: dict[str, bytes] = {}
+        super().__init__(firm, folder / "received.json")
         self._is_served = False
         self._in_turn = asyncio.Lock()
         self._url = f"http://127.0.0.1:{provider.api_port}/v1"
@@ -47,7 +45,7 @@ class DemoApiClient:
                     continue
                 self._is_served = True
                 for answer in answers:
-                    self._take(answer)
+                    self._record(answer["id"], json.dumps(answer["content"], ensure_ascii=False).encode())
                     after = answer["id"]
 
     def is_ready(self) -> bool:
@@ -71,15 +69,3 @@ class DemoApiClient:
                 except (ClientError, TimeoutError):
                     pass
                 await asyncio.sleep(AWAY_SECONDS)
-
-    def heard(self) -> list[RawAnswer]:
-        """Return all answers received so far, in order."""
-        return [RawAnswer(name, raw) for name, raw in self._heard.items()]
-
-    def _take(self, answer: dict[str, Any]) -> None:
-        raw = json.dumps(answer["content"], ensure_ascii=False).encode()
-        if answer["id"] in self._heard:
-            return  # redelivered: the client disconnected before acknowledging it
-        self._heard[answer["id"]] = raw
-        with self.answers[0].open("ab") as file:
-            file.write(raw + b"\n")

@@ -1,4 +1,4 @@
-"""Simulated client systems of the demo's firms that use FIX or exchange files.
+"""Simulated client systems of the demo's firms: their base classes, FIX and folders.
 
 A client sends its messages in order, retrying while its provider is down, and keeps every native answer that
 it receives.
@@ -7,12 +7,14 @@ it receives.
 import asyncio
 import os
 import re
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final, Literal, Protocol
+from typing import Final, Literal
 
-from adapters.link import Arrival, ClientUnreachableError, Delivery
+from adapters.link import Arrival, ClientUnreachableError, Delivery, Link
 from adapters.links.fix.link import FixLink
 from adapters.links.fix.settings import FixSession
 from node.trials.demo.market import DemoFirm
@@ -35,30 +37,65 @@ class RawAnswer:
     raw: bytes
 
 
-class DemoClient(Protocol):
-    """The interface of a simulated firm's system. answers: the paths that hold its received answers."""
+class DemoClient(ABC):
+    """A simulated firm's system. answers: the paths that hold its received answers."""
 
-    firm: DemoFirm
-    answers: tuple[Path, ...]
+    def __init__(self, firm: DemoFirm, *answers: Path) -> None:
+        self.firm = firm
+        self.answers = answers
+        self._heard: dict[str, bytes] = {}
 
+    @abstractmethod
     async def run(self) -> None:
         """Serve until cancelled."""
-        ...
 
+    @abstractmethod
     def is_ready(self) -> bool:
         """Return whether the provider is ready to serve this client."""
-        ...
 
+    @abstractmethod
     async def send(self, sending: DemoPayload) -> None:
         """Send a message, and return once it has been handed over durably."""
-        ...
 
     def heard(self) -> list[RawAnswer]:
         """Return all native answers received so far, in order of arrival."""
-        ...
+        return [RawAnswer(name, raw) for name, raw in self._heard.items()]
+
+    def _record(self, name: str, raw: bytes) -> bool:
+        """Keep an answer, also in the answer file, unless it is a redelivery. Return whether it is new."""
+        if name in self._heard:
+            return False
+        self._heard[name] = raw
+        with self.answers[0].open("ab") as file:
+            file.write(raw + b"\n")
+        return True
 
 
-class DemoFixClient:
+class DemoLinkClient(DemoClient):
+    """A simulated firm that uses one of the node's own link classes at the client's end."""
+
+    def __init__(self, firm: DemoFirm, link: Link, answers: Path) -> None:
+        super().__init__(firm, answers)
+        self._link = link
+        answers.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+
+    async def run(self) -> None:
+        """Serve until cancelled."""
+        await self._link.run(self._receive)
+
+    async def send(self, sending: DemoPayload) -> None:
+        """Hand the message to the link, retrying while the other end is down."""
+        while True:
+            with suppress(ClientUnreachableError):
+                return await self._link.send(Delivery(sending.name, self.firm.client, "message", sending.raw))
+            await asyncio.sleep(AWAY_SECONDS)
+
+    @abstractmethod
+    async def _receive(self, arrival: Arrival) -> None:
+        """Handle a message from the provider."""
+
+
+class DemoFixClient(DemoLinkClient):
     """A simulated firm that has its own quickfix engine, by default as the initiator.
 
     replies: builds the firm's automatic replies to a message, such as the affirmation of a confirmation.
@@ -72,10 +109,7 @@ class DemoFixClient:
         replies: Callable[[bytes], Iterable[bytes]] = lambda _: (),
         role: Literal["acceptor", "initiator"] = "initiator",
     ) -> None:
-        self.firm = firm
-        self.answers: tuple[Path, ...] = (folder / "received.fix",)
         self._replies = replies
-        self._heard: dict[str, bytes] = {}
         self._to_reply: asyncio.Queue[tuple[str, bytes]] = asyncio.Queue()
         session = FixSession(
             client=firm.client,
@@ -85,51 +119,32 @@ class DemoFixClient:
             port=provider.fix_port,
             reconnect_seconds=1,
         )
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._link = FixLink([session], folder / "engine")
+        self._engine = FixLink([session], folder / "engine")
+        super().__init__(firm, self._engine, folder / "received.fix")
 
     async def run(self) -> None:
         """Serve until cancelled."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._link.run(self._receive), name=f"{self.firm.client} engine")
+            group.create_task(super().run(), name=f"{self.firm.client} engine")
             group.create_task(self._reply(), name=f"{self.firm.client} replies")
 
     @property
     def engine_pid(self) -> int | None:
         """The process id of the firm's quickfix engine."""
-        return self._link.child_pid
+        return self._engine.child_pid
 
     def is_ready(self) -> bool:
         """Whether the session is logged on."""
-        return self._link.connected(self.firm.client)
-
-    async def send(self, sending: DemoPayload) -> None:
-        """Hand the message to the FIX engine, retrying while the provider is down."""
-        delivery = Delivery(sending.name, self.firm.client, "message", sending.raw)
-        while True:
-            try:
-                await self._link.send(delivery)
-            except ClientUnreachableError:
-                await asyncio.sleep(AWAY_SECONDS)
-            else:
-                return
+        return self._engine.connected(self.firm.client)
 
     async def reset_sequence_numbers(self) -> str:
         """Log on again from sequence number 1 after the provider lost the session; return the outcome."""
-        return await self._link.order(self.firm.client, "reset")
-
-    def heard(self) -> list[RawAnswer]:
-        """Return all FIX messages received so far, in sequence order."""
-        return [RawAnswer(origin, raw) for origin, raw in self._heard.items()]
+        return await self._engine.order(self.firm.client, "reset")
 
     async def _receive(self, arrival: Arrival) -> None:
-        if arrival.origin in self._heard:
-            return  # a session-level resend: the firm sees the message only once
-        self._heard[arrival.origin] = arrival.raw
-        with self.answers[0].open("ab") as file:
-            file.write(arrival.raw + b"\n")
-        for number, reply in enumerate(self._replies(arrival.raw)):
-            self._to_reply.put_nowait((f"{arrival.origin}-{number}", reply))
+        if self._record(arrival.origin, arrival.raw):
+            for number, reply in enumerate(self._replies(arrival.raw)):
+                self._to_reply.put_nowait((f"{arrival.origin}-{number}", reply))
 
     async def _reply(self) -> None:
         while True:
@@ -137,10 +152,10 @@ class DemoFixClient:
             await self.send(DemoPayload(self.firm.client, name, raw))
 
 
-class DemoFolderClient:
+class DemoFolderClient(DemoClient):
     """A simulated firm that exchanges files with its provider.
 
-    replies: builds the firm's automatic replies to a received file, each with a name.
+    replies: builds the firm's automatic replies to a received file, each with a name. read: files handled.
     """
 
     def __init__(
@@ -149,23 +164,30 @@ class DemoFolderClient:
         provider: DemoProvider,
         replies: Callable[[bytes], Iterable[tuple[str, bytes]]] = lambda _: (),
     ) -> None:
-        self.firm = firm
+        super().__init__(firm, *(provider.client_folder(firm.client, box) for box in ("out", "error")))
+        self.read: set[str] = set()
         self._replies = replies
         self._in = provider.client_folder(firm.client, "in")
-        self.answers = tuple(provider.client_folder(firm.client, box) for box in ("out", "error"))
-        self._heard: dict[str, tuple[int, bytes]] = {}
+        self._files: dict[str, tuple[int, bytes]] = {}
         self._sent = 0
 
     async def run(self) -> None:
         """Send the automatic replies to received files until cancelled."""
-        replied: set[str] = set()
         while True:
             for native in self.heard() if self.is_ready() else ():
-                if native.id not in replied:
-                    replied.add(native.id)
+                if native.id not in self.read:
+                    self.read.add(native.id)
                     for name, raw in self._replies(native.raw):
-                        await self.send(DemoPayload(self.firm.client, f"{name}.fin", raw))
+                        await self.send_file(name, raw)
             await asyncio.sleep(LOOK_SECONDS)
+
+    def has_pending_input(self) -> bool:
+        """Return whether the provider has yet to collect a file that the firm has sent."""
+        return any(self._in.glob("[0-9]*"))
+
+    async def send_file(self, stem: str, raw: bytes) -> None:
+        """Send a file with the extension of the firm's format."""
+        await self.send(DemoPayload(self.firm.client, f"{stem}.{self.firm.extension}", raw))
 
     def is_ready(self) -> bool:
         """Whether the provider has made the folder."""
@@ -186,13 +208,13 @@ class DemoFolderClient:
         that is no newer than the newest of the first scan.
         """
         self._scan()
-        latest = max((time for time, _ in self._heard.values()), default=0)
+        latest = max((time for time, _ in self._files.values()), default=0)
         self._scan()
-        ordered = sorted((time, name, raw) for name, (time, raw) in self._heard.items() if time <= latest)
+        ordered = sorted((time, name, raw) for name, (time, raw) in self._files.items() if time <= latest)
         return [RawAnswer(name, raw) for _, name, raw in ordered]
 
     def _scan(self) -> None:
         for folder in self.answers:
             for entry in os.scandir(folder) if folder.is_dir() else ():
-                if entry.name not in self._heard and not _NO_ANSWER.match(entry.name):
-                    self._heard[entry.name] = (entry.stat().st_mtime_ns, Path(entry.path).read_bytes())
+                if entry.name not in self._files and not _NO_ANSWER.match(entry.name):
+                    self._files[entry.name] = (entry.stat().st_mtime_ns, Path(entry.path).read_bytes())

@@ -1,18 +1,15 @@
 """The named users of the demo's pages, the broker's approval rule, and their actions on earlier days."""
 
 import asyncio
-import tomllib
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from http import HTTPStatus
 from typing import Final, NamedTuple
 
-import tomli_w
 from aiohttp import ClientConnectionError, ClientSession, CookieJar
 from lxml import html
 
-from node.consortium.setup.node_folder import NODE_FILE
-from node.core.base.private_file import write_private
+from node.consortium.setup.node_folder import write_toml_data
 from node.trials.demo.earlier_days import PageCorrection
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import BROKER, MANAGER_A, DemoFirm
@@ -45,25 +42,23 @@ COLLEAGUES: Final = (
 _APPROVAL_RULE: Final = {"institution": BROKER.lei, "acts": ["correct", "cancel"]}
 
 
-def add_colleagues(providers: Iterable[DemoProvider]) -> None:
-    """Write the users, and the rule that a colleague approves the broker's corrections and cancellations."""
-    by_sp = {provider.sp: provider for provider in providers}
-    for one in COLLEAGUES:
-        file = user_file(by_sp[one.firm.sp].folder, one.name)
-        file.unlink(missing_ok=True)
-        settings = {"full_name": one.full_name, "client": one.firm.client, "roles": one.roles}
-        write_private(file, tomli_w.dumps(settings).encode())
-    file = by_sp[BROKER.sp].folder / NODE_FILE
-    node = tomllib.loads(file.read_text(encoding="utf-8"))
-    node["page"]["approvals"] = [_APPROVAL_RULE]
-    file.write_text(tomli_w.dumps(node), encoding="utf-8")
+def add_pages(providers: Mapping[str, DemoProvider], firms: Iterable[DemoFirm]) -> None:
+    """Set up the pages with a user for each firm, the named colleagues, and the broker's approval rule."""
+    unnamed = (Colleague(firm.client, firm.name, "clerk", firm, CLERK.roles) for firm in firms)
+    for one in (*unnamed, *COLLEAGUES):
+        file = user_file(providers[one.firm.sp].folder, one.name)
+        file.parent.mkdir(mode=0o700, exist_ok=True)
+        write_toml_data(file, {"full_name": one.full_name, "client": one.firm.client, "roles": one.roles})
+    for sp, provider in providers.items():
+        with provider.editing() as node:
+            node["page"] = {"port": provider.page_port, "approvals": [_APPROVAL_RULE] * (sp == BROKER.sp)}
 
 
 def create_sign_in_link(provider: DemoProvider, colleague: Colleague) -> str:
     """Create an address that signs a colleague in once."""
     secret = PageSessions(provider.data).create_link(colleague.name)
     if secret is None:
-        raise DemoError(f"the page of {provider.sp} does not know {colleague.name}: see {provider.log}")
+        raise DemoError(f"the page of {provider.sp} has no user {colleague.name}: see {provider.log}")
     return f"http://127.0.0.1:{provider.page_port}{SIGN_IN_PATH}/{secret}"
 
 
@@ -121,4 +116,4 @@ class _Visit:
         action, headers = path or form.attrib["action"], {"Origin": self._origin}
         async with self._session.post(action, data=fields | dict(typed), headers=headers) as response:
             if response.status >= HTTPStatus.BAD_REQUEST:
-                raise DemoError(f"the page of {self._provider.sp} answers a form with {response.status}")
+                raise DemoError(f"the page of {self._provider.sp} rejected a form: HTTP {response.status}")

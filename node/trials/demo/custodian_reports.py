@@ -2,25 +2,22 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import date
 from itertools import count
-from pathlib import Path
 from typing import Final
 
 from node.trials.demo.clients import DemoFolderClient
 from node.trials.demo.custodians import (
     INSTRUCTING,
     DemoInstruction,
-    custodian_bic,
-    custodian_name,
+    custodian_of,
     list_instruction_files,
     parse_instructions,
 )
 from node.trials.demo.figures import DemoFigures
 from node.trials.demo.market import BROKER, PROVIDER_BICS, DemoFirm
 from node.trials.demo.runner import Demo
-from node.trials.demo.scenario import DemoPayload
 
 _REFERENCE: Final = re.compile(r"(?::20C::SEME//|<TxId>)(\w+)")
 _SETTLES: Final = re.compile(r"(?::98A::SETT//|<SttlmDt>\s*<Dt>\s*<Dt>)([\d-]+)")
@@ -47,8 +44,7 @@ class DemoCustodians:
         self._demo = demo
         self._failing, self._unsettled = _amounts(failing), _amounts(unsettled)
         self._clients = {
-            firm: DemoFolderClient(replace(firm, client=custodian_name(firm)), demo.providers[firm.sp])
-            for firm in INSTRUCTING
+            firm: DemoFolderClient(custodian_of(firm), demo.providers[firm.sp]) for firm in INSTRUCTING
         }
         self._read: set[str] = set()
         self._open: list[ReceivedInstruction] = []
@@ -71,17 +67,14 @@ class DemoCustodians:
 
     def are_all_taken(self) -> bool:
         """Return whether the providers have taken all reports from their folders."""
-        folders = (self._folder(firm, "in") for firm in INSTRUCTING)
-        return not any(any(folder.glob("[0-9]*")) for folder in folders)
+        return not any(client.has_pending_input() for client in self._clients.values())
 
     def check(self) -> Iterator[str]:
         """Describe the reports that a provider has rejected."""
         for firm in INSTRUCTING:
-            for file in sorted(self._folder(firm, "error").glob("*")):
+            _, errors = self._clients[firm].answers
+            for file in sorted(errors.glob("*")):
                 yield f"a report of the custodian of {firm.client} was rejected: {file.name}"
-
-    def _folder(self, firm: DemoFirm, box: str) -> Path:
-        return self._demo.providers[firm.sp].client_folder(custodian_name(firm), box)
 
     def _read_new(self) -> Iterator[ReceivedInstruction]:
         for firm in INSTRUCTING:
@@ -99,11 +92,10 @@ class DemoCustodians:
     async def _send(self, about: ReceivedInstruction, body: str, mt: str, day: date) -> None:
         name, firm = f"CU{next(self._numbers)}", about.firm
         if firm is BROKER:
-            sent = f"1500{day:%y%m%d}{custodian_bic(firm)}AXXX0001000001{day:%y%m%d}1500N"
+            sent = f"1500{day:%y%m%d}{custodian_of(firm).bic}AXXX0001000001{day:%y%m%d}1500N"
             header = f"{{1:F01{PROVIDER_BICS[firm.sp]}AXXX0000000000}}{{2:O{mt}{sent}}}"
             body = f"{header}{{4:\n:16R:GENL\n:20C::SEME//{name}\n{body}\n-}}".replace("\n", "\r\n")
-        suffix = "fin" if firm is BROKER else "xml"
-        await self._clients[firm].send(DemoPayload(custodian_name(firm), f"{name}.{suffix}", body.encode()))
+        await self._clients[firm].send_file(name, body.encode())
 
 
 def _amounts(trades: Iterable[DemoFigures]) -> set[tuple[date, int, int]]:

@@ -3,15 +3,13 @@
 Each firm has one custodian: the broker's reads SWIFT MT, the asset managers' read ISO 20022.
 """
 
-import asyncio
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from decimal import Decimal
-from itertools import chain
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -20,39 +18,34 @@ from canonical.trade import SettlementSide
 from node.consortium.network.loader import load_network
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.network_state.state import NetworkState
-from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_client
-from node.consortium.setup.settings import ClientSettings, load_settings
+from node.consortium.setup.node_folder import NETWORK_FILE
 from node.core.keys.identity import load_identity
 from node.core.ledger.entry import DocumentEntry
-from node.core.store.file import connect_for_reading
-from node.core.store.store import close_store, fetch_all, open_store
+from node.core.store.store import close_store, open_store
 from node.operations.governance.act_submission import submit_entries
 from node.pipeline.funds.shared_lists import FundList, build_list_entry, sign_grant
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal, build_ssi_entry
 from node.trials.demo.instruments import list_market_ssis
-from node.trials.demo.market import BROKER, EXTRA_MANAGERS, FIRMS, DemoFirm
-from node.trials.demo.provider_setup import build_folder_link
+from node.trials.demo.ledger_view import count_rows
+from node.trials.demo.market import BROKER, BY_CLIENT, EXTRA_MANAGERS, FIRMS, DemoFirm
+from node.trials.demo.provider_setup import build_client_settings
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import DemoPayment, ScenarioBlock
 
 INSTRUCTING: Final = (*FIRMS, *EXTRA_MANAGERS)
-LOOK_SECONDS: Final = 0.1
 PATIENCE_SECONDS: Final = 60.0
 DEPOSITORY: Final = "JJSDJPJT"
 SINCE: Final = date(2025, 1, 6)
 PROPOSED_AT: Final = to_microseconds(datetime(2024, 12, 27, 1, 30, tzinfo=UTC))
 APPROVED_AT: Final = to_microseconds(datetime(2024, 12, 27, 2, 15, tzinfo=UTC))
-_STANDARDS: Final[Mapping[bool, dict[str, Any]]] = {
-    True: {
-        "format": "swift_mt",
-        "mappings": "mt",
+_STANDARDS: Final[Mapping[str, dict[str, Any]]] = {
+    "swift_mt": {
         "instructions": ["MT541", "MT543"],
         "reads": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},
     },
-    False: {
-        "format": "iso20022",
-        "mappings": "iso20022",
+    "iso20022": {
         "instructions": ["sese.023", "sese.020"],
         "reads": {
             "sese.024.002.12": "sese.024",
@@ -86,70 +79,55 @@ class DemoInstruction(NamedTuple):
     is_face: bool
 
 
-def custodian_name(firm: DemoFirm) -> str:
-    """Return the client name under which the provider serves a firm's custodian."""
-    return f"{firm.client}-custodian"
+def custodian_of(firm: DemoFirm) -> DemoFirm:
+    """Return a firm's custodian, which the firm's provider serves through folders."""
+    native, bic = "swift_mt" if firm is BROKER else "iso20022", f"{firm.bic[0]}C{firm.bic[2:]}"
+    return replace(firm, client=f"{firm.client}-custodian", bic=bic, format=native, link="folder")
 
 
-def add_custodians(
-    providers: Iterable[DemoProvider], firms: Iterable[DemoFirm], *, all_markets: bool = False
-) -> None:
-    """Set up the firms' custodians and SSIs before the first start. all_markets: not only for shares."""
-    by_sp = {provider.sp: provider for provider in providers}
-    for firm in firms:
-        write_custodian(by_sp[firm.sp], firm)
-    for provider in by_sp.values():
-        _queue_ssis(provider, [firm for firm in firms if firm.sp == provider.sp], all_markets=all_markets)
+def add_custodians(provider: DemoProvider, firms: Iterable[DemoFirm], *, all_markets: bool = False) -> None:
+    """Set up a provider's custodians and SSIs before its first start. all_markets: not only for shares."""
+    state = NetworkState(load_network(provider.folder / NETWORK_FILE))
+    for firm in (one for one in firms if one.sp == provider.sp):
+        provider.write_client(build_custodian_settings(firm, provider))
+        _queue(provider, _ssi_entries(state, firm, all_markets=all_markets))
 
 
-def write_custodian(provider: DemoProvider, firm: DemoFirm) -> None:
-    """Write the client settings file with which a provider serves a firm's custodian."""
-    own = replace(firm, client=custodian_name(firm))
-    link = build_folder_link(own, provider, "fin" if firm is BROKER else "xml")
-    settings = {
-        "name": own.client,
-        "institution": firm.lei,
+def build_custodian_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
+    """Build the client settings with which a provider serves a firm's custodian."""
+    custodian = custodian_of(firm)
+    return {
+        **build_client_settings(custodian, provider),
         "drop_copy": "agreed",
-        **_STANDARDS[firm is BROKER],
-        "link": {"kind": link.kind, **link.model_dump(mode="json", exclude_unset=True)},
+        **_STANDARDS[custodian.format],
     }
-    write_client(provider.folder / "clients", ClientSettings.model_validate(settings))
 
 
-def _queue_ssis(provider: DemoProvider, firms: Iterable[DemoFirm], *, all_markets: bool) -> None:
-    """Queue the firms' SSIs in a provider's store, to be published once it runs."""
-    register = NetworkState(load_network(provider.folder / NETWORK_FILE))
+def grant_fund_management(provider: DemoProvider, firms: Iterable[DemoFirm]) -> None:
+    """Let the staff of a provider's asset managers manage their funds. Call it before the first start."""
+    state = NetworkState(load_network(provider.folder / NETWORK_FILE))
+    for firm in (one for one in firms if one.sp == provider.sp and one is not BROKER):
+        identity = load_identity(provider.folder.parent / "institutions" / firm.lei, None)
+        granted = FundList(grant=sign_grant(identity, state.id, allows=True), signed=0)
+        _queue(provider, [build_list_entry(state, granted, state.now.by_lei[firm.lei].delegations)])
+
+
+def _queue(provider: DemoProvider, entries: Iterable[DocumentEntry]) -> None:
+    """Queue ledger entries in a provider's store, to be published once it runs."""
     provider.data.mkdir(mode=0o700, exist_ok=True)
     connection = open_store(provider.store)
     try:
-        for entry in chain.from_iterable(
-            _ssi_entries(register, firm, all_markets=all_markets) for firm in firms
-        ):
+        for entry in entries:
             queue_public(connection, entry)
     finally:
         close_store(connection, provider.store)
-
-
-def grant_fund_management(providers: Iterable[DemoProvider], firms: Iterable[DemoFirm]) -> None:
-    """Let the asset managers' staff manage their funds. Call it before the first start."""
-    by_sp = {provider.sp: provider for provider in providers}
-    for firm in (one for one in firms if one is not BROKER):
-        provider = by_sp[firm.sp]
-        state = NetworkState(load_network(provider.folder / NETWORK_FILE))
-        identity = load_identity(provider.folder.parent / "institutions" / firm.lei, None)
-        granted = FundList(grant=sign_grant(identity, state.id, allows=True), signed=0)
-        connection = open_store(provider.store)
-        try:
-            queue_public(connection, build_list_entry(state, granted, state.now.by_lei[firm.lei].delegations))
-        finally:
-            close_store(connection, provider.store)
 
 
 def submit_ssis(provider: DemoProvider, firms: Iterable[DemoFirm]) -> None:
     """Submit the firms' SSIs through a running provider, and wait until they are on the ledger."""
     register = NetworkState(load_network(provider.folder / NETWORK_FILE))
     entries = [entry for firm in firms if firm.sp == provider.sp for entry in _ssi_entries(register, firm)]
-    submit_entries(load_settings(provider.folder / NODE_FILE), entries, PATIENCE_SECONDS)
+    submit_entries(provider.settings, entries, PATIENCE_SECONDS)
 
 
 def _ssi_entries(
@@ -164,7 +142,7 @@ def _ssi_entries(
             account=fund,
             since=SINCE,
             place=DEPOSITORY,
-            own=SettlementSide(agent=custodian_bic(firm), account=account),
+            own=SettlementSide(agent=custodian_of(firm).bic, account=account),
         )
         for fund, account in accounts or [(None, _safekeeping(firm, ""))]
     )
@@ -189,33 +167,22 @@ def _ssi_entries(
     yield build_ssi_entry(register, firm.lei, answered)
 
 
-def custodian_bic(firm: DemoFirm) -> str:
-    """Return the BIC of a firm's custodian."""
-    return f"{firm.bic[0]}C{firm.bic[2:]}"
-
-
 def _safekeeping(firm: DemoFirm, fund: str) -> str:
     return f"70{fund or firm.bic[:4]}"
 
 
-async def wait_for_ssis(providers: Iterable[DemoProvider], firms: Iterable[DemoFirm]) -> None:
+async def wait_for_ssis(demo: Demo, firms: Iterable[DemoFirm]) -> None:
     """Wait until the running providers have read their firms' SSIs from the ledger."""
-    missing = list(providers)
-    while missing := [provider for provider in missing if not _has_books(provider, firms)]:
-        for provider in missing:
-            provider.check()
-        await asyncio.sleep(LOOK_SECONDS)
-
-
-def _has_books(provider: DemoProvider, firms: Iterable[DemoFirm]) -> bool:
-    with closing(connect_for_reading(provider.store)) as connection:
-        known = {lei for (lei,) in fetch_all(connection, "SELECT DISTINCT institution FROM standing_detail")}
-    return {firm.lei for firm in firms if firm.sp == provider.sp} <= known
+    for firm in firms:
+        found = partial(
+            count_rows, demo.providers[firm.sp], "standing_detail WHERE institution = ?", firm.lei
+        )
+        await demo.wait_for(found, f"the SSIs of {firm.client} are on the ledger")
 
 
 def list_instruction_files(firm: DemoFirm, provider: DemoProvider) -> list[Path]:
     """List the instruction files delivered to a firm's custodian, sorted by name."""
-    return sorted(provider.client_folder(custodian_name(firm), "out").iterdir())
+    return sorted(provider.client_folder(custodian_of(firm).client, "out").iterdir())
 
 
 def parse_instructions(firm: DemoFirm, files: Iterable[Path]) -> Iterator[DemoInstruction]:
@@ -232,15 +199,12 @@ def parse_instructions(firm: DemoFirm, files: Iterable[Path]) -> Iterator[DemoIn
             )
 
 
-def count_expected_instructions(
-    blocks: Iterable[ScenarioBlock], firms: Iterable[DemoFirm]
-) -> Counter[DemoInstruction]:
+def count_expected_instructions(blocks: Iterable[ScenarioBlock]) -> Counter[DemoInstruction]:
     """Count the expected settlement instructions: one for each fund and side of every agreed block."""
-    by_client = {firm.client: firm for firm in firms}
     due = Counter[DemoInstruction]()
     for block in blocks:
         for share in block.payments():
-            for firm in (BROKER, by_client[block.client]):
+            for firm in (BROKER, BY_CLIENT[block.client]):
                 account = _safekeeping(firm, "" if firm is BROKER else share.fund)
                 receives = share.buys is not (firm is BROKER)
                 figures = share.quantity, share.net, share.currency, share.is_face
@@ -250,9 +214,9 @@ def count_expected_instructions(
 
 def check_instructions(due: Counter[DemoInstruction], told: Counter[DemoInstruction]) -> Iterator[str]:
     """Describe each settlement instruction that is missing or should not have been sent."""
-    for what, some in (("was not told", due - told), ("was told, and is not agreed,", told - due)):
+    for what, some in (("missing", due - told), ("unexpected", told - due)):
         for one, times in some.items():
-            yield f"the custodian of {one.client} {what} {times} times: {one}"
+            yield f"{what} instruction to the custodian of {one.client}, {times} times: {one}"
 
 
 def check_stated_values(

@@ -32,9 +32,12 @@ def check_drop_copies(scenario: Scenario, listener: DemoFirm, heard: Iterable[Ra
     """Describe agreed figures missing from a third party's drop copies, and copied figures not agreed."""
     due = Counter(part for block in _agreed(scenario, listener) for part in _parts(block))
     told = Counter(part for native in heard for part in _copied_funds(native))
-    for what, parts in (("was not told", due - told), ("was told, and is not agreed,", told - due)):
+    for what, parts in (
+        ("lacks a drop copy", due - told),
+        ("has a drop copy that is not agreed", told - due),
+    ):
         for account, quantity, net in parts:
-            yield f"{listener.client} {what} that {account} has {quantity} for {net}"
+            yield f"{listener.client} {what}: fund {account}, quantity {quantity}, net {net}"
 
 
 def _agreed(scenario: Scenario, listener: DemoFirm) -> Iterator[ScenarioBlock]:

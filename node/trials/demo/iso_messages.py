@@ -6,12 +6,7 @@ from adapters.format import Fields, NativeMessage
 from adapters.formats.iso20022.format import Iso20022Format
 from canonical.amounts import plain
 from node.trials.demo.figures import DemoAllocation, DemoFigures
-from node.trials.demo.market import (
-    BROKER,
-    MANAGER_B,
-    MARKET,
-    PROVIDER_BICS,
-)
+from node.trials.demo.market import BROKER, MANAGER_B, MARKET, PROVIDER_BICS
 
 CONFIRMATION: Final = "setr.027.001.05"
 CANCELLATION: Final = "setr.029.001.02"

@@ -4,19 +4,29 @@ import sqlite3
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
+from typing import Any
 
 from node.core.ledger.tree import root
 from node.core.store.file import connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import StoreError, fetch_all
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
-from node.trials.demo.api_client import DemoApiClient
-from node.trials.demo.clients import DemoClient, DemoFixClient
-from node.trials.demo.mqtt_client import DemoMqttClient
+from node.trials.demo.clients import DemoClient
 from node.trials.demo.providers import DemoProvider
 
 # PossResend (97) is set on deliveries that were still queued when a store was restored.
 _ENGINES_OWN = {"8", "9", "10", "34", "43", "49", "52", "56", "97", "122"}
+
+
+def query_store(provider: DemoProvider, query: str, *values: object) -> list[Any]:
+    """Run a read-only query on a running node's store. Raises StoreError, sqlite3.Error."""
+    with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
+        return fetch_all(connection, query, *values)
+
+
+def count_rows(provider: DemoProvider, source: str, *values: object) -> int:
+    """Count rows in a running node's store. source: the part of the query after FROM."""
+    return int(query_store(provider, f"SELECT COUNT(*) FROM {source}", *values)[0][0])  # noqa: S608 - our own text
 
 
 def read_node_head(provider: DemoProvider) -> LedgerHead:
@@ -32,8 +42,7 @@ def is_idle(provider: DemoProvider) -> bool:
         " OR EXISTS (SELECT 1 FROM outbox) OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL)"
     )
     try:
-        with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-            return not connection.execute(waiting).fetchone()[0]
+        return not query_store(provider, waiting)[0][0]
     except (StoreError, sqlite3.Error):
         return False  # not there yet, or busy being recovered
 
@@ -56,12 +65,11 @@ def check_ledger_roots(providers: tuple[DemoProvider, ...]) -> Iterator[str]:
     if len(set(roots.values())) != 1:
         yield f"the ledgers differ at {size} entries: {roots}"
     for provider in providers:
-        with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-            faults = fetch_all(
-                connection, "SELECT fault FROM archive WHERE fault NOT NULL AND fault <> 'repeated'"
-            )
+        faults = query_store(
+            provider, "SELECT fault FROM archive WHERE fault NOT NULL AND fault <> 'repeated'"
+        )
         if faults:
-            yield f"{provider.sp} passed over blocks: {[row[0] for row in faults]}"
+            yield f"{provider.sp} skipped invalid ledger blocks: {[row[0] for row in faults]}"
 
 
 def _root_at(provider: DemoProvider, size: int) -> str:
@@ -74,43 +82,37 @@ def check_outcomes(providers: tuple[DemoProvider, ...]) -> Iterator[str]:
     known: dict[str, tuple[str, str]] = {}
     positions: dict[str, set[int]] = {}
     for provider in providers:
-        with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-            rows = fetch_all(connection, "SELECT id, position, outcome FROM outcome")
-            positions[provider.sp] = {row[0] for row in fetch_all(connection, "SELECT position FROM said")}
-        for identity, _, outcome in rows:
+        positions[provider.sp] = {row[0] for row in query_store(provider, "SELECT position FROM said")}
+        for identity, outcome in query_store(provider, "SELECT id, outcome FROM outcome"):
             other = known.setdefault(identity, (provider.sp, outcome))
             if other[1] != outcome:
                 yield f"{provider.sp} and {other[0]} differ in outcome {identity}"
     first, *others = providers  # the broker's provider can read everything, the others only their part
     for provider in others:
         if not positions[provider.sp] <= positions[first.sp]:
-            yield f"{provider.sp} has read what {first.sp} has not"
+            yield f"{provider.sp} has read ledger entries that {first.sp} has not"
     if positions[first.sp] != set().union(*(positions[provider.sp] for provider in others)):
-        yield f"{first.sp} has read what no other has"
+        yield f"{first.sp} has read ledger entries that no other node has"
 
 
 def check_deliveries(provider: DemoProvider, client: DemoClient) -> Iterator[str]:
     """Report deliveries that a client missed, received twice, or received though never queued."""
-    with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-        rows = fetch_all(
-            connection,
-            # Session-level rejects stay between the FIX engines: the application never sees them.
-            "SELECT id, bytes FROM delivery WHERE client = ? AND id NOT LIKE 'engine-%' ORDER BY number",
-            client.firm.client,
-        )
-    if isinstance(client, DemoFixClient | DemoMqttClient):
+    # Session-level rejects stay between the FIX engines: the application never sees them.
+    query = "SELECT id, bytes FROM delivery WHERE client = ? AND id NOT LIKE 'engine-%' ORDER BY number"
+    rows = query_store(provider, query, client.firm.client)
+    if client.firm.link in ("fix", "mqtt"):
         queued = Counter(_content(raw) for _, raw in rows)
         came = Counter(_content(native.raw) for native in client.heard())
-    elif isinstance(client, DemoApiClient):
+    elif client.firm.link == "http":
         queued = Counter(row[0] for row in rows)
         came = Counter(native.id for native in client.heard())
     else:
         queued = Counter(row[0] for row in rows)
         came = Counter(native.id.rpartition(".")[0] for native in client.heard())
     if lost := queued - came:
-        yield f"{client.firm.client}: {lost.total()} deliveries did not come"
+        yield f"{client.firm.client}: {lost.total()} deliveries did not arrive"
     if surplus := came - queued:
-        yield f"{client.firm.client}: {surplus.total()} answers came twice or from nowhere"
+        yield f"{client.firm.client}: {surplus.total()} answers arrived twice, or were never queued"
 
 
 def _content(raw: bytes) -> str:

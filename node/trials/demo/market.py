@@ -13,6 +13,13 @@ TRADE_DATE: Final = date(2026, 11, 20)
 SETTLEMENT_DATE: Final = date(2026, 11, 25)  # the Monday between is a holiday in Japan
 MARKET: Final = "XTKS"
 FUNDS_PER_MANAGER: Final = 24
+_EXTENSIONS: Final = {
+    "delimited": "csv",
+    "iso20022": "xml",
+    "swift_mt": "fin",
+    "fixed_width": "txt",
+    "canonical": "json",
+}
 
 
 def _lei(base: str) -> str:
@@ -40,14 +47,25 @@ class DemoFund:
 
 @dataclass(frozen=True)
 class DemoFirm:
-    """A broker, asset manager or third party in the demo. sp: its provider. client: its name there."""
+    """A broker, asset manager or third party in the demo. sp: its provider. client: its name there.
+
+    format, link: as in its client settings. is_backup: `sp` is its second provider.
+    """
 
     name: str
     lei: str
     bic: str
     sp: str
     client: str
+    format: str
+    link: str = "folder"
     letter: str = ""
+    is_backup: bool = False
+
+    @property
+    def extension(self) -> str:
+        """The extension of the firm's files."""
+        return _EXTENSIONS[self.format]
 
     @cached_property
     def funds(self) -> tuple[DemoFund, ...]:
@@ -58,15 +76,22 @@ class DemoFirm:
         )
 
 
-BROKER: Final = DemoFirm("約定デモ証券", _lei("9999DEMOBROKER0000"), "DEMOJPJT", "sp1", "broker")
-MANAGER_A: Final = DemoFirm("デモ投信エー", _lei("9999DEMOMANAGERA00"), "DEMAJPJT", "sp2", "manager-a", "A")
-MANAGER_B: Final = DemoFirm("デモ投信ビー", _lei("9999DEMOMANAGERB00"), "DEMBJPJT", "sp3", "manager-b", "B")
-MANAGER_C: Final = DemoFirm("デモ投信シー", _lei("9999DEMOMANAGERC00"), "DEMCJPJT", "sp3", "manager-c", "C")
-MANAGER_D: Final = DemoFirm("デモ投信ディー", _lei("9999DEMOMANAGERD00"), "DEMDJPJT", "sp2", "manager-d", "D")
-MANAGER_E: Final = DemoFirm("デモ投信イー", _lei("9999DEMOMANAGERE00"), "DEMEJPJT", "sp2", "manager-e", "E")
-MANAGER_F: Final = DemoFirm("デモ投信エフ", _lei("9999DEMOMANAGERF00"), "DEMFJPJT", "sp3", "manager-f", "F")
-MANAGER_G: Final = DemoFirm("デモ投信ジー", _lei("9999DEMOMANAGERG00"), "DEMGJPJT", "sp2", "manager-g", "G")
-MANAGER_H: Final = DemoFirm("デモ投信エイチ", _lei("9999DEMOMANAGERH00"), "DEMHJPJT", "sp2", "manager-h", "H")
+def _manager(letter: str, kana: str, sp: str, native: str, link: str = "folder") -> DemoFirm:
+    lei, client = _lei(f"9999DEMOMANAGER{letter}00"), f"manager-{letter.lower()}"
+    return DemoFirm(f"デモ投信{kana}", lei, f"DEM{letter}JPJT", sp, client, native, link, letter)
+
+
+BROKER: Final = DemoFirm(
+    "約定デモ証券", _lei("9999DEMOBROKER0000"), "DEMOJPJT", "sp1", "broker", "fix", "fix"
+)
+MANAGER_A: Final = _manager("A", "エー", "sp2", "delimited")
+MANAGER_B: Final = _manager("B", "ビー", "sp3", "iso20022")
+MANAGER_C: Final = _manager("C", "シー", "sp3", "fix", "fix")
+MANAGER_D: Final = _manager("D", "ディー", "sp2", "swift_mt")
+MANAGER_E: Final = _manager("E", "イー", "sp2", "fixed_width", "sftp_server")
+MANAGER_F: Final = _manager("F", "エフ", "sp3", "canonical", "mqtt")
+MANAGER_G: Final = _manager("G", "ジー", "sp2", "canonical", "http")
+MANAGER_H: Final = _manager("H", "エイチ", "sp2", "canonical", "amqp")
 """The asset manager that uses AMQP. It takes part in the failover drill, where RabbitMQ is installed."""
 MANAGERS: Final = (MANAGER_A, MANAGER_B, MANAGER_C)
 EXTRA_MANAGERS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
@@ -74,9 +99,10 @@ EXTRA_MANAGERS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
 ALL_EXTRA_MANAGERS: Final = (*EXTRA_MANAGERS, MANAGER_G)
 """The extra asset managers plus G, which uses the API, so that every kind of client is covered."""
 FIRMS: Final = (BROKER, *MANAGERS)
-TRUST_BANK: Final = DemoFirm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank")
+TRUST_BANK: Final = DemoFirm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank", "iso20022")
 THIRD_PARTIES: Final = (TRUST_BANK,)
 """Third parties that send nothing, and get drop copies of the agreed trades of the firm with their LEI."""
+BY_CLIENT: Final = {firm.client: firm for firm in (*FIRMS, *ALL_EXTRA_MANAGERS, MANAGER_H, TRUST_BANK)}
 BROKER_CODE: Final = "99901"  # the broker's code in asset manager A's CSV files
 
 SECURITIES: Final = (

@@ -4,26 +4,22 @@ import asyncio
 from pathlib import Path
 from typing import Final
 
-from adapters.link import Arrival, ClientUnreachableError, Delivery
+from adapters.link import Arrival
 from adapters.links.mqtt.link import MqttLink
 from adapters.links.mqtt.settings import MqttLinkSettings
 from node.pipeline.clients.links import NullRejectionHandler
-from node.trials.demo.clients import AWAY_SECONDS, RawAnswer
+from node.trials.demo.clients import AWAY_SECONDS, DemoLinkClient
 from node.trials.demo.market import DemoFirm
 from node.trials.demo.providers import DemoProvider
-from node.trials.demo.scenario import DemoPayload
 
 _STATUS: Final = (b"up", b"down")
 """The node's status messages, which arrive on the same topic as this client's answers."""
 
 
-class DemoMqttClient:
+class DemoMqttClient(DemoLinkClient):
     """A simulated firm on MQTT. It connects once the node has created its password."""
 
     def __init__(self, firm: DemoFirm, provider: DemoProvider, folder: Path) -> None:
-        self.firm = firm
-        self.answers: tuple[Path, ...] = (folder / "received.json",)
-        self._heard: dict[str, bytes] = {}
         self._is_served = False
         self._password = provider.data / "mqtt" / "broker" / f"{firm.client}.password"
         settings = MqttLinkSettings(
@@ -36,35 +32,20 @@ class DemoMqttClient:
             in_topic=f"{firm.client}/out",
             out_topic=f"{firm.client}/in",
         )
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._link = MqttLink({firm.client: settings}, folder / "session", NullRejectionHandler())
+        link = MqttLink({firm.client: settings}, folder / "session", NullRejectionHandler())
+        super().__init__(firm, link, folder / "received.json")
 
     async def run(self) -> None:
         """Serve until cancelled."""
         while not self._password.exists():  # noqa: ASYNC110 - another process creates the file
             await asyncio.sleep(AWAY_SECONDS)
-        await self._link.run(self._receive)
+        await super().run()
 
     def is_ready(self) -> bool:
         """Return whether the node has announced that it is up."""
         return self._is_served
 
-    async def send(self, sending: DemoPayload) -> None:
-        """Publish the message, retrying while the MQTT broker is down."""
-        while True:
-            try:
-                return await self._link.send(Delivery(sending.name, self.firm.client, "message", sending.raw))
-            except ClientUnreachableError:
-                await asyncio.sleep(AWAY_SECONDS)
-
-    def heard(self) -> list[RawAnswer]:
-        """Return all answers received so far, in order."""
-        return [RawAnswer(origin, raw) for origin, raw in self._heard.items()]
-
     async def _receive(self, arrival: Arrival) -> None:
         self._is_served = self._is_served or arrival.raw == _STATUS[0]
-        if arrival.raw in _STATUS or arrival.origin in self._heard:
-            return
-        self._heard[arrival.origin] = arrival.raw
-        with self.answers[0].open("ab") as file:
-            file.write(arrival.raw + b"\n")
+        if arrival.raw not in _STATUS:
+            self._record(arrival.origin, arrival.raw)

@@ -5,8 +5,8 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
@@ -37,23 +37,24 @@ class YakujoProgram:
     environment: Mapping[str, str]
     folder: Path | None = None
 
-    def run(self, *arguments: str) -> str:
-        """Run a `yakujo` command and return its output. Raises DemoError if it fails."""
-        done = subprocess.run(
-            [*self.command, *arguments],
+    async def run(self, *arguments: object, codes: Container[int] = (0,)) -> tuple[int, str]:
+        """Run a `yakujo` command; return its exit code and output. Raises DemoError for other `codes`."""
+        words = [str(argument) for argument in arguments]
+        process = await asyncio.create_subprocess_exec(
+            *(*self.command, *words),
             stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
             env=self.environment,
             cwd=self.folder,
-            check=False,
         )
-        if done.returncode:
-            last = (done.stderr or done.stdout).strip().rpartition("\n")[2]
-            raise DemoError(f"yakujo {' '.join(arguments)} ends with code {done.returncode}: {last}")
-        return done.stdout
+        output, errors = await process.communicate()
+        if (code := await process.wait()) not in codes:
+            reason = (errors or output).decode().strip()[-500:]
+            raise DemoError(f"`yakujo {' '.join(words)}` exited with code {code}: {reason}")
+        return code, output.decode()
 
-    def run_all(self, commands: Iterable[Sequence[str]]) -> None:
+    async def run_all(self, commands: Iterable[Sequence[object]]) -> None:
         """Run several `yakujo` commands in order. Raises DemoError if one fails.
 
         They share one process of the release's own Python, because start-up takes most of a command's time.
@@ -62,10 +63,10 @@ class YakujoProgram:
         interpreter = Path(executable).with_name("python")
         if more or not interpreter.exists():
             for command in commands:
-                self.run(*command)
+                await self.run(*command)
             return
-        given = [str(interpreter), "-P", "-c", _ONE_PROCESS, executable]
-        YakujoProgram(tuple(given), self.environment, self.folder).run(*(json.dumps(one) for one in commands))
+        python = replace(self, command=(str(interpreter), "-P", "-c", _ONE_PROCESS, executable))
+        await python.run(*(json.dumps(one, default=str) for one in commands))
 
     async def start(self, folder: Path, log: Path, more: Mapping[str, str]) -> asyncio.subprocess.Process:
         """Start a node's daemon in its own session, so that only the caller receives Ctrl-C."""
@@ -94,7 +95,7 @@ def find_program(folder: Path) -> YakujoProgram:
     places = [folder, *(folder / place for place in PLACES)]
     found = next((place.absolute() for place in places if place.is_file()), None)
     if found is None:
-        raise DemoError(f"no program in {folder}: name the folder that has {' or '.join(PLACES)} in it")
+        raise DemoError(f"yakujo is not in {folder}: name the folder that contains {' or '.join(PLACES)}")
     ours = ("PYTHON", "VIRTUAL_ENV", "YAKUJO_")
     environment = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
     return YakujoProgram((str(found),), environment, found.parent)

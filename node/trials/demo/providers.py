@@ -7,19 +7,24 @@ process id.
 """
 
 import asyncio
+import json
 import os
 import signal
-from contextlib import suppress
+import tomllib
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import psutil
 
 from adapters.orphaned_process import stop_orphan
+from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
+from node.consortium.setup.settings import NodeSettings, load_settings
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import DemoFirm
-from node.trials.demo.program import current_program
+from node.trials.demo.program import YakujoProgram, current_program
 
 END_SECONDS: Final = 30.0
 
@@ -29,9 +34,9 @@ class ProviderProcess(StrEnum):
 
     DAEMON = "daemon"
     LEDGER = "nats-server"
-    FIX = "FIX child"
-    JUDGE = "judge"
-    READER = "reader"
+    FIX = "FIX engine"
+    JUDGE = "match worker"
+    READER = "parse worker"
 
 
 _CHILDREN: Final = {
@@ -42,34 +47,42 @@ _CHILDREN: Final = {
 """The module that each kind of child process of the daemon runs."""
 
 
+@dataclass(eq=False)
 class DemoProvider:
     """One service provider of the demo or a drill: its folder, ports and daemon process.
 
-    fix_port, mqtt_port, api_port: for its clients. page_port: for their users. staff: firms by user name.
+    fix_port, mqtt_port, api_port: for its clients. page_port: for users. ledger_port: the first of three.
     sftp_port: 0 unless a client uses SFTP. environment: extra variables for its daemon. program: the release
     that it runs.
     """
 
-    def __init__(
-        self,
-        sp: str,
-        folder: Path,
-        fix_port: int,
-        mqtt_port: int = 0,
-        api_port: int = 0,
-        page_port: int = 0,
-    ) -> None:
-        self.sp = sp
-        self.folder = folder
-        self.fix_port = fix_port
-        self.mqtt_port = mqtt_port
-        self.api_port = api_port
-        self.page_port = page_port
-        self.sftp_port = 0
-        self.staff: dict[str, DemoFirm] = {}
-        self.environment: dict[str, str] = {}
-        self.program = current_program()
-        self._process: asyncio.subprocess.Process | None = None
+    sp: str
+    folder: Path
+    fix_port: int
+    mqtt_port: int = 0
+    api_port: int = 0
+    page_port: int = 0
+    ledger_port: int = 0
+    sftp_port: int = 0
+    environment: dict[str, str] = field(default_factory=dict[str, str])
+    program: YakujoProgram = field(default_factory=current_program, repr=False)
+    _process: asyncio.subprocess.Process | None = None
+
+    @property
+    def settings(self) -> NodeSettings:
+        """The node's settings, as its files have them now."""
+        return load_settings(self.folder / NODE_FILE)
+
+    @contextmanager
+    def editing(self, file: str | Path = NODE_FILE) -> Iterator[dict[str, Any]]:
+        """Yield the tables of one of the node's TOML files, and write them back afterwards."""
+        tables = tomllib.loads((self.folder / file).read_text(encoding="utf-8"))
+        yield tables
+        write_toml_data(self.folder / file, tables)
+
+    def write_client(self, settings: Mapping[str, Any]) -> None:
+        """Write a client's settings file."""
+        write_toml_data(self.folder / "clients" / f"{settings['name']}.toml", settings)
 
     @property
     def data(self) -> Path:
@@ -85,6 +98,19 @@ class DemoProvider:
     def log(self) -> Path:
         """The path of the daemon's log file."""
         return self.folder / "yakujo.log"
+
+    def read_log(self, offset: int = 0) -> Iterator[dict[str, Any]]:
+        """Yield the events in the log from a byte offset on; a line of plain text becomes a `reason`."""
+        for line in self.log.read_bytes()[offset:].strip().splitlines():
+            try:
+                yield dict(json.loads(line))
+            except (ValueError, TypeError):
+                yield {"reason": line.decode(errors="replace")}
+
+    def read_exit_reason(self) -> str:
+        """Return why the daemon exited, from the last line of its log."""
+        *_, last = {"reason": "its log is empty"}, *self.read_log()
+        return str(last.get("reason", last))
 
     def client_folder(self, client: str, box: str) -> Path:
         """Return a file client's "in", "out", "error" or "archive" folder."""
@@ -115,8 +141,8 @@ class DemoProvider:
     def check(self) -> None:
         """Raise DemoError if the daemon has exited by itself."""
         if (code := self.code) is not None:
-            last = self.log.read_text(errors="replace").strip().rpartition("\n")[2]
-            raise DemoError(f"the daemon of {self.sp} ended with code {code}: {last[:500]} (see {self.log})")
+            reason = self.read_exit_reason()[:500]
+            raise DemoError(f"the daemon of {self.sp} exited with code {code}: {reason} (see {self.log})")
 
     async def kill(self, part: ProviderProcess) -> None:
         """kill -9 one process of this provider; a daemon stays dead until `start`."""
@@ -127,8 +153,10 @@ class DemoProvider:
 
     def signal(self, part: ProviderProcess, number: signal.Signals) -> None:
         """Send a signal to one process of this provider. Raises DemoError where there is none."""
+        if (pid := self.find_pid(part)) is None:
+            raise DemoError(f"{self.sp} has no running {part}")
         with suppress(ProcessLookupError):
-            os.kill(self._pid_of(part), number)
+            os.kill(pid, number)
 
     async def end(self) -> None:
         """Stop the daemon and its children, and any nats-server orphaned by a killed daemon."""
@@ -146,16 +174,7 @@ class DemoProvider:
         for folder in (self.data / "nats", self.data / "mqtt" / "broker"):
             await stop_orphan(folder / "nats.pid", str(folder / "nats.conf"), END_SECONDS)
 
-    def has_process(self, part: ProviderProcess) -> bool:
-        """Return whether the provider currently has a process of this kind."""
-        return self._find_pid(part) is not None
-
-    def _pid_of(self, part: ProviderProcess) -> int:
-        if (pid := self._find_pid(part)) is None:
-            raise DemoError(f"{self.sp} has no {part} at present")
-        return pid
-
-    def _find_pid(self, part: ProviderProcess) -> int | None:
+    def find_pid(self, part: ProviderProcess) -> int | None:
         """Find a process by its command line, since a pid file may name an unrelated process by now."""
         daemon = self._process.pid if self._process is not None else None
         if part is ProviderProcess.DAEMON and daemon is not None:

@@ -1,6 +1,5 @@
 """Play the demo's earlier days through the running nodes, moving their clock from step to step."""
 
-import asyncio
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Final
@@ -8,14 +7,11 @@ from typing import Final
 from node.trials.demo.colleagues import correct_on_page
 from node.trials.demo.custodian_reports import DemoCustodians
 from node.trials.demo.earlier_days import EarlierDays, PageCorrection, TimedStep
-from node.trials.demo.errors import DemoError
-from node.trials.demo.ledger_view import entries_applied, is_idle
 from node.trials.demo.market import BROKER
 from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import ExpectedAnswers
 from node.trials.replay_clock import ReplayClock
 
-LOOK_SECONDS: Final = 0.05
 PATIENCE_SECONDS: Final = 120.0
 
 
@@ -38,25 +34,16 @@ async def play_earlier_days(demo: Demo, days: EarlierDays, clock: ReplayClock) -
 async def _play_step(demo: Demo, step: TimedStep) -> None:
     for message in step.messages:
         await demo.clients[message.client].send(message.sending())
-
-    def are_all_answered() -> bool:
-        demo.collect_answers()
-        return all((one.client, one.reference) in demo.verdict.heard for one in step.messages)
-
-    await _wait_until(demo, are_all_answered)
+    sent = {(one.client, one.reference) for one in step.messages}
+    await _wait_until(demo, lambda: sent <= demo.verdict.heard.keys())
 
 
 async def _play_correction(demo: Demo, correction: PageCorrection) -> None:
     """Correct a trade on the page. The node gives the correction a reference, which must end up matched."""
     before, allocation = set(demo.verdict.heard), correction.block.expected[-1]
     await correct_on_page(demo.providers[BROKER.sp], correction)
-
-    def is_answered() -> bool:
-        demo.collect_answers()
-        answers = demo.verdict.heard[allocation.client, allocation.reference]
-        return any(one.status == allocation.final for one in answers)
-
-    await _wait_until(demo, is_answered)
+    answers = demo.verdict.heard[allocation.client, allocation.reference]
+    await _wait_until(demo, lambda: any(one.status == allocation.final for one in answers))
     demo.collect_answers()
     for client, reference in demo.verdict.heard.keys() - before - demo.verdict.expected.keys():
         if client == BROKER.client:
@@ -65,10 +52,5 @@ async def _play_correction(demo: Demo, correction: PageCorrection) -> None:
 
 async def _wait_until(demo: Demo, is_done: Callable[[], bool]) -> None:
     """Wait until a condition holds, and all nodes are idle at the same ledger entry."""
-    providers = demo.providers.values()
-    for _ in range(int(PATIENCE_SECONDS / LOOK_SECONDS)):
-        if is_done() and all(map(is_idle, providers)) and len(set(map(entries_applied, providers))) == 1:
-            return
-        demo.check()
-        await asyncio.sleep(LOOK_SECONDS)
-    raise DemoError(f"the earlier days have made no progress for {PATIENCE_SECONDS:.0f} seconds")
+    what = "a step of the earlier days is processed"
+    await demo.wait_for_answers(lambda: is_done() and demo.is_at_rest(), what, PATIENCE_SECONDS)

@@ -22,16 +22,7 @@ from node.trials.demo.custodians import (
 from node.trials.demo.dates import TradeDates
 from node.trials.demo.figures import BLOCK
 from node.trials.demo.ledger_view import read_node_head
-from node.trials.demo.market import (
-    BROKER,
-    EXTRA_MANAGERS,
-    FIRMS,
-    MANAGER_A,
-    MANAGER_C,
-    MANAGERS,
-    THIRD_PARTIES,
-    DemoFirm,
-)
+from node.trials.demo.market import BROKER, EXTRA_MANAGERS, MANAGER_A, MANAGER_C, MANAGERS, DemoFirm
 from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import ScenarioBlock
 from node.trials.demo.secrecy import foreign_words, search_files
@@ -48,13 +39,13 @@ FORMATS = {
 }
 
 
-class DemoReportPart(BaseModel):
-    """Base class of the immutable models in the demo's report."""
+class ReportPart(BaseModel):
+    """Base class of the immutable models in the reports of the demo and the drills."""
 
     model_config = ConfigDict(frozen=True)
 
 
-class StoryCount(DemoReportPart):
+class StoryCount(ReportPart):
     """The number of demo blocks with one story, such as "matched". as_expected: those answered right."""
 
     story: str
@@ -63,7 +54,7 @@ class StoryCount(DemoReportPart):
     details: dict[str, int]
 
 
-class FieldCount(DemoReportPart):
+class FieldCount(ReportPart):
     """How often one field mismatched in the demo, in blocks and funds, with one reported example."""
 
     field: str
@@ -71,7 +62,7 @@ class FieldCount(DemoReportPart):
     example: str
 
 
-class DemoRejection(DemoReportPart):
+class DemoRejection(ReportPart):
     """A rejection of a demo message, as reported to the client that sent it."""
 
     client: str
@@ -80,7 +71,7 @@ class DemoRejection(DemoReportPart):
     problems: tuple[str, ...]
 
 
-class ClientCount(DemoReportPart):
+class ClientCount(ReportPart):
     """A demo client's answers counted by status. where: their paths. example: one, on one line."""
 
     client: str
@@ -93,7 +84,7 @@ class ClientCount(DemoReportPart):
     example: str
 
 
-class NodeHead(DemoReportPart):
+class NodeHead(ReportPart):
     """How far a demo node has applied the ledger. chain: a digest of all entries."""
 
     provider: str
@@ -102,7 +93,7 @@ class NodeHead(DemoReportPart):
     chain: str
 
 
-class PlaintextSearch(DemoReportPart):
+class PlaintextSearch(ReportPart):
     """The result of searching a provider's disk for plaintext of relationships it is not party to.
 
     words: how many were sought. found: in this node's files. found_at_party: at a node that may read them.
@@ -116,7 +107,7 @@ class PlaintextSearch(DemoReportPart):
     found_at_party: int
 
 
-class DemoDurations(DemoReportPart):
+class DemoDurations(ReportPart):
     """The seconds that the demo spent starting, playing the scenario and checking the results."""
 
     start: float
@@ -124,7 +115,7 @@ class DemoDurations(DemoReportPart):
     check: float
 
 
-class DemoReport(DemoReportPart):
+class DemoReport(ReportPart):
     """The full report of a demo run. as_expected: nothing deviates from the scenario.
 
     duplicates_refused: messages sent twice and counted once. instructions: received by custodians.
@@ -159,7 +150,7 @@ def build_report(
 ) -> DemoReport:
     """Build the report of a demo that has become idle and is still running."""
     told = Counter(chain.from_iterable(_instructed(demo)))
-    due = count_expected_instructions(demo.scenario.all_blocks, INSTRUCTING)
+    due = count_expected_instructions(demo.scenario.all_blocks)
     deviations = [*demo.deviations(), *check_instructions(due, told), *_check_instruments(demo)]
     secrecy = tuple(_secrecy(demo))
     refused = tuple(_refusals(demo))
@@ -178,7 +169,7 @@ def build_report(
         stories=tuple(_stories(demo)),
         mismatched=tuple(_fields(demo)),
         refused=refused,
-        clients=tuple(_client(demo, firm, kept) for firm in (*FIRMS, *EXTRA_MANAGERS, *THIRD_PARTIES)),
+        clients=tuple(_client(demo, firm, kept) for firm in demo.firms),
         heads=tuple(_head(demo, sp) for sp in demo.providers),
         secrecy=secrecy,
         deviations=tuple(deviations),
@@ -218,7 +209,7 @@ def _fields(demo: Demo) -> Iterator[FieldCount]:
         if answer.status == MISMATCHED and client != BROKER.client and answer.reference not in earlier:
             for (scope, name), (ours, theirs) in answer.differences.items():
                 told.setdefault(name, set()).add((answer.reference, scope))
-                text = f"{answer.reference} {scope or 'block'}: broker {ours}, investor {theirs}"
+                text = f"{answer.reference} {scope or 'block'}: broker {ours}, asset manager {theirs}"
                 if name not in examples or scope != BLOCK:
                     examples[name] = text
     for name, places in sorted(told.items(), key=lambda item: (-len(item[1]), item[0])):

@@ -2,16 +2,20 @@
 
 async with Demo(scenario, folder) as demo:
     await demo.play()
-    await demo.settle()
+    await demo.wait_until_idle()
     demo.deviations()
 """
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator
+import sqlite3
+import time
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import suppress
+from itertools import islice
 from pathlib import Path
-from types import TracebackType
-from typing import Final, Self
+from typing import Any, Final, Self
 
+from node.core.store.store import StoreError
 from node.trials.demo import csv_messages, fix_messages
 from node.trials.demo.answer_checker import AnswerChecker
 from node.trials.demo.answers import decode_fix
@@ -26,25 +30,16 @@ from node.trials.demo.ledger_view import (
     entries_applied,
     is_idle,
 )
-from node.trials.demo.market import (
-    BROKER,
-    FIRMS,
-    MANAGER_A,
-    MANAGER_C,
-    MANAGER_D,
-    MANAGER_E,
-    MANAGER_F,
-    MANAGER_G,
-    DemoFirm,
-)
+from node.trials.demo.market import BROKER, FIRMS, MANAGER_A, MANAGER_C, MANAGER_D, DemoFirm
 from node.trials.demo.mqtt_client import DemoMqttClient
 from node.trials.demo.mt_messages import build_affirmations
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider
-from node.trials.demo.scenario import DemoPayload, Scenario, ScenarioBlock
+from node.trials.demo.scenario import Scenario, ScenarioBlock
 from node.trials.demo.sftp_client import DemoSftpClient
 
 READY_SECONDS_MAX: Final = 120.0
+PATIENCE_SECONDS: Final = 90.0
 STALL_SECONDS_MAX: Final = 45.0
 LOOK_SECONDS: Final = 0.25
 BLOCKS_PER_FILE: Final = 5
@@ -55,10 +50,11 @@ class Demo:
 
     providers, clients: by name. verdict: checks the answers. sent, answers: counts so far. outstanding:
     references that still await answers. prepared: creates the providers in a folder. listeners, guests: extra
-    third parties and asset managers to serve.
+    third parties and asset managers to serve. The providers may be altered until the context is entered.
     """
 
     fix_client: type[DemoFixClient] = DemoFixClient
+    poll_seconds = 0.05
 
     def __init__(
         self,
@@ -70,11 +66,10 @@ class Demo:
     ) -> None:
         self.scenario = scenario
         self.folder = folder
-        self._prepared = prepared
-        self._firms = (*FIRMS, *guests, *listeners)
+        self.firms = (*FIRMS, *guests, *listeners)
         self._listeners = listeners
         self.verdict = AnswerChecker({**scenario.expected, **list_expected_copies(scenario, listeners)})
-        self.providers: dict[str, DemoProvider] = {}
+        self.providers = {provider.sp: provider for provider in prepared(folder)}
         self.clients: dict[str, DemoClient] = {}
         self.sent = 0
         self.trades = len(scenario.blocks)
@@ -93,10 +88,45 @@ class Demo:
             raise
         return self
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    async def __aexit__(self, *_: object) -> None:
         await self._stop()
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
+        """Run a task until the demo stops. `check` raises its error."""
+        self._tasks.append(asyncio.create_task(work, name=name))
+
+    async def wait_for(
+        self, condition: Callable[[], object], what: str, seconds: float = PATIENCE_SECONDS
+    ) -> None:
+        """Wait until `condition` holds. Raises DemoError, naming `what`, after `seconds`.
+
+        A store that is unreadable at the moment counts as the condition not holding yet.
+        """
+        deadline = time.monotonic() + seconds
+        while True:
+            self.check()
+            with suppress(StoreError, sqlite3.Error, OSError):
+                if condition():
+                    return
+            if time.monotonic() > deadline:
+                raise DemoError(f"timed out after {seconds:.0f} s of waiting until {what}")
+            await asyncio.sleep(self.poll_seconds)
+
+    async def wait_for_answers(
+        self, condition: Callable[[], object], what: str, seconds: float = PATIENCE_SECONDS
+    ) -> None:
+        """Collect the clients' answers until `condition` holds. Raises DemoError as `wait_for` does."""
+
+        def holds() -> object:
+            self.collect_answers()
+            return condition()
+
+        await self.wait_for(holds, what, seconds)
+
+    def is_at_rest(self) -> bool:
+        """Return whether all nodes are idle at the same ledger entry."""
+        providers = self.providers.values()
+        return all(map(is_idle, providers)) and len(set(map(entries_applied, providers))) == 1
 
     async def play(self) -> None:
         """Have all clients send their messages of the scenario concurrently, each client in order."""
@@ -154,9 +184,10 @@ class Demo:
         self.collect_answers()
         providers = tuple(self.providers.values())
         found = [
-            f"{' '.join(key)}: {text}" for key, texts in self.verdict.deviations().items() for text in texts
+            *self.verdict.describe_deviations(),
+            *check_ledger_roots(providers),
+            *check_outcomes(providers),
         ]
-        found += [*self.verdict.unsound, *check_ledger_roots(providers), *check_outcomes(providers)]
         for listener in self._listeners:
             found += check_drop_copies(self.scenario, listener, self.clients[listener.client].heard())
         return [*found, *self._delivery_deviations(), *self.other_deviations]
@@ -166,18 +197,13 @@ class Demo:
             yield from check_deliveries(self.providers[client.firm.sp], client)
 
     async def _start(self) -> None:
-        self.providers = {p.sp: p for p in await asyncio.to_thread(self._prepared, self.folder)}
         for provider in self.providers.values():
             await provider.start()
-        self.clients = {firm.client: self._client(firm) for firm in self._firms}
-        self._tasks = [asyncio.create_task(client.run(), name=name) for name, client in self.clients.items()]
-        loop = asyncio.get_running_loop()
-        deadline = loop.time() + READY_SECONDS_MAX
-        while waiting := [name for name, client in self.clients.items() if not client.is_ready()]:
-            self.check()
-            if loop.time() > deadline:
-                raise DemoError(f"not served after {READY_SECONDS_MAX:.0f} seconds: {', '.join(waiting)}")
-            await asyncio.sleep(LOOK_SECONDS)
+        self.clients = {firm.client: self._client(firm) for firm in self.firms}
+        for name, client in self.clients.items():
+            self.spawn(client.run(), name)
+        for name, client in self.clients.items():
+            await self.wait_for(client.is_ready, f"{name} is connected", READY_SECONDS_MAX)
 
     async def _stop(self) -> None:
         """Stop everything that was started, the clients first."""
@@ -191,16 +217,16 @@ class Demo:
         return self.providers[firm.sp]
 
     def _client(self, firm: DemoFirm) -> DemoClient:
-        provider = self._provider_of(firm)
-        if firm in (BROKER, MANAGER_C):
+        provider, folder = self._provider_of(firm), self.folder / "clients" / firm.client
+        if firm.link == "fix":
             replies = self._affirmations if firm is MANAGER_C else lambda _: ()
-            return self.fix_client(firm, provider, self.folder / "clients" / firm.client, replies)
-        if firm is MANAGER_G:
-            return DemoApiClient(firm, provider, self.folder / "clients" / firm.client)
-        if firm is MANAGER_F:
-            return DemoMqttClient(firm, provider, self.folder / "clients" / firm.client)
-        if firm is MANAGER_E and provider.sftp_port:
-            return DemoSftpClient(firm, provider, self.folder / "clients" / firm.client)
+            return self.fix_client(firm, provider, folder, replies)
+        if firm.link == "http":
+            return DemoApiClient(firm, provider, folder)
+        if firm.link == "mqtt":
+            return DemoMqttClient(firm, provider, folder)
+        if firm.link == "sftp_server" and provider.sftp_port:
+            return DemoSftpClient(firm, provider, folder)
         return DemoFolderClient(firm, provider, build_affirmations if firm is MANAGER_D else lambda _: ())
 
     def _affirmations(self, raw: bytes) -> Iterator[bytes]:
@@ -212,27 +238,22 @@ class Demo:
             yield fix_messages.encode_message(fix_messages.AFFIRMATION, said)
 
     async def _send(self, client: DemoClient) -> None:
-        for some in _in_lots(self._sendings(client)):
+        sendings = self.scenario.sendings(client.firm.client)
+        if client.firm is MANAGER_A:
+            sendings = csv_messages.merge_files(sendings, BLOCKS_PER_FILE)
+        while some := list(islice(sendings, AT_ONCE_MAX)):
             async with asyncio.TaskGroup() as group:  # sent in the order in which they are started
                 for sending in some:
                     group.create_task(client.send(sending))
             self.sent += len(some)
 
-    def _sendings(self, client: DemoClient) -> Iterator[DemoPayload]:
-        sendings = self.scenario.sendings(client.firm.client)
-        return csv_messages.merge_files(sendings, BLOCKS_PER_FILE) if client.firm is MANAGER_A else sendings
-
     def _is_settled(self) -> bool:
         self._look()
-        is_quiet_everywhere = not self.outstanding and all(map(is_idle, self.providers.values()))
-        return is_quiet_everywhere and self._is_level() and not any(self._delivery_deviations())
+        return not self.outstanding and self.is_at_rest() and not any(self._delivery_deviations())
 
     def _look(self) -> None:
         self.collect_answers()
         self.outstanding = self.verdict.count_outstanding()
-
-    def _is_level(self) -> bool:
-        return len({entries_applied(provider) for provider in self.providers.values()}) == 1
 
     def check(self) -> None:
         """Raise if a daemon or a client has stopped by itself."""
@@ -244,14 +265,3 @@ class Demo:
         for task in self._tasks:
             if task.done() and not task.cancelled() and (error := task.exception()) is not None:
                 raise error
-
-
-def _in_lots(sendings: Iterable[DemoPayload]) -> Iterator[list[DemoPayload]]:
-    lot: list[DemoPayload] = []
-    for sending in sendings:
-        lot.append(sending)
-        if len(lot) == AT_ONCE_MAX:
-            yield lot
-            lot = []
-    if lot:
-        yield lot

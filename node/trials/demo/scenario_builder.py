@@ -1,8 +1,8 @@
 """Generation of the demo's scenario: every kind of problem in every format, among many matching trades."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import count
+from itertools import chain, count
 from random import Random
 from typing import Final
 
@@ -43,6 +43,7 @@ AGREEING: Final[dict[str, Story]] = {
     "by the rules": StoryBuilder.calculated,
 }
 """The ways for a block to match. Manager C uses all three; manager D also uses the second."""
+_SIDES: Final = {"by the broker": True, "by the investor": False}  # the names are keys in the JSON report
 BlockPlan = tuple[str, str, DemoFirm, Story]
 """The plan of one block: story name, detail, asset manager, and the function that scripts it."""
 
@@ -54,7 +55,9 @@ def build_scenario(
     random = Random(seed)  # noqa: S311 - reproducible test data
     book = DemoTradeGenerator(random, dates)
     acts = _acts(blocks, random, (*MANAGERS, *guests))
-    return Scenario(tuple(_block(number, act, book, random) for number, act in enumerate(acts, start=1)))
+    return Scenario(
+        tuple(_block(number, act, book, random.choice(WAYS)) for number, act in enumerate(acts, start=1))
+    )
 
 
 def generate_blocks(seed: int, guests: tuple[DemoFirm, ...] = ()) -> Iterator[ScenarioBlock]:
@@ -63,20 +66,62 @@ def generate_blocks(seed: int, guests: tuple[DemoFirm, ...] = ()) -> Iterator[Sc
     book, numbers = DemoTradeGenerator(random), count(1)
     while True:
         for act in _acts(BLOCKS_PER_ROUND, random, (*MANAGERS, *guests)):
-            yield _block(next(numbers), act, book, random)
+            yield _block(next(numbers), act, book, random.choice(WAYS))
 
 
-def _block(number: int, act: BlockPlan, book: DemoTradeGenerator, random: Random) -> ScenarioBlock:
+def script_trades(
+    plans: Iterable[BlockPlan], seed: int, ways: Sequence[BrokerReporting] = (BrokerReporting.REPORT,)
+) -> Scenario:
+    """Build a drill's scenario of these trades, in order. ways: the broker's styles to draw from."""
+    random = Random(seed)  # noqa: S311 - reproducible test data
+    book = DemoTradeGenerator(random)
+    return Scenario(
+        tuple(_block(n, plan, book, random.choice(ways)) for n, plan in enumerate(plans, start=1))
+    )
+
+
+def plan_matches(manager: DemoFirm, trades: int) -> list[BlockPlan]:
+    """Plan trades of an asset manager that match."""
+    return [("matched", "central", manager, StoryBuilder.matched)] * trades
+
+
+def plan_mismatch(manager: DemoFirm, detail: str) -> BlockPlan:
+    """Plan a trade whose two sides differ in `detail`, such as "price"."""
+    return "mismatched", detail, manager, partial(StoryBuilder.script_mismatch, detail=detail)
+
+
+def plan_changes(manager: DemoFirm) -> Iterator[BlockPlan]:
+    """Plan a cancellation and a replacement by each side."""
+    for who, by_broker in _SIDES.items():
+        if by_broker or manager is not MANAGER_B:  # its setr.029 would have to wait for its setr.027
+            yield "cancelled", who, manager, partial(StoryBuilder.cancelled, by_broker=by_broker)
+            yield "replaced", who, manager, partial(StoryBuilder.script_replacement, by_broker=by_broker)
+
+
+def plan_mixed_trades(rounds: int) -> list[BlockPlan]:
+    """Plan matched, mismatched, cancelled and replaced trades for each asset manager, `rounds` times."""
+    plans: list[BlockPlan] = []
+    for manager in MANAGERS:
+        plans += [*plan_matches(manager, 3), plan_mismatch(manager, "price"), *plan_changes(manager)]
+    return plans * rounds
+
+
+def _block(number: int, act: BlockPlan, book: DemoTradeGenerator, way: BrokerReporting) -> ScenarioBlock:
     story, detail, manager, tell = act
     block = ScenarioBlock(number, manager.client, story, detail)
-    teller = StoryBuilder(book, block, manager, random.choice(WAYS))
+    teller = StoryBuilder(book, block, manager, way)
     tell(teller)
     block.agreed = teller.agreed
     return block
 
 
 def _acts(blocks: int, random: Random, managers: tuple[DemoFirm, ...]) -> list[BlockPlan]:
-    troubles = [*_mismatches(), *_repetitions(), *_changes(), *_rejections()]
+    troubles = [
+        *_mismatches(),
+        *_repetitions(),
+        *chain.from_iterable(map(plan_changes, MANAGERS)),
+        *_rejections(),
+    ]
     random.shuffle(troubles)
     acts = troubles[: blocks // TROUBLES_SHARE_MAX]
     while len(acts) < blocks:
@@ -91,41 +136,16 @@ def _acts(blocks: int, random: Random, managers: tuple[DemoFirm, ...]) -> list[B
 def _mismatches() -> Iterator[BlockPlan]:
     for manager in MANAGERS:
         for detail in MISMATCHES:
-            yield "mismatched", detail, manager, partial(StoryBuilder.script_mismatch, detail=detail)
+            yield plan_mismatch(manager, detail)
     yield "mismatched", "affirmation", MANAGER_C, StoryBuilder.script_disaffirmation
 
 
 def _repetitions() -> Iterator[BlockPlan]:
     for manager in MANAGERS:
-        for by_broker in (True, False):
-            who = _who(by_broker=by_broker)
-            yield (
-                "duplicate",
-                f"by {who}",
-                manager,
-                partial(StoryBuilder.script_duplicate, by_broker=by_broker),
-            )
-            again = f"reference used twice by {who}"
-            yield (
-                "refused",
-                again,
-                manager,
-                partial(StoryBuilder.script_reused_reference, by_broker=by_broker),
-            )
-
-
-def _changes() -> Iterator[BlockPlan]:
-    for manager in MANAGERS:
-        # The ISO 20022 investor never cancels here: its setr.029 would have to wait for its setr.027.
-        for by_broker in (True, False) if manager is not MANAGER_B else (True,):
-            who = _who(by_broker=by_broker)
-            yield "cancelled", f"by {who}", manager, partial(StoryBuilder.cancelled, by_broker=by_broker)
-            yield (
-                "replaced",
-                f"by {who}",
-                manager,
-                partial(StoryBuilder.script_replacement, by_broker=by_broker),
-            )
+        for who, by_broker in _SIDES.items():
+            yield "duplicate", who, manager, partial(StoryBuilder.script_duplicate, by_broker=by_broker)
+            reuse = partial(StoryBuilder.script_reused_reference, by_broker=by_broker)
+            yield "refused", f"reference used twice {who}", manager, reuse
 
 
 def _rejections() -> Iterator[BlockPlan]:
@@ -134,18 +154,16 @@ def _rejections() -> Iterator[BlockPlan]:
     for number, fault in enumerate(FIX_FAULTS):
         for by_broker, manager in ((True, MANAGERS[number % len(MANAGERS)]), (False, MANAGER_C)):
             tell = partial(
-                StoryBuilder.script_fix_rejection, fault=fault, by_broker=by_broker, mended=number % 2 == 0
+                StoryBuilder.script_rejection, fault=fault, by_broker=by_broker, mended=number % 2 == 0
             )
             yield "refused", fault.detail, manager, tell
     for number, csv_fault in enumerate(CSV_FAULTS):
-        tell = partial(StoryBuilder.script_csv_rejection, fault=csv_fault, mended=number % 2 == 0)
+        tell = partial(
+            StoryBuilder.script_rejection, fault=csv_fault, by_broker=False, mended=number % 2 == 0
+        )
         yield "refused", csv_fault.detail, MANAGER_A, tell
     for number, iso_fault in enumerate(ISO_FAULTS):
         tell = partial(StoryBuilder.script_iso_rejection, fault=iso_fault, mended=number % 2 == 0)
         yield "refused", iso_fault.detail, MANAGER_B, tell
     for manager, detail, raw, names in UNREADABLE:
         yield "refused", detail, manager, partial(StoryBuilder.script_unreadable_file, raw=raw, names=names)
-
-
-def _who(*, by_broker: bool) -> str:
-    return "the broker" if by_broker else "the investor"

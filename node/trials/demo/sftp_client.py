@@ -1,10 +1,11 @@
 """The simulated system of the demo's firm that uploads its files to its provider by SFTP."""
 
 import asyncio
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from node.trials.demo.clients import LOOK_SECONDS, RawAnswer
+from node.trials.demo.clients import LOOK_SECONDS, DemoClient, RawAnswer
 from node.trials.demo.market import DemoFirm
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import DemoPayload
@@ -16,15 +17,14 @@ _ANSWER_FOLDERS: Final = ("out", "error")
 _SILENCE_SECONDS: Final = 10  # a login gets this long; a session ends after three unanswered keepalives
 
 
-class DemoSftpClient:
+class DemoSftpClient(DemoClient):
     """A simulated firm that logs in with its key, uploads files, and moves its answers into `folder`."""
 
     def __init__(self, firm: DemoFirm, provider: DemoProvider, folder: Path) -> None:
-        self.firm = firm
-        self.answers = tuple(folder / name for name in _ANSWER_FOLDERS)
+        super().__init__(firm, *(folder / name for name in _ANSWER_FOLDERS))
         self._provider = provider
         self._session: SFTPClient | None = None
-        self._heard: list[RawAnswer] = []
+        self._downloaded: list[RawAnswer] = []
         for local in self.answers:
             local.mkdir(mode=0o700, parents=True, exist_ok=True)
 
@@ -68,7 +68,7 @@ class DemoSftpClient:
             async with session.open(f"{local.name}/{name}", "rb") as file:
                 raw: bytes = await file.read()
             (local / name).write_bytes(raw)
-            self._heard.append(RawAnswer(name, raw))
+            self._downloaded.append(RawAnswer(name, raw))
             await session.remove(f"{local.name}/{name}")
 
     def is_ready(self) -> bool:
@@ -76,12 +76,18 @@ class DemoSftpClient:
         return self._session is not None
 
     async def send(self, sending: DemoPayload) -> None:
-        """Upload the file under its final name, as most programs do."""
-        while self._session is None:  # noqa: ASYNC110 - `run` logs in again
+        """Upload the file under its final name, again until the server has acknowledged its close."""
+        import asyncssh  # noqa: PLC0415 - as in `run`
+
+        while True:
+            with suppress(OSError, asyncssh.Error):
+                if (session := self._session) is not None:
+                    async with session.open(f"in/{sending.name}", "wb") as file:
+                        await file.write(sending.raw)
+                    await session.stat("in")  # asyncssh skips the close on a lost connection, silently
+                    return
             await asyncio.sleep(LOOK_SECONDS)
-        async with self._session.open(f"in/{sending.name}", "wb") as file:
-            await file.write(sending.raw)
 
     def heard(self) -> list[RawAnswer]:
         """Return all answer files downloaded so far, oldest first."""
-        return list(self._heard)
+        return list(self._downloaded)

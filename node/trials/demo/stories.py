@@ -4,11 +4,11 @@ from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace
 from decimal import Decimal
-from typing import Final
+from typing import Any, Final
 
 from canonical.message import part_reference
 from node.trials.demo import fix_messages, native_messages
-from node.trials.demo.faults import CsvFault, FixFault, IsoFault
+from node.trials.demo.faults import BytesChange, Fault
 from node.trials.demo.figures import (
     DemoFigures,
     Differences,
@@ -20,7 +20,7 @@ from node.trials.demo.figures import (
 from node.trials.demo.market import MANAGER_A, MANAGER_C, MANAGER_D, DemoFirm
 from node.trials.demo.native_messages import BrokerReporting, DemoMessage
 from node.trials.demo.random_trades import DemoTradeGenerator
-from node.trials.demo.scenario import UNKNOWN, ExpectedAnswers, ScenarioBlock
+from node.trials.demo.scenario import UNKNOWN, DemoPayload, ExpectedAnswers, ScenarioBlock
 
 MISMATCHES: Final[dict[str, Callable[[DemoFigures], DemoFigures]]] = {
     "quantity": lambda figures: with_quantity(figures, 100),
@@ -62,9 +62,7 @@ class StoryBuilder:
     def calculated(self) -> None:
         """Script a trade in which manager C only allocates, and accepts the amounts of the agreed rules."""
         self._broker(self._figures, "matched")
-        split = native_messages.build_investor_message(
-            self._reference("I"), self._manager, self._figures, own_figures=False
-        )
+        split = self._investor_message(self._figures, own_figures=False)
         said = replace(split, content=fix_messages.mark_as_calculated(split.content))
         self._add(said, ExpectedAnswers(said.client, said.reference, final="matched"))
         self._block.figures.append(self._figures)
@@ -95,7 +93,7 @@ class StoryBuilder:
         if isinstance(again.content, dict):  # FIX flags it with PossResend
             again = replace(again, content=again.content | {"97": "Y"})
         self._block.sendings.append(again.sending(times=2))
-        self._expect_again(again)
+        self._expect(again, again=1)
 
     def script_reused_reference(self, *, by_broker: bool) -> None:
         """Script a trade in which one side reuses a reference for other content, which is rejected."""
@@ -108,7 +106,7 @@ class StoryBuilder:
         else:
             again = native_messages.build_investor_message(said.reference, self._manager, other)
         self._block.sendings.append(again.sending(times=2))
-        self._expect_refusal(again, OTHER_CONTENT)
+        self._expect(again, refusals=((OTHER_CONTENT,),))
 
     def cancelled(self, *, by_broker: bool) -> None:
         """Script a trade that one side sends and cancels, while the counterparty sends nothing."""
@@ -119,10 +117,7 @@ class StoryBuilder:
             said = self._investor(self._figures, "")
         back = native_messages.build_cancellation(said, f"{said.reference}X")
         self._add(back, ExpectedAnswers(back.client, back.reference, final="cancelled"))
-        self._block.expected = [
-            replace(one, taken_back=True) if one.reference == said.reference else one
-            for one in self._block.expected
-        ]
+        self._expect(said, taken_back=True)
 
     def script_replacement(self, *, by_broker: bool) -> None:
         """Script a trade in which one side sends a wrong commission and then replaces the message."""
@@ -141,9 +136,10 @@ class StoryBuilder:
         right = native_messages.mark_as_replacement(right, said.reference)
         self._add(right, ExpectedAnswers(right.client, right.reference, final="matched", passing=True))
 
-    def script_fix_rejection(self, fault: FixFault, *, by_broker: bool, mended: bool) -> None:
-        """Script a rejected FIX message; if `mended`, it is resent under the same reference and matches."""
-        self._way = BrokerReporting.REPORT
+    def script_rejection(self, fault: Fault[Any], *, by_broker: bool, mended: bool) -> None:
+        """Script a rejected FIX message or CSV file; if `mended`, it is corrected, resent and matches."""
+        if by_broker or self._manager.format == "fix":
+            self._way = BrokerReporting.REPORT
         sound = (
             self._broker_messages(self._figures)[0] if by_broker else self._investor_message(self._figures)
         )
@@ -152,15 +148,7 @@ class StoryBuilder:
         self._block.sendings.append(replace(sound, content=fields).sending(times=2))
         self._refused(sound, fault.names, mended=mended)
 
-    def script_csv_rejection(self, fault: CsvFault, *, mended: bool) -> None:
-        """Script a rejected CSV file; if `mended`, it is corrected, resent and matches."""
-        sound = self._investor_message(self._figures)
-        rows = deepcopy(sound.content)
-        fault.change(rows)
-        self._block.sendings.append(replace(sound, content=rows).sending(times=2))
-        self._refused(sound, fault.names, mended=mended)
-
-    def script_iso_rejection(self, fault: IsoFault, *, mended: bool) -> None:
+    def script_iso_rejection(self, fault: Fault[BytesChange], *, mended: bool) -> None:
         """Script a rejected ISO 20022 file; if only one message is rejected, the others wait for it."""
         sound = self._investor_message(self._figures)
         sending = sound.sending(times=2)
@@ -173,28 +161,19 @@ class StoryBuilder:
             self._block.expected.append(expected)
         else:
             self._refused(sound, fault.names, mended=mended)
-        self._block.expected = [
-            replace(each, parts=True) if each.client == sound.client else each
-            for each in self._block.expected
-        ]
+        self._expect(sound, parts=True)
 
     def script_unreadable_file(self, raw: bytes, names: tuple[str, ...]) -> None:
         """Script a wholly unreadable file, whose rejection must contain `names`."""
-        suffix = "csv" if self._manager is MANAGER_A else "xml"
-        name = f"{self._reference('I')}.{suffix}"
-        client = self._manager.client
-        self._block.sendings.append(
-            replace(self._investor_message(self._figures).sending(), name=name, raw=raw)
-        )
+        client, name = self._manager.client, f"{self._reference('I')}.{self._manager.extension}"
+        self._block.sendings.append(DemoPayload(client, name, raw))
         self._block.expected.append(ExpectedAnswers(client, UNKNOWN, 0, (names,)))
 
     def _affirmed(self, refused: str) -> None:
         found: Differences = {(refused, "affirmation"): ("none", NOT_AFFIRMED)} if refused else {}
         final = "mismatched" if refused else "matched"
         messages = self._broker(self._figures, final, found)
-        said = native_messages.build_investor_message(
-            self._reference("I"), self._manager, self._figures, own_figures=False
-        )
+        said = self._investor_message(self._figures, own_figures=False)
         received = len(self._figures.shares) if self._manager is MANAGER_D else 1  # one receipt per message
         self._add(
             said, ExpectedAnswers(said.client, said.reference, received, final=final, differences=found)
@@ -242,22 +221,14 @@ class StoryBuilder:
         if not mended:
             self._block.expected.append(ExpectedAnswers(message.client, message.reference, 0, (names,)))
             return
-        self._broker(self._figures, "matched")
-        self._investor(self._figures, "matched")
-        self._expect_refusal(message, *names)
+        self.matched()
+        self._expect(message, refusals=(names,))
 
-    def _expect_again(self, message: DemoMessage) -> None:
-        """Expect one more answer to `message`, which is resent."""
+    def _expect(self, message: DemoMessage, **changes: Any) -> None:
+        """Change fields of the answers that are expected for `message`."""
         for at, expected in enumerate(self._block.expected):
             if (expected.client, expected.reference) == (message.client, message.reference):
-                self._block.expected[at] = replace(expected, again=expected.again + 1)
-
-    def _expect_refusal(self, message: DemoMessage, *names: str) -> None:
-        """Expect one more rejection of `message`."""
-        for at, expected in enumerate(self._block.expected):
-            if (expected.client, expected.reference) == (message.client, message.reference):
-                refusals = (*expected.refusals, names)
-                self._block.expected[at] = replace(expected, refusals=refusals)
+                self._block.expected[at] = replace(expected, **changes)
 
     def _differences(self, theirs: DemoFigures) -> Differences:
         """Compare the two sides' figures, as far as both formats carry them."""
@@ -268,8 +239,11 @@ class StoryBuilder:
     def _broker_messages(self, figures: DemoFigures) -> list[DemoMessage]:
         return native_messages.build_broker_messages(self._way, self._reference("B"), self._manager, figures)
 
-    def _investor_message(self, figures: DemoFigures) -> DemoMessage:
-        return native_messages.build_investor_message(self._reference("I"), self._manager, figures)
+    def _investor_message(self, figures: DemoFigures, *, own_figures: bool = True) -> DemoMessage:
+        reference = self._reference("I")
+        return native_messages.build_investor_message(
+            reference, self._manager, figures, own_figures=own_figures
+        )
 
     def _reference(self, kind: str) -> str:
         """Build a reference for this block. kind: "B" broker, "I" investor, "N" order number."""

@@ -1,13 +1,15 @@
 """The demo's console output: a progress bar while it runs, and a summary or tables at the end."""
 
 import asyncio
+import textwrap
 from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager
 
+from rich import box
 from rich.console import Console
 from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
-from rich.table import Table
+from rich.table import Column, Table
 
 from node.trials.demo.colleagues import COLLEAGUES, create_sign_in_link
 from node.trials.demo.english_names import ENGLISH_NAMES
@@ -20,6 +22,7 @@ REFUSALS_SHOWN_MAX = 6  # of one client
 DEVIATIONS_SHOWN_MAX = 40
 DETAILS_SHOWN_MAX = 8
 EXAMPLE_CHARACTERS_MAX = 500
+_INDENT = " " * 7
 
 
 @asynccontextmanager
@@ -33,7 +36,7 @@ async def show_progress(demo: Demo, console: Console) -> AsyncIterator[None]:
         TimeElapsedColumn(),
     )
     with Progress(*columns, console=console, transient=True) as progress:
-        task = progress.add_task("starting three service providers", total=demo.outstanding)
+        task = progress.add_task("starting three providers", total=demo.outstanding)
 
         async def look() -> None:
             while True:
@@ -50,52 +53,53 @@ async def show_progress(demo: Demo, console: Console) -> AsyncIterator[None]:
             looking.cancel()
 
 
-_TOLD = {
-    "matched": "agreed by both sides",
-    "mismatched": "with differences that both sides know: {kinds}",
-    "refused": "with a mistake that the sender was told, with what to do",
-    "duplicate": "sent twice, and counted once",
-    "replaced": "corrected by one side, and agreed then",
-    "cancelled": "taken back",
+_OUTCOMES = {
+    "matched": "matched",
+    "mismatched": "mismatched: both firms were shown which figures differ",
+    "refused": "had an invalid message, which was rejected with the reason",
+    "duplicate": "had a message sent twice, which was counted once",
+    "replaced": "matched after one firm corrected its figures",
+    "cancelled": "cancelled by the sender",
 }
 
 
 def print_summary(report: DemoReport, console: Console) -> None:
-    """Print a short summary of the demo's report."""
+    """Print a short summary of the demo's report, in lines of up to 80 columns."""
+    formats = ", ".join(sorted({client.format.partition(",")[0] for client in report.clients}))
     console.print(
-        f"{report.blocks:,} trades, with {report.messages_sent:,} messages and files"
-        f" of {len(report.clients)} firms at {len(report.heads)} service providers:"
+        f"A broker and six asset managers sent {report.messages_sent:,} messages and files through three\n"
+        f"providers. Each firm used its own format:\n{_INDENT}{formats}\n\n"
+        f"Trades on {report.trade_date}: {report.blocks:,}, with errors added on purpose."
     )
     for story in report.stories:
-        kinds = ", ".join(f"{name.replace(',', '')} {count}" for name, count in story.details.items())
-        told = _TOLD.get(story.story, story.story).format(kinds=kinds)
-        console.print(f"{story.blocks:>5,}  {told}")
-    console.print(
-        f"{report.instructions:>5,}  instructions went to the custodians of both sides, one for each fund"
-    )
+        console.print(f"{story.blocks:>5,}  {_OUTCOMES[story.story]}")
+        if story.story == "mismatched":
+            kinds = ", ".join(f"{name.replace(',', '')} {count}" for name, count in story.details.items())
+            console.print(textwrap.indent(textwrap.fill(f"({kinds})"), _INDENT))
     if report.instruments:
-        console.print("Among the agreed and instructed trades:")
+        console.print("\nBesides Japanese shares, the matched trades include:")
     for title in report.instruments:
-        console.print(f"       {title}")
+        console.print(f"{_INDENT}{title}")
+    console.print()
     if report.earlier_days:
         days = "business day" if report.earlier_days == 1 else f"{report.earlier_days} business days"
-        before = f"The {days} before had {report.earlier_blocks:,} more trades."
-        console.print(f"The trade date is {report.trade_date}. {before}")
-    formats = ", ".join(sorted({client.format.partition(",")[0] for client in report.clients}))
-    console.print(f"Each firm sent and heard its own format: {formats}.")
-    words = sum(proof.words for proof in report.secrecy)
-    if not any(proof.found for proof in report.secrecy):
-        console.print(f"No provider can read other firms' trades: none of {words:,} words of them was found.")
+        console.print(f"The previous {days} had {report.earlier_blocks:,} more trades.")
+    console.print(
+        f"Custodians received {report.instructions:,} settlement instructions, one per fund and side."
+    )
+    console.print(
+        f"Privacy: providers' disks were searched for {sum(one.words for one in report.secrecy):,} values"
+        f" from trades of firms\nthat they do not serve. Found: {sum(len(one.found) for one in report.secrecy)}."
+    )
     if report.folder is not None:
-        console.print(
-            f"The answers lie in {report.folder}. With --details the demo shows all of it.", soft_wrap=True
-        )
+        console.print(f"The answers to each firm are in {escape(report.folder)}.", soft_wrap=True)
+    console.print("Options: --details prints tables, --stay serves web pages, --keep saves files.\n")
     _conclude(report, console)
 
 
 def print_sign_in_links(providers: Sequence[DemoProvider], console: Console) -> None:
     """Print one-time sign-in links to the web page for the staff of the broker and of an asset manager."""
-    console.print("\nSee the same day as the firms do. Each address signs you in once:")
+    console.print("\nOpen the firms' web pages. Each link signs you in once:")
     by_sp = {provider.sp: provider for provider in providers}
     for one in COLLEAGUES:
         address = create_sign_in_link(by_sp[one.firm.sp], one)
@@ -104,7 +108,7 @@ def print_sign_in_links(providers: Sequence[DemoProvider], console: Console) -> 
         )
     console.print("The broker's corrections and cancellations need the team lead's approval.")
     folder = providers[0].folder.parent
-    console.print("For another address:")
+    console.print("For a new link:")
     for sp in dict.fromkeys(one.firm.sp for one in COLLEAGUES):
         names = ", ".join(one.name for one in COLLEAGUES if one.firm.sp == sp)
         console.print(
@@ -118,18 +122,20 @@ def print_details(report: DemoReport, console: Console) -> None:
     for table in (_stories(report), _fields(report), _refusals(report), _clients(report), _heads(report)):
         console.print(table)
     console.print(_secrecy(report))
-    console.print("One answer to each client, as it came:")
+    console.print("One answer to each client, as received:")
     for client in report.clients:
         console.print(f"[bold]{client.client}[/bold] {escape(_from_body(client.example))}")
+        for path in client.where:
+            console.print(f"  all answers: {escape(path)}", soft_wrap=True)
     _conclude(report, console)
 
 
 def _stories(report: DemoReport) -> Table:
-    table = _table("Blocks", "what happened", "blocks", "as expected", "in detail")
+    table = _table("Trades", "outcome", "trades", "as expected", "details")
     for story in report.stories:
-        named = [f"{name} {count}" for name, count in story.details.items()]
+        named = [f"{_label(name)} {count}" for name, count in story.details.items()]
         detail = ", ".join(named) if len(named) <= DETAILS_SHOWN_MAX else f"{len(named)} kinds, see below"
-        table.add_row(story.story, str(story.blocks), str(story.as_expected), detail)
+        table.add_row(_label(story.story), str(story.blocks), str(story.as_expected), detail)
     return table
 
 
@@ -142,13 +148,15 @@ def _fields(report: DemoReport) -> Table:
 
 def _refusals(report: DemoReport) -> Table:
     """Tabulate a few rejections of each client, each of a different kind."""
-    title = f"Refused: {len(report.refused)} messages; {report.duplicates_refused} came twice"
-    table = _table(title, "client", "format", "reference", "the problem, as the client is told")
+    title = (
+        f"Rejected: {len(report.refused)} messages; {report.duplicates_refused} duplicates were counted once"
+    )
+    table = _table(title, "client", "reference", "reason given to the client")
     for client in dict.fromkeys(refusal.client for refusal in report.refused):
         kinds = {_kind(refusal.problems): refusal for refusal in report.refused if refusal.client == client}
         for refusal in list(kinds.values())[:REFUSALS_SHOWN_MAX]:
             text = escape("; ".join(refusal.problems))
-            table.add_row(refusal.client, refusal.format, refusal.reference, text)
+            table.add_row(f"{refusal.client}\n{refusal.format}", refusal.reference, text)
     return table
 
 
@@ -157,14 +165,11 @@ def _kind(problems: Iterable[str]) -> str:
 
 
 def _clients(report: DemoReport) -> Table:
-    table = _table(
-        "Native answers", "client", "format", "at", "answers by status", "copies", "where they lie"
-    )
+    table = _table("Answers", "client", "format", "provider", "answers by status", "copies")
     for client in report.clients:
-        counts = ", ".join(f"{status} {count}" for status, count in sorted(client.answers.items()))
-        where = "\n".join(map(escape, client.where)) or "not kept: --keep FOLDER keeps them"
+        counts = ", ".join(f"{_label(status)} {count}" for status, count in sorted(client.answers.items()))
         name = f"{client.name}\n{client.client}"
-        table.add_row(name, client.format, client.provider, counts, str(client.copies), where)
+        table.add_row(name, _label(client.format), client.provider, counts, str(client.copies))
     return table
 
 
@@ -175,7 +180,7 @@ def _from_body(example: str) -> str:
 
 
 def _heads(report: DemoReport) -> Table:
-    table = _table("Ledger heads", "provider", "blocks", "entries", "chain of all entries")
+    table = _table("Ledger heads", "provider", "blocks", "entries", "digest of all entries")
     for head in report.heads:
         table.add_row(head.provider, str(head.blocks), str(head.entries), head.chain)
     return table
@@ -183,8 +188,8 @@ def _heads(report: DemoReport) -> Table:
 
 def _secrecy(report: DemoReport) -> Table:
     table = _table(
-        "Plaintext of relationships that a provider is no party to",
-        *("provider", "no party to", "words searched", "found on its disk", "found at a party to them"),
+        "Search of each provider's disk for other firms' trade data",
+        *("provider", "trades between", "values sought", "found", "found at a party"),
     )
     for proof in report.secrecy:
         found = str(len(proof.found)) + (f": {', '.join(proof.found[:5])}" if proof.found else "")
@@ -198,19 +203,26 @@ def _secrecy(report: DemoReport) -> Table:
 def _conclude(report: DemoReport, console: Console) -> None:
     seconds = report.seconds
     console.print(
-        f"{seconds.start:.0f} s to start, {seconds.play:.0f} s to confirm, {seconds.check:.0f} s to check"
+        f"Took {seconds.start:.0f} s to start, {seconds.play:.0f} s to confirm and {seconds.check:.0f} s to check"
         f" {report.answers:,} answers."
     )
     for deviation in report.deviations[:DEVIATIONS_SHOWN_MAX]:
-        console.print(f"[red]differs:[/red] {escape(deviation)}")
+        console.print(f"[red]Unexpected:[/red] {escape(deviation)}")
     if report.as_expected:
         console.print("[green]Everything is as the scenario expects.[/green]")
     else:
-        console.print(f"[red]{len(report.deviations)} things differ from what the scenario expects.[/red]")
+        console.print("[red]The demo failed. Repeat it with --details --keep FOLDER to investigate.[/red]")
 
 
 def _table(title: str, *columns: str) -> Table:
-    table = Table(title=title, title_justify="left", show_lines=False)
-    for column in columns:
-        table.add_column(column, overflow="fold")
-    return table
+    folded = (Column(name, overflow="fold") for name in columns)
+    return Table(*folded, title=title, title_justify="left", box=box.SIMPLE_HEAD, pad_edge=False)
+
+
+def _label(value: str) -> str:
+    """Translate a value of the JSON report into the manual's terms."""
+    return (
+        value.replace("refused", "rejected")
+        .replace("investor", "asset manager")
+        .replace("listens", "drop copy")
+    )

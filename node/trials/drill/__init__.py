@@ -5,14 +5,13 @@
 Each drill starts three service providers as the demo does, with real daemons, nats-servers and FIX engines.
 """
 
-import asyncio
-import tempfile
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Final
 
-from node.trials.demo import cancel_on_signals, quiet_logs
+from node.trials.demo import run_in_folder
 from node.trials.demo.errors import DemoError
 from node.trials.drill.bit_flip import run_bit_flip_drill
 from node.trials.drill.catch_up import run_catch_up_drill
@@ -53,21 +52,21 @@ class Drill:
 DRILLS: Final[dict[str, Drill]] = {
     "kills": Drill(
         run_kills_drill,
-        "kill -9 of one, two or all servers and daemons, again and again under load",
+        "kill -9 of one, two or all servers and daemons, repeatedly under load",
         seconds=60,
         count=25,
         counts="kills",
     ),
     "custodians": Drill(
         run_custodians_drill,
-        "the same while trades are agreed, changed and cancelled: what custodians are told",
+        "the same kills while custodians get instructions and cancellations",
         seconds=10,
         count=10,
         counts="kills",
     ),
     "two-providers": Drill(
         run_failover_drill,
-        "a broker's provider is killed; it goes on through its second one; the first returns",
+        "a broker's provider is killed; the broker switches to its second; the first returns",
         seconds=12,
     ),
     "failover": Drill(
@@ -91,22 +90,22 @@ DRILLS: Final[dict[str, Drill]] = {
     ),
     "malice": Drill(
         run_malice_drill,
-        "a member publishes what it must not, and is removed by the others",
+        "a member publishes invalid ledger blocks, and the others vote it out",
         seconds=6,
     ),
     "contracts": Drill(
         run_contracts_drill,
-        "one node's contract computes another result than the other side's",
+        "one node's altered matching code disagrees with the counterparty's node",
         seconds=4,
     ),
     "upgrade": Drill(
         run_upgrade_drill,
-        "the members activate another contract under load; one node has it only later",
+        "the members activate a new matching version under load; one node installs it late",
         seconds=18,
     ),
     "waits": Drill(
         run_waits_drill,
-        "the other side's node is away, and a result waits as long as the rules say",
+        "the counterparty's node is down; results become provisional after the agreed wait",
         seconds=3,
     ),
     "secret": Drill(
@@ -116,7 +115,7 @@ DRILLS: Final[dict[str, Drill]] = {
     ),
     "bit": Drill(
         run_bit_flip_drill,
-        "one bit flips in a member's copy of the stream while its server is stopped",
+        "one bit flips in a member's copy of the ledger while its server is stopped",
         seconds=10,
     ),
     "store": Drill(
@@ -128,24 +127,24 @@ DRILLS: Final[dict[str, Drill]] = {
     ),
     "lost": Drill(
         run_lost_directory_drill,
-        "a node's data directory is lost; its keys are kept",
+        "a node's data folder is lost; its keys are kept",
         seconds=6,
     ),
     "recoveries": Drill(
         run_recoveries_drill,
-        "one trouble after the other, each mended by the manual, while clients of every kind trade",
+        "a series of data losses, each repaired as the manual describes, under load",
         seconds=300,
         count=1_000,
         counts="rounds",
     ),
     "full": Drill(
         run_full_disk_drill,
-        "the disk of one node is low, then full, and has room again",
+        "one node's disk runs low, fills up, and is freed",
         seconds=5,
     ),
     "behind": Drill(
         run_catch_up_drill,
-        "a node is away while the ledger grows, and catches up",
+        "a node is down while the ledger grows, and catches up",
         count=100_000,
         counts="entries",
     ),
@@ -180,17 +179,10 @@ def run_drill(options: DrillOptions) -> DrillReport:
     """Run a drill and return its report. Raises DemoError for an unknown name or a non-empty folder."""
     if options.name not in DRILLS:
         raise DemoError(f"there is no drill {options.name}: `yakujo drill --list` names them")
-    if options.folder is None:
-        with tempfile.TemporaryDirectory(prefix="yakujo-drill-") as temporary:
-            return _run(options, Path(temporary))
-    folder = options.folder.absolute()
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if any(folder.iterdir()):
-        raise DemoError(f"{folder} is not empty: remove it, or name another folder")
-    return _run(options, folder)
+    return run_in_folder(options.folder, "drill", partial(_run, options))
 
 
-def _run(options: DrillOptions, folder: Path) -> DrillReport:
+async def _run(options: DrillOptions, folder: Path) -> DrillReport:
     drill, account = DRILLS[options.name], DrillLog(options.watcher)
     asked = DrillParameters(
         folder=folder,
@@ -201,15 +193,12 @@ def _run(options: DrillOptions, folder: Path) -> DrillReport:
         processes=options.processes,
     )
     skipped = None
-    with quiet_logs():
-        try:
-            asyncio.run(_play(drill, asked, account))
-        except DrillUnsupportedError as error:
-            skipped = str(error)
-        except (DemoError, ExceptionGroup) as error:
-            account.check("the drill comes to its end", _reasons(error))
-        except asyncio.CancelledError:
-            raise DemoError("ended by a signal; nothing of it runs any more") from None
+    try:
+        await drill.play(asked, account)
+    except DrillUnsupportedError as error:
+        skipped = str(error)
+    except (DemoError, ExceptionGroup) as error:
+        account.check("the drill runs to its end", _reasons(error))
     return DrillReport(
         drill=options.name,
         seed=options.seed,
@@ -230,8 +219,3 @@ def _reasons(error: Exception) -> list[str]:
     if expected is None or others is not None:
         raise error
     return list(dict.fromkeys(reason for one in expected.exceptions for reason in _reasons(one)))
-
-
-async def _play(drill: Drill, asked: DrillParameters, account: DrillLog) -> None:
-    cancel_on_signals()
-    await drill.play(asked, account)

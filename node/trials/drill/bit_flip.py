@@ -1,11 +1,10 @@
 """Drill: one bit flips in a member's copy of the ledger stream while its server is stopped."""
 
 import asyncio
-import json
 from collections.abc import Iterator
 from pathlib import Path
 from random import Random
-from typing import Any, Final
+from typing import Final
 
 from node.consortium.nats.health import find_copy_damage
 from node.consortium.setup.data_folder import STREAM
@@ -13,13 +12,15 @@ from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.ledger.block import BlockFault
 from node.trials.demo.ledger_view import read_node_head
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.runner import PATIENCE_SECONDS
+from node.trials.demo.scenario_builder import plan_mixed_trades, script_trades
 from node.trials.drill.nats_access import connect_to_server, publish_raw, query_stream_copy
-from node.trials.drill.network import PATIENCE_SECONDS, DrillNetwork
+from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 SP: Final = "sp2"
-FENCED, RUNS = "fenced", "node runs"
+FENCED: Final = "fenced"
+SERVING_FIELDS: Final = {"sp", "clients"}  # of the log event with which a node starts to serve
 FIRST_FILE: Final = "1.blk"  # about 8 MiB
 FILLING: Final = b"\x80"
 FILLING_BYTES, FILLING_COUNT = 400_000, 30
@@ -37,15 +38,16 @@ async def run_bit_flip_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.end(SP)
         file = NatsStoreFiles(provider.data / "nats", STREAM).blocks / FIRST_FILE
         bit = flip_bit(file, Random(asked.seed))  # noqa: S311 - test data
-        account.tell(f"bit {bit} of {file.name}, of the server of {SP}, is flipped")
+        account.tell(f"bit {bit} of {file.name} is flipped in the ledger copy of {SP}")
         logged = provider.log.stat().st_size
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(asked.seconds / 2, scenario.blocks[half:]), name="load")
             await stage.start(SP)
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}")
-        account.check("the damage is found before that server serves anybody", _unfound(provider, logged))
-        account.check("that server has got everything back from the others", await _unhealed(stage, provider))
+        await stage.settle()
+        account.check("the damage is found before the node serves clients", _unfound(provider, logged))
+        account.check(
+            "the server's copy is repaired from the other servers", await _unhealed(stage, provider)
+        )
         await stage.check_invariants(dict.fromkeys(filling, BlockFault.MALFORMED))
         await stage.check_no_alarms("block/")  # the filler blocks raise these
 
@@ -57,7 +59,7 @@ async def _fill(stage: DrillNetwork) -> list[int]:
     """
     async with connect_to_server(stage.providers[SP]) as client:
         found = [await publish_raw(client, SP, FILLING + bytes(FILLING_BYTES)) for _ in range(FILLING_COUNT)]
-    stage.account.tell(f"the ledger has {len(found)} times {FILLING_BYTES} bytes more, which are no blocks")
+    stage.account.tell(f"filled the ledger with {len(found)} invalid blocks of {FILLING_BYTES:,} bytes")
     await stage.level()
     return found
 
@@ -76,23 +78,13 @@ def flip_bit(path: Path, random: Random) -> int:
 
 def _unfound(provider: DemoProvider, logged: int) -> Iterator[str]:
     """Report if the log, from byte `logged` on, lacks the watchdog's fencing before the node's start."""
-    events = list(_events(provider, logged))
+    events = list(provider.read_log(logged))
     fenced = next((n for n, one in enumerate(events) if one.get("state") == FENCED), None)
-    runs = next((n for n, one in enumerate(events) if one.get("event") == RUNS), len(events))
+    runs = next((n for n, one in enumerate(events) if one.keys() >= SERVING_FIELDS), len(events))
     if fenced is None:
-        yield f"nothing in {provider.log} says so"
+        yield f"{provider.log} does not report the damage"
     elif fenced > runs:
-        yield "it was found later: the node ran before"
-
-
-def _events(provider: DemoProvider, logged: int) -> Iterator[dict[str, Any]]:
-    with provider.log.open("rb") as file:
-        file.seek(logged)
-        for line in file:
-            try:
-                yield json.loads(line)
-            except ValueError:
-                continue  # a trace, or a line that is being written
+        yield "the node served clients before the damage was found"
 
 
 async def _unhealed(stage: DrillNetwork, provider: DemoProvider) -> list[str]:
@@ -104,4 +96,4 @@ async def _unhealed(stage: DrillNetwork, provider: DemoProvider) -> list[str]:
             stage.account.tell(f"the server of {SP} holds {found.messages} blocks, none missing")
             return []
         await asyncio.sleep(1)
-    return [f"{due} blocks are archived, the server says: {found}"]
+    return [f"{due} blocks are archived, but the server reports: {found}"]

@@ -8,11 +8,11 @@ from typing import Final
 
 from node.trials.demo import csv_messages
 from node.trials.demo.figures import DemoFigures, compute_allocation
-from node.trials.demo.ledger_view import entries_applied
+from node.trials.demo.ledger_view import count_rows, entries_applied, query_store
 from node.trials.demo.market import MANAGER_A, SECURITIES
-from node.trials.demo.providers import DemoProvider, ProviderProcess
+from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import DemoPayload, Scenario
-from node.trials.drill.invariants import check_archives, check_once_in_order, compare_stores, query_store
+from node.trials.drill.invariants import check_archives, check_once_in_order, compare_stores
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
@@ -29,19 +29,15 @@ async def run_catch_up_drill(asked: DrillParameters, account: DrillLog) -> None:
     async with DrillNetwork(asked, account, Scenario(())) as stage:
         away, grows = stage.providers[AWAY], stage.providers[MANAGER_A.sp]
         await stage.level()
-        await stage.kill(AWAY, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
+        await stage.kill_host(AWAY)
         before = entries_applied(away)
-        account.tell(f"kill -9: daemon and nats-server of {AWAY}, at {before} entries")
         sent = await _grow(stage, grows, before + asked.count)
         account.tell(f"{sent} allocations are on the ledger, sent through {grows.sp}")
         await stage.start(AWAY)
         await _progress(account, "catching up", away, before, entries_applied(grows))
         await stage.wait_for_attestations(AWAY, grows.sp, seconds=SETTLE_SECONDS_MAX)
-        account.tell(f"at rest: {stage.format_heads()}")
-        account.check(
-            "all archives hold the same blocks in the same order",
-            check_archives(stage.providers.values()),
-        )
+        stage.log_heads()
+        account.check("all nodes have the same ledger blocks", check_archives(stage.providers.values()))
         account.check("every allocation counts once", [*_uncounted(away, sent), *check_once_in_order([away])])
         account.check(f"{AWAY} and {grows.sp} agree in all outcomes and states", compare_stores(away, grows))
         await stage.check_no_alarms()
@@ -60,7 +56,7 @@ async def _grow(stage: DrillNetwork, provider: DemoProvider, size: int) -> int:
             sent += ALLOCATIONS_PER_FILE
         await asyncio.sleep(LOOK_SECONDS)
     await growing
-    text = f"{provider.sp} has published all that it was sent"
+    text = f"{provider.sp} has published all allocations"
     await stage.wait_for(lambda: not _waiting(provider), text, SETTLE_SECONDS_MAX)
     return sent
 
@@ -107,6 +103,6 @@ def _waiting(provider: DemoProvider) -> int:
 
 
 def _uncounted(provider: DemoProvider, sent: int) -> Iterator[str]:
-    [(found,)] = query_store(provider, "SELECT COUNT(*) FROM outcome WHERE kind = 'receipt'")
+    found = count_rows(provider, "outcome WHERE kind = 'receipt'")
     if found != sent:
         yield f"{provider.sp} has accepted {found} allocations, {sent} were sent"

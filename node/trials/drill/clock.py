@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Final
 
 from node.reporting.inspection.heartbeat import read_heartbeat
-from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider, ProviderProcess
 from node.trials.demo.scenario_builder import build_scenario
 from node.trials.drill.network import DrillNetwork
@@ -23,14 +22,10 @@ LIBRARY: Final = "libfaketimeMT.so.1"
 async def run_clock_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade with one daemon's clock an hour ahead for the first half, and an hour behind for the rest."""
     library = _library()
-
-    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
-        providers = prepare_providers(folder)
-        _set(next(provider for provider in providers if provider.sp == SP), library, HOUR_SECONDS)
-        return providers
-
-    async with DrillNetwork(asked, account, build_scenario(BLOCKS, asked.seed), prepared) as stage:
-        provider = stage.providers[SP]
+    stage = DrillNetwork(asked, account, build_scenario(BLOCKS, asked.seed))
+    provider = stage.providers[SP]
+    _set(provider, library, HOUR_SECONDS)
+    async with stage:
         await _is_off(stage, provider, HOUR_SECONDS)
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(asked.seconds), name="load")
@@ -39,10 +34,7 @@ async def run_clock_drill(asked: DrillParameters, account: DrillLog) -> None:
             _set(provider, library, -HOUR_SECONDS)
             await provider.start()
             await _is_off(stage, provider, -HOUR_SECONDS)
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
+        await stage.finish()
 
 
 def _library() -> Path:
@@ -50,7 +42,7 @@ def _library() -> Path:
     places = sorted(Path("/usr/lib").glob(f"**/faketime/{LIBRARY}")) if sys.platform == "linux" else []
     if not places:
         raise DrillUnsupportedError(
-            f"{LIBRARY} is not there: install faketime (Debian, Ubuntu) to play this drill"
+            f"{LIBRARY} is missing: install faketime (Debian, Ubuntu) to run this drill"
         )
     return places[0]
 

@@ -9,14 +9,13 @@ from random import Random
 from typing import Final
 
 import canonical
+from node.trials.demo.ledger_view import query_store
 from node.trials.demo.market import BROKER, MANAGER_A, MANAGERS
-from node.trials.demo.provider_setup import prepare_providers
-from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import Scenario, ScenarioBlock
-from node.trials.drill.invariants import check_archives, check_once_in_order, query_store, read_alarms
+from node.trials.demo.scenario_builder import plan_matches, plan_mismatch, script_trades
+from node.trials.drill.invariants import check_archives, check_once_in_order, list_disputed, read_alarms
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_matches, plan_mismatch, script_trades
 
 ALTERED: Final = "sp3"
 SIDES: Final = ("sp1", "sp3")
@@ -40,30 +39,18 @@ CONTRACTS[NEWEST] = _lenient
 async def run_contracts_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade with one node's contract altered; check that differing results are disputed, not delivered."""
     scenario = _scenario(asked.seed)
-
-    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
-        providers = prepare_providers(folder)
-        other = next(provider for provider in providers if provider.sp == ALTERED)
-        other.environment = patch_canonical(folder / "altered", ALTERATION)
-        return providers
-
-    async with DrillNetwork(asked, account, scenario, prepared) as stage:
-        account.tell(f"the contract of {ALTERED} overlooks differences in commission")
+    stage = DrillNetwork(asked, account, scenario)
+    stage.providers[ALTERED].environment = patch_canonical(asked.folder / "altered", ALTERATION)
+    async with stage:
+        account.tell(f"the altered matching code of {ALTERED} ignores differences in commission")
         await stage.play_over(asked.seconds)
-        await stage.wait_until_idle()
-        await stage.wait_for_attestations(*SIDES)
-        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.settle(*SIDES)
         providers = tuple(stage.providers.values())
-        account.check(
-            "what both sides' nodes came to alike is told; of what differs, nobody is told any result",
-            stage.answer_deviations(),
-        )
+        account.check("clients get only the results that both nodes agree on", stage.answer_deviations())
         due = sum(_is_judged_otherwise(block) for block in scenario.blocks)
-        account.check(
-            "both sides' nodes hold what differs as disputed, with an alarm", _undisputed(stage, due)
-        )
-        account.check("nothing of what is disputed waits to be delivered", _released(stage))
-        account.check("all archives are the same nevertheless", check_archives(providers))
+        account.check("both nodes dispute each differing result, with an alarm", _undisputed(stage, due))
+        account.check("no disputed result is queued for delivery", _released(stage))
+        account.check("all nodes still have the same ledger blocks", check_archives(providers))
         account.check("no message counts twice", check_once_in_order(providers))
 
 
@@ -99,20 +86,15 @@ def _untold(block: ScenarioBlock) -> ScenarioBlock:
     return replace(block, expected=expected)
 
 
-def _disputed(provider: DemoProvider) -> list[int]:
-    query = "SELECT position FROM decided WHERE finality = 'disputed' ORDER BY position"
-    return [row[0] for row in query_store(provider, query)]
-
-
 def _undisputed(stage: DrillNetwork, due: int) -> Iterator[str]:
-    found = {sp: _disputed(stage.providers[sp]) for sp in SIDES}
+    found = {sp: list_disputed(stage.providers[sp]) for sp in SIDES}
     if len({tuple(positions) for positions in found.values()}) != 1 or len(found[BROKER.sp]) != due:
-        yield f"{due} trades differ, disputed are {found}"
+        yield f"{due} trades differ, but the disputed ledger entries are {found}"
     for sp, positions in found.items():
         raised = read_alarms(stage.providers[sp])
         for position in positions:
             if f"disputed/{position}" not in raised:
-                yield f"{sp} has raised no alarm about position {position}"
+                yield f"{sp} has raised no alarm about ledger entry {position}"
 
 
 def _released(stage: DrillNetwork) -> Iterator[str]:

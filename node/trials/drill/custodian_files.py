@@ -11,8 +11,8 @@ _TRADE: Final = re.compile(rb":20U::TRRF//(\w+)|<TradId>(\w+)<")
 _NET: Final = re.compile(rb":19A::SETT//JPY(\d+),|<SttlmAmt>\s*<Amt Ccy=\"JPY\">(\d+)<")
 
 
-def check_custodian_files(told: Sequence[bytes], due: Counter[int]) -> Iterator[str]:
-    """Describe missing, duplicate and surplus instructions. due: net amounts of the trades that stand."""
+def check_custodian_files(told: Sequence[bytes], due: Counter[int] | None) -> Iterator[str]:
+    """Describe missing, duplicate and surplus instructions. due: net amounts of live trades, if known."""
     references = Counter(first_group(REFERENCE, raw) for raw in told)
     taken_back = Counter(
         first_group(CANCELLED_REFERENCE, raw) for raw in told if CANCELLED_REFERENCE.search(raw)
@@ -20,16 +20,18 @@ def check_custodian_files(told: Sequence[bytes], due: Counter[int]) -> Iterator[
     new = {first_group(REFERENCE, raw): raw for raw in told if not CANCELLED_REFERENCE.search(raw)}
     for name, times in references.items():
         if times > 1:
-            yield f"{name} came {times} times"
+            yield f"{name}  arrived {times} times"
     for name, times in taken_back.items():
         if times > 1 or name not in new:
-            yield f"{name} was taken back {times} times, and instructed {int(name in new)} times"
+            yield f"{name} was cancelled {times} times, and instructed {int(name in new)} times"
     standing = [raw for name, raw in new.items() if name not in taken_back]
     for trade, times in Counter(first_group(_TRADE, raw) for raw in standing).items():
         if times > 1:
-            yield f"{times} instructions stand for {trade}"
+            yield f"{times} instructions are live for {trade}"
+    if due is None:
+        return
     nets = Counter(int(first_group(_NET, raw)) for raw in standing)
-    for what, some in (("is not instructed", due - nets), ("is instructed and does not stand", nets - due)):
+    for what, some in (("is not instructed", due - nets), ("is instructed but is not live", nets - due)):
         yield from (f"a trade of JPY {net} {what}" for net in some)
 
 

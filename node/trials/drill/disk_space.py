@@ -11,24 +11,28 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from tenacity import retry, retry_if_exception_type, stop_after_attempt
+from tenacity import retry, retry_if_exception_type, stop_after_attempt, wait_fixed
 
+from canonical.problems import Rule
 from node.reporting.inspection.heartbeat import read_heartbeat
 from node.trials.demo.answers import REFUSED
 from node.trials.demo.market import MANAGER_A, MANAGER_B
-from node.trials.demo.provider_setup import prepare_providers
-from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import ExpectedAnswers, ScenarioBlock
+from node.trials.demo.scenario_builder import plan_matches, script_trades
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError
-from node.trials.drill.trades import plan_matches, script_trades
 
 SP: Final = MANAGER_A.sp
 ROOMY_BYTES: Final = 2 * 2**30
 LOW_BYTES: Final = 200 * 2**20
 FULL_BYTES: Final = 64 * 2**10
-NO_ROOM: Final = "has no room now"
-RESIZES_MAX: Final = 100  # attempts: a concurrent write can make one fail
+UNAVAILABLE: Final = f"{Rule.UNAVAILABLE}: "  # the rule's code in a CSV rejection
+_retried = retry(
+    retry=retry_if_exception_type(subprocess.CalledProcessError),
+    stop=stop_after_attempt(300),
+    wait=wait_fixed(0.1),
+    reraise=True,
+)
 
 
 async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None:
@@ -36,35 +40,28 @@ async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None
     scenario = script_trades([*plan_matches(MANAGER_A, 2), *plan_matches(MANAGER_B, 2)] * 4, asked.seed)
     before, low, full, after = (scenario.blocks[n * 4 : n * 4 + 4] for n in range(4))
     with _disk(asked.folder / SP / "data") as disk:
-
-        def prepared(folder: Path) -> tuple[DemoProvider, ...]:
-            providers = prepare_providers(folder)
-            disk.mount()
-            return providers
-
-        async with DrillNetwork(asked, account, scenario, prepared) as stage:
+        stage = DrillNetwork(asked, account, scenario)
+        disk.mount()
+        async with stage:
             await stage.play_over(1, before)
-            await _await_results(stage, before)
+            await stage.answered(before)
             disk.set_free_bytes(LOW_BYTES)
-            account.tell(f"the disk of {SP} has {LOW_BYTES} bytes left")
+            account.tell(f"the disk of {SP} has {LOW_BYTES:,} bytes free")
             await asyncio.sleep(asked.seconds)
             await stage.play_over(1, low)
-            await stage.wait_for(lambda: not _unrefused(stage, low), f"{SP} refuses input")
-            text = "input is refused in the client's own format while the disk is low"
+            await stage.wait_for(lambda: not _unrefused(stage, low), f"{SP} rejects input")
+            text = "low disk space causes rejections in the client's format"
             account.check(text, _unrefused(stage, low))
             disk.set_free_bytes(FULL_BYTES)
-            account.tell(f"the disk of {SP} has {FULL_BYTES} bytes left")
+            account.tell(f"the disk of {SP} has {FULL_BYTES:,} bytes free")
             await stage.play_over(asked.seconds, full)
             disk.set_free_bytes(ROOMY_BYTES)
-            account.tell(f"the disk of {SP} has room again")
-            await stage.wait_for(lambda: _sees_free_space(stage), f"{SP} sees that")
+            account.tell(f"the disk of {SP} has free space again")
+            await stage.wait_for(lambda: _sees_free_space(stage), f"{SP} notices the free space")
             await stage.level()
             await _send_refused_again(stage, [*low, *full])
             await stage.play_over(1, after)
-            await stage.wait_until_idle()
-            account.tell(f"at rest: {stage.format_heads()}")
-            await stage.check_invariants()
-            await stage.check_no_alarms()
+            await stage.finish()
 
 
 def _sees_free_space(stage: DrillNetwork) -> bool:
@@ -73,52 +70,39 @@ def _sees_free_space(stage: DrillNetwork) -> bool:
     return pulse is not None and pulse.guard is not None and (pulse.guard.free_bytes or 0) >= ROOMY_BYTES // 2
 
 
-async def _await_results(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> None:
-    """Wait until the final status of all these trades has been delivered."""
-
-    def is_told() -> bool:
-        stage.collect_answers()
-        statuses = {key: {heard.status for heard in told} for key, told in stage.verdict.heard.items()}
-        return all(one.final in statuses.get((one.client, one.reference), ()) for one in _expected(blocks))
-
-    await stage.wait_for(is_told, "all trades are confirmed")
-
-
 def _unrefused(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> list[str]:
     """List the asset manager's messages that were not rejected for lack of disk space."""
     stage.collect_answers()
-    own = [one for one in _expected(blocks) if one.client == MANAGER_A.client]
-    return [f"{one.reference} was not refused" for one in own if not _is_refused(stage, one)]
+    own = _expected(blocks)
+    return [f"{one.reference} was not rejected" for one in own if not _is_refused(stage, one)]
 
 
 def _is_refused(stage: DrillNetwork, expected: ExpectedAnswers) -> bool:
     told = stage.verdict.heard.get((expected.client, expected.reference), ())
-    return any(heard.status == REFUSED and NO_ROOM in "".join(heard.problems) for heard in told)
+    return any(heard.status == REFUSED and UNAVAILABLE in "".join(heard.problems) for heard in told)
 
 
 async def _send_refused_again(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> None:
     """Resend the asset manager's rejected messages, as the rejections advise."""
-    own = [one for one in _expected(blocks) if one.client == MANAGER_A.client]
-
-    def is_answered() -> bool:
-        stage.collect_answers()
-        return all((one.client, one.reference) in stage.verdict.heard for one in own)
-
-    await stage.wait_for(is_answered, f"every message to {SP} is answered")
+    own = _expected(blocks)
+    keys = {(one.client, one.reference) for one in own}
+    await stage.wait_for_answers(
+        lambda: keys <= stage.verdict.heard.keys(), f"every message to {SP} is answered"
+    )
     refused = {one.reference: one for one in own if _is_refused(stage, one)}
     for reference, one in refused.items():
-        stage.verdict.expected[one.client, reference] = replace(one, refusals=((NO_ROOM,),))
+        stage.verdict.expected[one.client, reference] = replace(one, refusals=((UNAVAILABLE,),))
     again = [sending for block in blocks for sending in block.sendings if sending.client == MANAGER_A.client]
     again = [sending for sending in again if Path(sending.name).stem in refused]
     stage.account.tell(
-        f"{len(own) - len(again)} messages were taken late; {len(again)} were refused, and are sent again"
+        f"{len(own) - len(again)} messages were accepted late; resending {len(again)} rejected ones"
     )
     for sending in again:
         await stage.clients[sending.client].send(sending)
 
 
 def _expected(blocks: Sequence[ScenarioBlock]) -> list[ExpectedAnswers]:
-    return [one for block in blocks for one in block.expected]
+    return [one for block in blocks for one in block.expected if one.client == MANAGER_A.client]
 
 
 @dataclass(slots=True)
@@ -136,14 +120,10 @@ class ResizableDisk:
             _run("mount", "-t", "tmpfs", "-o", options, "tmpfs", str(self.folder))
         except (OSError, subprocess.CalledProcessError) as error:
             said = error.stderr.strip() if isinstance(error, subprocess.CalledProcessError) else str(error)
-            raise DrillUnsupportedError(f"mount does not work here: {said}") from error
+            raise DrillUnsupportedError(f"cannot mount a file system on this machine: {said}") from error
         self.is_mounted = True
 
-    @retry(
-        retry=retry_if_exception_type(subprocess.CalledProcessError),
-        stop=stop_after_attempt(RESIZES_MAX),
-        reraise=True,
-    )
+    @_retried
     def set_free_bytes(self, free: int) -> None:
         """Resize the file system so that `free` bytes remain.
 
@@ -157,7 +137,7 @@ class ResizableDisk:
         """Unmount the file system, keeping its contents in the plain folder."""
         kept = self.folder.with_name(f"{self.folder.name}.kept")
         shutil.copytree(self.folder, kept)
-        _run("umount", str(self.folder))
+        _retried(_run)("umount", str(self.folder))  # a child process may still be closing its files
         self.folder.rmdir()
         kept.rename(self.folder)
 
@@ -165,7 +145,7 @@ class ResizableDisk:
 @contextmanager
 def _disk(folder: Path) -> Iterator[ResizableDisk]:
     if sys.platform != "linux" or os.geteuid() != 0:
-        raise DrillUnsupportedError("a small file system can be mounted by root on Linux alone")
+        raise DrillUnsupportedError("it mounts a small file system, which needs Linux and root")
     disk = ResizableDisk(folder)
     try:
         yield disk

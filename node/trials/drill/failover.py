@@ -10,7 +10,6 @@ import os
 import shutil
 import statistics
 import time
-from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
@@ -19,26 +18,20 @@ from random import Random
 from typing import Final
 
 from node.consortium.setup.node_folder import NODE_FILE
-from node.consortium.setup.settings import load_settings
 from node.reporting.inspection.host_status import read_host_status
-from node.trials.demo.clients import LOOK_SECONDS, DemoClient, DemoFixClient
-from node.trials.demo.custodians import custodian_name, wait_for_ssis
+from node.trials.demo.clients import DemoClient
+from node.trials.demo.custodians import custodian_of, list_instruction_files, wait_for_ssis
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import BROKER, MANAGER_C, MANAGER_E, MANAGER_H, DemoFirm
+from node.trials.demo.ledger_view import count_rows, query_store
+from node.trials.demo.market import BROKER, MANAGER_C, MANAGER_H, DemoFirm
+from node.trials.demo.program import current_program
 from node.trials.demo.providers import DemoProvider
-from node.trials.demo.scenario import DemoPayload, ScenarioBlock
+from node.trials.demo.scenario import ScenarioBlock
 from node.trials.demo.scenario_builder import generate_blocks
-from node.trials.demo.sftp_client import DemoSftpClient
 from node.trials.drill.custodian_files import check_custodian_files
-from node.trials.drill.failover_hosts import (
-    INSTRUCTING,
-    SP,
-    FailoverHost,
-    FailoverSite,
-    HostPlace,
-)
+from node.trials.drill.failover_hosts import INSTRUCTING, SP, FailoverHost, FailoverSite, HostPlace
 from node.trials.drill.failover_peers import DrillAmqpClient
-from node.trials.drill.invariants import check_alarms, query_store
+from node.trials.drill.invariants import check_alarms, knows_all_versions
 from node.trials.drill.rabbitmq import find_amqp_obstacle
 from node.trials.drill.recovery_network import RecoveryNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
@@ -82,29 +75,12 @@ async def run_host_failover_drill(asked: DrillParameters, account: DrillLog) -> 
 def _report_times(account: DrillLog, rounds: list[tuple[float, float]]) -> None:
     for what, seconds in zip(("the takeover's start", "the kill"), zip(*rounds, strict=True), strict=True):
         median, worst = statistics.median(seconds), max(seconds)
-        account.tell(f"all served after {what}: median {median:.1f} s, worst {worst:.1f} s")
+        account.tell(f"all clients served after {what}: median {median:.1f} s, worst {worst:.1f} s")
     account.tell(f"load average {os.getloadavg()[2]:.1f} on {os.cpu_count()} processors")
     late = (f"takeover {n}: {own:.1f} s" for n, (own, _) in enumerate(rounds, 1) if own > SERVED_SECONDS_MAX)
     account.check(
         f"clients are served within {SERVED_SECONDS_MAX:.0f} s of each takeover", late, is_timed=True
     )
-
-
-class _RetryingSftpClient(DemoSftpClient):
-    """A firm whose program uploads a file again unless the server has acknowledged its close."""
-
-    async def send(self, sending: DemoPayload) -> None:
-        """Upload the file until that succeeds."""
-        import asyncssh  # noqa: PLC0415 - the other drills do without it
-
-        while True:
-            with suppress(OSError, asyncssh.Error):
-                if (session := self._session) is not None:
-                    async with session.open(f"in/{sending.name}", "wb") as file:
-                        await file.write(sending.raw)
-                    await session.stat("in")  # asyncssh skips the close on a lost connection, silently
-                    return
-            await asyncio.sleep(LOOK_SECONDS)
 
 
 class _FailoverNetwork(RecoveryNetwork):
@@ -114,10 +90,9 @@ class _FailoverNetwork(RecoveryNetwork):
         if obstacle := find_amqp_obstacle():
             account.tell(f"the AMQP link is skipped: {obstacle}")
         self.site = FailoverSite(asked.folder, has_amqp=not obstacle)
-        super().__init__(asked, account, self.site.guests)
+        super().__init__(asked, account, self.site.prepare, self.site.guests)
         self._source = generate_blocks(asked.seed, self.site.guests)
         self._hosts: list[FailoverHost] = []
-        self._site_task: asyncio.Task[None] | None = None
         self._engines: dict[str, int | None] = {}
 
     @property
@@ -128,23 +103,17 @@ class _FailoverNetwork(RecoveryNetwork):
         return host
 
     async def _start(self) -> None:
-        providers, ready = await asyncio.to_thread(self.site.prepare, self.folder), asyncio.Event()
-        self._prepared = lambda _: providers
-        self._site_task = asyncio.create_task(self.site.run(ready), name="site")
-        self._tasks = [self._site_task]
+        ready = asyncio.Event()
+        self.spawn(self.site.run(ready), "site")
         await self.wait_for(ready.is_set, "the clients' servers run")
         await super()._start()
-        self._tasks.append(self._site_task)
-        links = sorted({one.link.kind for one in load_settings(self.active.folder / NODE_FILE).clients})
+        links = sorted({one.link.kind for one in self.active.settings.clients})
         self.account.tell(f"links: {', '.join(links)}")
-        self._engines = self._list_engines()
+        self._engines = self.list_engines()
 
     async def _stop(self) -> None:
         await super()._stop()
         await asyncio.gather(*(host.end() for host in self._hosts))
-        if self._site_task is not None:
-            self._site_task.cancel()
-            await asyncio.gather(self._site_task, return_exceptions=True)
 
     def _provider_of(self, firm: DemoFirm) -> DemoProvider:
         return self.site.front if firm in (BROKER, *self.site.managers) else super()._provider_of(firm)
@@ -153,23 +122,13 @@ class _FailoverNetwork(RecoveryNetwork):
         folder = self.folder / "clients" / firm.client
         if firm is MANAGER_C:
             return self.fix_client(firm, self.site.fix_acceptor, folder, self._affirmations, "acceptor")
-        if firm is MANAGER_E:
-            return _RetryingSftpClient(firm, self.site.front, folder)
         if firm is MANAGER_H:
             return DrillAmqpClient(firm, self.site.amqp, folder)
         return super()._client(firm)
 
-    def _list_engines(self) -> dict[str, int | None]:
-        return {name: one.engine_pid for name, one in self.clients.items() if isinstance(one, DemoFixClient)}
-
     def entries(self) -> int:
         """Count the messages on the ledger: lease renewals would hide a stall by adding entries for ever."""
-        return int(query_store(self.active, "SELECT COUNT(*) FROM said")[0][0])
-
-    async def _run(self, *arguments: object) -> None:
-        code, out, errors = await self.typed("sp2", *map(str, arguments))
-        if code:
-            raise DemoError(f"yakujo {arguments[0]} ends with code {code}: {(errors or out).strip()[-500:]}")
+        return count_rows(self.active, "said")
 
     def _read_active_name(self) -> str | None:
         rows = query_store(self.providers["sp2"], "SELECT value FROM setting WHERE name = ?", f"host/{SP}")
@@ -177,13 +136,12 @@ class _FailoverNetwork(RecoveryNetwork):
 
     async def enable_takeover(self) -> None:
         """Have the members vote, and wait until the first host works under a lease."""
-        await wait_for_ssis([self.active], INSTRUCTING)
-        query = "SELECT DISTINCT sp FROM act WHERE act LIKE '%installed%'"
-        await self.wait_for(lambda: len(query_store(self.active, query)) == len(self.providers), "all run")
+        await wait_for_ssis(self, INSTRUCTING)
+        await self.wait_for(partial(knows_all_versions, self.active), "all versions are announced")
         await asyncio.gather(
-            self._run("keys", "reader", self.folder / "backup-key", "--name", "backups"),
+            current_program().run("keys", "reader", self.folder / "backup-key", "--name", "backups"),
             *(
-                self._run("propose", "takeover", self.providers[sp].folder, "--no-wait")
+                current_program().run("propose", "takeover", self.providers[sp].folder, "--no-wait")
                 for sp in ("sp2", "sp3")
             ),
         )
@@ -194,22 +152,18 @@ class _FailoverNetwork(RecoveryNetwork):
         """Back up the active host into a new vault, and return that."""
         vault, reader = self.folder / f"backup-{self.active.name}", self.folder / "backup-key" / "reader.toml"
         shutil.rmtree(vault, ignore_errors=True)
-        await self._run("backup", "take", vault, self.active.folder, "--reader", reader)
+        await current_program().run("backup", "take", vault, self.active.folder, "--reader", reader)
         return vault
 
     async def install_host(self, number: int, place: HostPlace, vault: Path | None = None) -> FailoverHost:
         """Set up a standby on a machine from a backup, by default a new one. It does not run yet."""
         vault = vault or await self.back_up()
         host = FailoverHost(f"host-{number}", self.folder / f"host-{number}", place)
-        options = [
-            "--key",
-            self.folder / "backup-key",
-            "--host",
-            host.name,
-            "--takeover-after",
-            SILENCE_SECONDS,
-        ]
-        await self._run("standby", vault, host.folder, *options, *["--primary"] * place.is_primary)
+        key = self.folder / "backup-key"
+        options = ["--key", key, "--host", host.name, "--takeover-after", SILENCE_SECONDS]
+        await current_program().run(
+            "standby", vault, host.folder, *options, *["--primary"] * place.is_primary
+        )
         assert (host.folder / NODE_FILE).exists(), "the command has succeeded"
         shutil.rmtree(vault)
         host.write_addresses()
@@ -280,7 +234,7 @@ class _FailoverNetwork(RecoveryNetwork):
         for name in self._read_answer_times():
             await self.wait_for(partial(is_served, name), f"{name} is served again")
         now = time.monotonic()
-        self.account.tell(f"{self.active.name} serves all: {now - began:.1f} s after its takeover")
+        self.account.tell(f"{self.active.name} serves all clients {now - began:.1f} s after its takeover")
         return now - began, now - killed
 
     def _read_answer_times(self) -> dict[str, int]:
@@ -301,22 +255,20 @@ class _FailoverNetwork(RecoveryNetwork):
             )
         found = [text async for text in self.check_all()]
         account.check("every message is on the ledger once and has its answers; no alarm is open", found)
-        account.check("no FIX client has reset its numbers, or restarted its engine", self._check_sessions())
+        account.check("no FIX client has reset its sequence numbers or restarted", self._check_sessions())
         account.check("no custodian has a second live instruction", self._check_custodians())
 
     def _check_custodians(self) -> Iterator[str]:
-        for name in map(custodian_name, INSTRUCTING):
-            files = [file.read_bytes() for file in self.site.front.client_folder(name, "out").iterdir()]
+        for firm in INSTRUCTING:
+            name = custodian_of(firm).client
+            files = [file.read_bytes() for file in list_instruction_files(firm, self.site.front)]
             self.account.tell(f"{name} has {len(files)} messages")
             if not files:
                 yield f"{name} has no instruction"
-            # Which trades stand is the drill `custodians`' to check.
-            yield from (
-                one for one in check_custodian_files(files, Counter()) if not one.startswith("a trade")
-            )
+            yield from check_custodian_files(files, None)  # the drill `custodians` checks the amounts
 
     def _check_sessions(self) -> Iterator[str]:
-        for name, pid in self._list_engines().items():
+        for name, pid in self.list_engines().items():
             epochs = {answer.id.split("/")[-2] for answer in self.clients[name].heard()}
             if len(epochs) != 1 or pid != self._engines[name]:
-                yield f"{name} has had {len(epochs)} ranges of sequence numbers, and the engine {pid}"
+                yield f"{name} has had {len(epochs)} ranges of sequence numbers; its engine's pid is {pid}"

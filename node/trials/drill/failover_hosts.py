@@ -2,9 +2,8 @@
 
 import asyncio
 import shutil
-import tomllib
-from collections.abc import Callable, Iterator
-from contextlib import AsyncExitStack, contextmanager, suppress
+from collections.abc import Callable
+from contextlib import AsyncExitStack, closing, suppress
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
@@ -16,9 +15,7 @@ from aiohttp import ClientError, ClientSession, ClientTimeout
 
 from adapters.links.mqtt.embedded_broker import EmbeddedMqttBroker
 from adapters.links.mqtt.settings import MqttLinkSettings
-from node.consortium.setup.node_folder import NODE_FILE, write_client, write_toml_data
-from node.consortium.setup.settings import ClientSettings
-from node.trials.demo.custodians import add_custodians, write_custodian
+from node.trials.demo.custodians import add_custodians, build_custodian_settings
 from node.trials.demo.market import (
     ALL_EXTRA_MANAGERS,
     BROKER,
@@ -33,6 +30,7 @@ from node.trials.demo.market import (
 from node.trials.demo.provider_setup import build_client_settings, prepare_providers
 from node.trials.demo.providers import DemoProvider
 from node.trials.drill.failover_peers import DrillAmqpBroker, PolledSftpServer
+from node.trials.drill.namespaces import pipe
 from node.trials.ports import claim_ports
 
 SP: Final = BROKER.sp
@@ -42,9 +40,9 @@ PROBE_SECONDS: Final = 0.2
 
 
 class HostPlace(NamedTuple):
-    """The ports of one of the member's two machines. ledger: for clients, the cluster and monitoring."""
+    """The ports of one of the member's two machines. ledger: the first of three."""
 
-    ledger: tuple[int, ...]
+    ledger: int
     fix: int
     api: int
     sftp: int
@@ -52,7 +50,7 @@ class HostPlace(NamedTuple):
     is_primary: bool = False
 
 
-def _claim_place(ledger: tuple[int, ...], *, is_primary: bool) -> HostPlace:
+def _claim_place(ledger: int, *, is_primary: bool) -> HostPlace:
     fix, api, sftp, metrics = claim_ports(4)
     return HostPlace(ledger, fix, api, sftp, metrics, is_primary)
 
@@ -72,14 +70,13 @@ class FailoverHost(DemoProvider):
     def write_addresses(self) -> None:
         """Put this machine's ports and folders into the settings, as an operator does after `standby`."""
         place = self.place
-        with _editing(self.folder / NODE_FILE) as node:
-            node["ledger"] |= dict(
-                zip(("client_port", "cluster_port", "monitor_port"), place.ledger, strict=True)
-            )
+        with self.editing() as node:
+            for offset, name in enumerate(("client_port", "cluster_port", "monitor_port")):
+                node["ledger"][name] = place.ledger + offset
             node["api"], node["metrics"] = {"port": place.api}, {"port": place.metrics}
             node.setdefault("standby", {"host": self.name, "primary": place.is_primary})
         for file in (self.folder / "clients").glob("*.toml"):
-            with _editing(file) as client:
+            with self.editing(file) as client:
                 link = client["link"]
                 if "sender_comp_id" in link and link.get("role") != "initiator":
                     link["port"] = place.fix
@@ -100,13 +97,6 @@ class FailoverHost(DemoProvider):
         await asyncio.to_thread(shutil.rmtree, self.folder)
 
 
-@contextmanager
-def _editing(file: Path) -> Iterator[dict[str, Any]]:
-    tree = tomllib.loads(file.read_text("utf-8"))
-    yield tree
-    write_toml_data(file, tree)
-
-
 class FailoverSite:
     """The services that survive a host failure: shared folders, a load balancer and the clients' servers.
 
@@ -121,8 +111,7 @@ class FailoverSite:
         self.fix_acceptor = DemoProvider(SP, folder / "shared", acceptor)
         self.amqp = DrillAmqpBroker(folder / "rabbitmq")
         self._sftp = PolledSftpServer(folder / "shared" / MANAGER_D.client)
-        self.front = DemoProvider(SP, folder / "shared", fix, mqtt, api)
-        self.front.sftp_port = sftp
+        self.front = DemoProvider(SP, folder / "shared", fix, mqtt, api, sftp_port=sftp)
         self.places: tuple[HostPlace, ...] = ()
         self._active: HostPlace | None = None
         self._broker = EmbeddedMqttBroker(self.front.data / "mqtt" / "broker")
@@ -134,35 +123,26 @@ class FailoverSite:
         delegating = (replace(firm, sp=SP, client="") for firm in self.managers)
         plan = build_network_plan(self.guests)
         first, *others = prepare_providers(folder, plan, (*unserved, *delegating))
-        ledger = tomllib.loads((first.folder / NODE_FILE).read_text("utf-8"))["ledger"]
-        own = tuple(ledger[name] for name in ("client_port", "cluster_port", "monitor_port"))
         self.places = (
-            _claim_place(own, is_primary=True),
-            _claim_place(tuple(claim_ports(3)), is_primary=False),
+            _claim_place(first.ledger_port, is_primary=True),
+            _claim_place(claim_ports(3).start, is_primary=False),
         )
         for other in others:
             for firm in self.managers:
                 (other.folder / "clients" / f"{firm.client}.toml").unlink(missing_ok=True)
         host = FailoverHost("host-0", first.folder, self.places[0])
-        add_custodians([host], INSTRUCTING)
-        self._write_clients(host)
+        add_custodians(host, INSTRUCTING)
+        self.front.folder.mkdir(mode=0o700, exist_ok=True)  # for the clients' folders, keys and tokens
+        for firm in INSTRUCTING:
+            host.write_client(build_custodian_settings(firm, self.front))
+        for firm in self.managers:
+            host.write_client(self._describe_client(firm))
         host.write_addresses()
         return host, *others
 
-    def _write_clients(self, host: FailoverHost) -> None:
-        """Write the clients' files with folders, keys and tokens in the shared folder."""
-        written = self.front.folder / "clients"
-        written.mkdir(mode=0o700, parents=True)
-        for firm in INSTRUCTING:
-            write_custodian(self.front, firm)
-        for firm in self.managers:
-            write_client(written, ClientSettings.model_validate(self._describe_client(firm)))
-        for file in list(written.iterdir()):
-            file.replace(host.folder / "clients" / file.name)
-
     def _describe_client(self, firm: DemoFirm) -> dict[str, Any]:
         """Return a firm's settings: the demo's, except where the node connects to the firm's server."""
-        client = build_client_settings(MANAGER_F if firm is MANAGER_H else firm, self.front)
+        client = build_client_settings(firm, self.front)
         if firm is MANAGER_C:
             client["link"] |= {
                 "role": "initiator",
@@ -177,7 +157,7 @@ class FailoverSite:
             client["link"] |= {"host": "127.0.0.1", "version": "3.1.1", "identifier": "node"}
             client["link"] |= {"user": firm.client, "password_file": str(password)}
         elif firm is MANAGER_H:
-            client |= {"name": firm.client, "institution": firm.lei, "link": self.amqp.prepare()}
+            client["link"] = self.amqp.prepare()
         return client
 
     async def run(self, ready: asyncio.Event) -> None:
@@ -207,13 +187,10 @@ class FailoverSite:
     async def _forward(
         self, port_of: Callable[[HostPlace], int], reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        try:
-            with suppress(OSError, asyncio.CancelledError):
-                if self._active is not None:
-                    answers, onward = await asyncio.open_connection("127.0.0.1", port_of(self._active))
-                    await asyncio.gather(_pipe(reader, onward), _pipe(answers, writer))
-        finally:
-            writer.close()
+        with closing(writer), suppress(OSError, asyncio.CancelledError):
+            if self._active is not None:
+                answers, onward = await asyncio.open_connection("127.0.0.1", port_of(self._active))
+                await asyncio.gather(pipe(reader, onward), pipe(answers, writer))
 
 
 async def _is_ready(session: ClientSession, place: HostPlace) -> bool:
@@ -221,13 +198,3 @@ async def _is_ready(session: ClientSession, place: HostPlace) -> bool:
         async with session.get(f"http://127.0.0.1:{place.metrics}/ready") as response:
             return response.status == HTTPStatus.OK
     return False
-
-
-async def _pipe(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    try:
-        with suppress(OSError):
-            while block := await reader.read(65_536):
-                writer.write(block)
-                await writer.drain()
-    finally:
-        writer.close()

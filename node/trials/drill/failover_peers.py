@@ -9,15 +9,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from adapters.link import Arrival, ClientUnreachableError, Delivery
+from adapters.link import Arrival
 from adapters.links.amqp.link import AmqpLink
 from adapters.links.amqp.settings import AmqpLinkSettings
 from node.core.base.private_file import write_private
 from node.pipeline.clients.links import NullRejectionHandler
-from node.trials.demo.clients import AWAY_SECONDS, RawAnswer
+from node.trials.demo.clients import AWAY_SECONDS, DemoLinkClient
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import DemoFirm
-from node.trials.demo.scenario import DemoPayload
 from node.trials.drill.rabbitmq import start_rabbitmq
 from node.trials.ports import claim_ports
 
@@ -133,38 +132,17 @@ class DrillAmqpBroker:
         return False
 
 
-class DrillAmqpClient:
+class DrillAmqpClient(DemoLinkClient):
     """A simulated firm on AMQP, which drops repeated answers by their id."""
 
     def __init__(self, firm: DemoFirm, broker: DrillAmqpBroker, folder: Path) -> None:
-        self.firm = firm
-        self.answers: tuple[Path, ...] = (folder / "received.json",)
-        self._heard: dict[str, bytes] = {}
         settings = AmqpLinkSettings(**broker.describe_link(*reversed(_QUEUES)), container_id="firm")
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._link = AmqpLink({firm.client: settings}, folder / "session", NullRejectionHandler())
-
-    async def run(self) -> None:
-        """Serve until cancelled."""
-        await self._link.run(self._receive)
+        self._queues = AmqpLink({firm.client: settings}, folder / "session", NullRejectionHandler())
+        super().__init__(firm, self._queues, folder / "received.json")
 
     def is_ready(self) -> bool:
         """Return whether the firm is connected to the broker."""
-        return all(session.connected for session in self._link.status())
-
-    async def send(self, sending: DemoPayload) -> None:
-        """Put the message into the queue, retrying while the broker is away."""
-        while True:
-            with suppress(ClientUnreachableError):
-                return await self._link.send(Delivery(sending.name, self.firm.client, "message", sending.raw))
-            await asyncio.sleep(AWAY_SECONDS)
-
-    def heard(self) -> list[RawAnswer]:
-        """Return all answers received so far, in order."""
-        return [RawAnswer(name, raw) for name, raw in self._heard.items()]
+        return all(session.connected for session in self._queues.status())
 
     async def _receive(self, arrival: Arrival) -> None:
-        if (name := json.loads(arrival.raw).get("id", arrival.origin)) not in self._heard:
-            self._heard[name] = arrival.raw
-            with self.answers[0].open("ab") as file:
-                file.write(arrival.raw + b"\n")
+        self._record(json.loads(arrival.raw).get("id", arrival.origin), arrival.raw)

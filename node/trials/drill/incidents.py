@@ -13,7 +13,7 @@ from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.trials.demo.clients import DemoFixClient
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import PROVIDERS
-from node.trials.demo.providers import DemoProvider, ProviderProcess
+from node.trials.demo.providers import DemoProvider
 from node.trials.drill.recovery_network import BACKED_UP_FIRMS, RecoveryNetwork
 
 MEANWHILE_SECONDS: Final = (1.0, 4.0)
@@ -38,14 +38,6 @@ class IncidentContext:
         """Wait a few seconds while the firms keep trading."""
         await asyncio.sleep(self.random.uniform(*MEANWHILE_SECONDS))
 
-    async def type(self, provider: DemoProvider, *words: str | Path) -> None:
-        """Run a `yakujo` command at a provider. Raises DemoError if it fails."""
-        command = [str(word) for word in words]
-        code, _, errors = await self.stage.typed(provider.sp, *command)
-        self.stage.account.tell(f"at {provider.sp}: yakujo {' '.join(command)}")
-        if code:
-            raise DemoError(f"yakujo {' '.join(command)} ends with code {code}: {errors.strip()}")
-
 
 async def lose_store(scene: IncidentContext) -> None:
     """Kill a random node and delete its store; then restore and restart it."""
@@ -53,8 +45,7 @@ async def lose_store(scene: IncidentContext) -> None:
     await _lost(scene, provider)
     for file in provider.data.glob(STORE_FILES):
         file.unlink()
-    await scene.stage.command("restore", provider.sp)
-    await scene.stage.start(provider.sp)
+    await scene.stage.restore(provider.sp)
 
 
 async def restore_older_backup(scene: IncidentContext) -> None:
@@ -62,18 +53,19 @@ async def restore_older_backup(scene: IncidentContext) -> None:
     provider, folder = scene.pick_provider(), scene.stage.folder
     key, backups, made = folder / "backup-key", folder / f"backups-{provider.sp}", folder / "made-anew"
     if not key.exists():
-        await scene.type(provider, "keys", "reader", key, "--name", "backups")
-    await scene.type(provider, "backup", "take", backups, provider.folder, "--reader", key / "reader.toml")
+        await scene.stage.run(provider.sp, "keys", "reader", key, "--name", "backups")
+    await scene.stage.run(
+        provider.sp, "backup", "take", backups, provider.folder, "--reader", key / "reader.toml"
+    )
     await scene.trade_on()
     await _lost(scene, provider)
     for name in OWN:
         _remove(provider.folder / name)
-    await scene.type(provider, "backup", "restore", backups, made, "--key", key)
+    await scene.stage.run(provider.sp, "backup", "restore", backups, made, "--key", key)
     for name in OWN:
         (made / name).rename(provider.folder / name)
     _remove(made)
-    await scene.stage.command("restore", provider.sp)
-    await scene.stage.start(provider.sp)
+    await scene.stage.restore(provider.sp)
     await _restart_numbers(scene, provider)
 
 
@@ -92,7 +84,7 @@ async def replace_host(scene: IncidentContext) -> None:
     old.rename(provider.data)
     reason = await scene.stage.refused(provider.sp)
     if DUPLICATE_KEY_REASON not in reason:
-        raise DemoError(f"the old host of {provider.sp} ends for another reason: {reason}")
+        raise DemoError(f"the old host of {provider.sp} exited for an unexpected reason: {reason}")
     _remove(provider.data)
     new.rename(provider.data)
     await scene.stage.start(provider.sp)
@@ -106,31 +98,32 @@ async def lose_keys(scene: IncidentContext) -> None:
     secret = provider.folder / "keys" / "cluster.secret"
     shutil.rmtree(secret.parent)
     given = [word for lei in leis for word in ("--institution", lei)]
-    await scene.type(provider, "init", provider.folder, "--member", "--sp", provider.sp, *given)
+    await scene.stage.run(provider.sp, "init", provider.folder, "--member", "--sp", provider.sp, *given)
     card = provider.folder / CARD_FILE
     for voter in (other, second):
-        await scene.type(voter, "replace-key", card, voter.folder)
-    numbers = await _next_numbers(scene, other)
+        await scene.stage.run(voter.sp, "replace-key", card, voter.folder)
+    members = await scene.stage.told(other.sp, "members")
+    numbers = {one["lei"]: one["next_number"] for one in members["institutions"]}
     for lei in leis:
         identity, statement = scene.stage.folder / "institutions" / lei, scene.stage.folder / f"{lei}.json"
         network = ("--network", other.folder / NETWORK_FILE, "--number", str(numbers[lei]))
-        await scene.type(other, "delegate", identity, card, *network, "--output", statement)
-        await scene.type(other, "submit", statement, other.folder)
+        await scene.stage.run(other.sp, "delegate", identity, card, *network, "--output", statement)
+        await scene.stage.run(other.sp, "submit", statement, other.folder)
         statement.unlink()
     shutil.copy2(other.folder / "keys" / secret.name, secret)
-    await scene.stage.command("restore", provider.sp)
-    await scene.stage.start(provider.sp)
+    await scene.stage.restore(provider.sp)
     for lei in leis:
-        await scene.type(second, "keys", "grant", second.folder, "--institution", lei, "--sp", provider.sp)
+        await scene.stage.run(
+            second.sp, "keys", "grant", second.folder, "--institution", lei, "--sp", provider.sp
+        )
 
 
 async def roll_back_release(scene: IncidentContext) -> None:
     """Downgrade a random node's store for an earlier release; then restore and restart the node."""
     provider = scene.pick_provider()
     await scene.stage.end(provider.sp)
-    await scene.type(provider, "downgrade", provider.folder)
-    await scene.stage.command("restore", provider.sp)
-    await scene.stage.start(provider.sp)
+    await scene.stage.run(provider.sp, "downgrade", provider.folder)
+    await scene.stage.restore(provider.sp)
 
 
 INCIDENTS: Final[dict[str, Callable[[IncidentContext], Awaitable[None]]]] = {
@@ -138,16 +131,15 @@ INCIDENTS: Final[dict[str, Callable[[IncidentContext], Awaitable[None]]]] = {
     "an older backup": restore_older_backup,
     "a replaced host": replace_host,
     "lost keys": lose_keys,
-    "a release taken back": roll_back_release,
+    "a release rollback": roll_back_release,
 }
 
 
 async def _lost(scene: IncidentContext, provider: DemoProvider) -> None:
     """Kill a provider's host, and record that its store is lost."""
-    await scene.stage.kill(provider.sp, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
+    await scene.stage.kill_host(provider.sp)
     await provider.end()  # stop the host's other processes
     scene.stage.mark_store_lost()
-    scene.stage.account.tell(f"kill -9: daemon and nats-server of {provider.sp}")
 
 
 def _remove(path: Path) -> None:
@@ -162,9 +154,3 @@ async def _restart_numbers(scene: IncidentContext, provider: DemoProvider) -> No
     for client in scene.stage.clients.values():
         if isinstance(client, DemoFixClient) and client.firm.sp == provider.sp:
             scene.stage.account.tell(f"{client.firm.client}: {await client.reset_sequence_numbers()}")
-
-
-async def _next_numbers(scene: IncidentContext, provider: DemoProvider) -> dict[str, int]:
-    """Return each institution's next statement number."""
-    told = await scene.stage.told(provider.sp, "members")
-    return {one["lei"]: one["next_number"] for one in told["institutions"]}

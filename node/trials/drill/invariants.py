@@ -2,20 +2,11 @@
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import closing
-from typing import Any
 
 from node.core.ledger.host_epoch import SUPERSEDED, is_takeover_number
-from node.core.store.file import connect_for_reading
-from node.core.store.migrations import FIRST_VERSION
-from node.core.store.store import fetch_all
+from node.trials.demo.ledger_view import count_rows, query_store
+from node.trials.demo.market import PROVIDERS
 from node.trials.demo.providers import DemoProvider
-
-
-def query_store(provider: DemoProvider, query: str, *values: object) -> list[Any]:
-    """Run a read-only query on a running node's store. Raises StoreError, sqlite3.Error."""
-    with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-        return fetch_all(connection, query, *values)
 
 
 def check_archives(providers: Iterable[DemoProvider]) -> Iterator[str]:
@@ -23,12 +14,12 @@ def check_archives(providers: Iterable[DemoProvider]) -> Iterator[str]:
     archives = [(provider, _archive(provider)) for provider in providers]
     for provider, archive in archives:
         if missing := sorted(set(range(1, len(archive) + 1)) - archive.keys()):
-            yield f"{provider.sp} holds {len(archive)} blocks, and not sequence {missing[0]}"
+            yield f"{provider.sp} holds {len(archive)} ledger blocks, but lacks block {missing[0]}"
     (first, ours), *others = archives
     for other, theirs in others:
         for sequence in sorted(ours.keys() & theirs.keys()):
             if ours[sequence] != theirs[sequence]:
-                yield f"{first.sp} and {other.sp} part at sequence {sequence}"
+                yield f"{first.sp} and {other.sp} differ at ledger block {sequence}"
                 break
 
 
@@ -39,7 +30,7 @@ def check_block_faults(providers: Iterable[DemoProvider], expected: Mapping[int,
         for sequence in sorted(found.keys() | expected.keys()):
             fault, due = found.get(sequence, "none"), expected.get(sequence, "none")
             if fault != due and (fault, due) != ("repeated", "none"):
-                yield f"{provider.sp} finds with the block at sequence {sequence}: {fault}; due is {due}"
+                yield f"{provider.sp}: the fault of ledger block {sequence} is {fault}, expected {due}"
 
 
 def find_superseded_blocks(provider: DemoProvider) -> dict[int, str]:
@@ -101,7 +92,7 @@ def compare_stores(first: DemoProvider, second: DemoProvider) -> Iterator[str]:
         query = f"SELECT {columns} FROM {table}"  # noqa: S608 - the names above
         ours, theirs = ({tuple(row) for row in query_store(provider, query)} for provider in (first, second))
         if different := ours ^ theirs:
-            yield f"{len(different)} rows of {table} stand at one of {first.sp} and {second.sp} alone"
+            yield f"{len(different)} rows of {table} differ between {first.sp} and {second.sp}"
 
 
 def check_alarms(providers: Iterable[DemoProvider], own: tuple[str, ...] = ()) -> Iterator[str]:
@@ -122,10 +113,21 @@ def read_block_faults(provider: DemoProvider) -> dict[int, str]:
     return dict(query_store(provider, "SELECT sequence, fault FROM archive WHERE fault IS NOT NULL"))
 
 
+def list_disputed(provider: DemoProvider) -> list[int]:
+    """List the ledger positions whose results differ between the two sides' nodes."""
+    query = "SELECT position FROM decided WHERE finality = 'disputed' ORDER BY position"
+    return [row[0] for row in query_store(provider, query)]
+
+
+def knows_all_versions(provider: DemoProvider) -> bool:
+    """Return whether a node has read every member's announcement of its matching versions."""
+    query = "SELECT DISTINCT sp FROM act WHERE json_extract(act, '$.act') = 'installed'"
+    return len(query_store(provider, query)) == len(PROVIDERS)
+
+
 def count_unattested(providers: Iterable[DemoProvider]) -> int:
     """Count the ledger positions that both sides have not yet attested, summed over the nodes."""
-    query = "SELECT COUNT(*) FROM decided WHERE finality = 'open'"
-    return sum(query_store(provider, query)[0][0] for provider in providers)
+    return sum(count_rows(provider, "decided WHERE finality = 'open'") for provider in providers)
 
 
 def last_block_number(provider: DemoProvider, sp: str) -> int:
@@ -155,5 +157,5 @@ def _overtaken(provider: DemoProvider) -> Iterator[str]:
         provider.sp,
     ):
         if position < before.get(client, -1):
-            yield f"at {provider.sp} message {raw} of {client} has overtaken one before it"
+            yield f"at {provider.sp} message {raw} of {client} has overtaken an earlier one"
         before[client] = position

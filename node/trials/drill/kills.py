@@ -6,7 +6,6 @@ from random import Random
 from typing import Final
 
 from node.daemon.workers import READS_BESIDE
-from node.trials.demo.clients import DemoFixClient
 from node.trials.demo.providers import ProviderProcess
 from node.trials.demo.scenario_builder import build_scenario
 from node.trials.drill.network import DrillNetwork
@@ -40,24 +39,16 @@ async def run_kills_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Kill processes `asked.count` times within `asked.seconds` of trading; check the invariants."""
     scenario = build_scenario(round(BLOCKS_PER_SECOND * asked.seconds), asked.seed)
     async with DrillNetwork(asked, account, scenario) as stage:
-        engines = _firms_engines(stage)
+        engines = stage.list_engines()
         async with asyncio.TaskGroup() as group:
             at_once = RUSH if asked.processes > 1 else 1
             group.create_task(stage.play_over(asked.seconds, at_once=at_once), name="load")
             await _kill_again_and_again(stage, asked)
-        account.tell(f"{stage.sent} messages and files are sent; waiting for the rest of the answers")
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
-        restarted = [firm for firm, pid in _firms_engines(stage).items() if pid != engines[firm]]
-        account.check("the firms' own FIX engines notice no more than a lost connection", restarted)
-        account.check("`yakujo audit` finds nothing at any node", [one async for one in stage.audit_nodes()])
-
-
-def _firms_engines(stage: DrillNetwork) -> dict[str, int | None]:
-    """Return the pid of each firm's own FIX engine."""
-    return {name: firm.engine_pid for name, firm in stage.clients.items() if isinstance(firm, DemoFixClient)}
+        account.tell(f"{stage.sent} messages and files are sent; waiting for the remaining answers")
+        await stage.finish()
+        restarted = [firm for firm, pid in stage.list_engines().items() if pid != engines[firm]]
+        account.check("no firm's FIX engine had to restart", restarted)
+        await stage.check_audits()
 
 
 async def _kill_again_and_again(stage: DrillNetwork, asked: DrillParameters) -> None:
@@ -75,7 +66,7 @@ async def kill_and_restart(stage: DrillNetwork, number: int, count: int, random:
     sps = random.sample(["sp1", "sp3"] if parts == (ProviderProcess.FIX,) else sorted(stage.providers), many)
     if parts[0] in (JUDGE, READER):  # a daemon that was killed a moment ago has none yet
         for sp in sps:
-            await stage.wait_for(partial(stage.providers[sp].has_process, parts[0]), f"{sp} has a {parts[0]}")
+            await stage.wait_for(partial(stage.providers[sp].find_pid, parts[0]), f"{sp} has a {parts[0]}")
     stage.account.tell(f"kill -9, {number + 1} of {count}: {' and '.join(parts)} of {', '.join(sps)}")
     for sp in sps:
         await stage.kill(sp, *parts)

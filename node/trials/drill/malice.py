@@ -12,18 +12,18 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.consortium.network.act import RemoveMember
 from node.consortium.network.loader import load_network
-from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
-from node.consortium.setup.settings import load_settings
+from node.consortium.setup.node_folder import NETWORK_FILE
 from node.core.keys.files import load_keys
 from node.core.ledger.block import BLOCK_VERSION, Block, BlockFault, sign_block
 from node.core.ledger.entry import RetireEntry, encode_entry
 from node.operations.governance.act_submission import submit_act
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.store_reader import open_reader
+from node.trials.demo.ledger_view import query_store
 from node.trials.demo.market import MANAGER_A
 from node.trials.demo.scenario import ScenarioBlock
 from node.trials.demo.scenario_builder import build_scenario
-from node.trials.drill.invariants import last_block_number, query_store, read_alarms, read_block_faults
+from node.trials.drill.invariants import last_block_number, read_alarms, read_block_faults
 from node.trials.drill.nats_access import connect_to_server, publish_raw
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
@@ -68,14 +68,12 @@ async def run_malice_drill(asked: DrillParameters, account: DrillLog) -> None:
         await member.publish("a block of a member that was removed", member.block(), BlockFault.MEMBER)
         await stage.play_over(0, late)
         await _answered(stage)
-        account.tell(f"at rest: {stage.format_heads()}")
+        stage.log_heads()
         await stage.check_invariants(
             {one.sequence: one.fault for one in member.done} | _of_the_removed(stage)
         )
         account.check("every node keeps the evidence", _lost_evidence(stage, member.done))
-        account.check(
-            "every node has raised an alarm, and `yakujo status` tells it", _silent(stage, member.done)
-        )
+        account.check("`yakujo status` shows the alarms at every node", _silent(stage, member.done))
 
 
 class _Malicious:
@@ -102,8 +100,8 @@ class _Malicious:
             (f"a block of {VICTIM} with one bit of an entry changed", altered, BlockFault.DIGEST),
             ("a block of another network", self.block(network=another), BlockFault.NETWORK),
             (f"an earlier block of {VICTIM} again", theirs, "repeated"),
-            ("a block that leaves numbers out", self.block(seq=newest + 1_000), "out of order"),
-            ("bytes that are no block", b"\x80", BlockFault.MALFORMED),
+            ("a block that skips numbers", self.block(seq=newest + 1_000), "out of order"),
+            ("garbage bytes", b"\x80", BlockFault.MALFORMED),
         ):
             await self.publish(text, raw, fault)
 
@@ -136,12 +134,9 @@ class _Malicious:
 async def _answered(stage: DrillNetwork, but: Sequence[ScenarioBlock] = ()) -> None:
     """Wait until all expected answers have arrived, except those of the blocks in `but`."""
     later = len({(e.client, e.reference) for block in but for e in block.expected})
-
-    def is_answered() -> bool:
-        stage.collect_answers()
-        return stage.verdict.count_outstanding() <= later
-
-    await stage.wait_for(is_answered, "all messages are answered")
+    await stage.wait_for_answers(
+        lambda: stage.verdict.count_outstanding() <= later, "all messages are answered"
+    )
     await stage.level()
 
 
@@ -154,9 +149,9 @@ def _of_the_removed(stage: DrillNetwork) -> dict[int, str]:
 async def _remove(stage: DrillNetwork) -> None:
     """Have the other members vote the malicious one out."""
     for sp in VOTERS:
-        settings = load_settings(stage.providers[sp].folder / NODE_FILE)
+        settings = stage.providers[sp].settings
         voted = await asyncio.to_thread(partial(submit_act, settings, RemoveMember(sp=MEMBER), WAIT_SECONDS))
-        stage.account.tell(f"{sp} votes to {voted.act}; in effect: {'yes' if voted.in_effect else 'not yet'}")
+        stage.account.tell(f"{sp} votes to {voted.act}; in force: {'yes' if voted.in_effect else 'not yet'}")
     await stage.level()
 
 
@@ -166,7 +161,7 @@ def _lost_evidence(stage: DrillNetwork, done: list[MaliciousBlock]) -> Iterator[
         for one in done:
             found = query_store(provider, "SELECT block FROM archive WHERE sequence = ?", one.sequence)
             if [bytes(row[0]) for row in found] != [one.raw]:
-                yield f"{provider.sp} has not kept what was published at sequence {one.sequence}"
+                yield f"{provider.sp} has not kept ledger block {one.sequence}"
 
 
 def _silent(stage: DrillNetwork, done: list[MaliciousBlock]) -> Iterator[str]:
@@ -175,11 +170,11 @@ def _silent(stage: DrillNetwork, done: list[MaliciousBlock]) -> Iterator[str]:
     for provider in stage.providers.values():
         raised = read_alarms(provider)
         explained = removed | ({OWN_REMOVAL} if provider.sp == MEMBER else set())
-        with open_reader(load_settings(provider.folder / NODE_FILE)) as view:
+        with open_reader(provider.settings) as view:
             told = set(read_node_status(view).findings)
         for key in raised:
             if not any(one.matches_alarm(key) for one in done) and key not in explained:
-                yield f"{provider.sp} has an alarm about {key}, where nothing was wrong"
+                yield f"{provider.sp} has a false alarm about {key}"
         for one in done:
             about = [text for key, text in raised.items() if one.matches_alarm(key)]
             if one.fault in HARMLESS:

@@ -131,12 +131,13 @@ class SimulatedHost:
                     self._thread, socket.create_connection, ("127.0.0.1", port)
                 )
                 from_host, to_host = await asyncio.open_connection(sock=inner)
-                await asyncio.gather(_copy(reader, to_host), _copy(from_host, writer))
+                await asyncio.gather(pipe(reader, to_host), pipe(from_host, writer))
 
         return await asyncio.start_server(serve, "127.0.0.1", port)
 
 
-async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def pipe(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    """Copy one direction of a connection until it ends, and close the writer."""
     with closing(writer), suppress(OSError):
         while data := await reader.read(_PACKET_BYTES_MAX):
             writer.write(data)

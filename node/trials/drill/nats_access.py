@@ -14,9 +14,10 @@ from node.consortium.nats.config import USER
 from node.consortium.nats.health import StreamCopy, find_stream_copy
 from node.consortium.nats.monitoring import fetch_monitoring
 from node.consortium.setup.data_folder import STREAM
-from node.consortium.setup.node_folder import NODE_FILE
-from node.consortium.setup.settings import EmbeddedLedger, load_settings
+from node.consortium.setup.trial import trial_ledger_settings
+from node.trials.demo.errors import DemoError
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.runner import PATIENCE_SECONDS
 
 ANSWER_SECONDS: Final = 2.0
 ASKED_MAX: Final = 20
@@ -25,7 +26,7 @@ ASKED_MAX: Final = 20
 @asynccontextmanager
 async def connect_to_server(provider: DemoProvider) -> AsyncIterator[Client]:
     """Connect to a provider's nats-server with the password from its data directory."""
-    url = f"nats://127.0.0.1:{_ledger(provider).client_port}"
+    url = f"nats://127.0.0.1:{provider.ledger_port}"
     password = (provider.data / "nats" / "client.password").read_text().strip()
     client = await nats.connect(url, user=USER, password=password)
     try:
@@ -49,6 +50,16 @@ async def find_leader(client: Client) -> str | None:
     return None
 
 
+async def wait_for_leader(provider: DemoProvider, *, but: str = "") -> str:
+    """Ask a provider's nats-server until the ledger has a leader other than `but`. Raises DemoError."""
+    async with connect_to_server(provider) as client:
+        for _ in range(round(PATIENCE_SECONDS)):
+            if (found := await find_leader(client)) and found != but:
+                return found
+            await asyncio.sleep(1)
+    raise DemoError(f"the ledger's servers have elected no leader: see {provider.log}")
+
+
 async def transfer_leadership(client: Client, sp: str) -> bool:
     """Try to make the nats-server of `sp` the ledger stream's leader; return whether it leads now."""
     wish = json.dumps({"placement": {"preferred": sp}}).encode()
@@ -63,15 +74,9 @@ async def transfer_leadership(client: Client, sp: str) -> bool:
 
 async def query_stream_copy(provider: DemoProvider) -> StreamCopy | None:
     """Query a provider's nats-server for the state of its copy of the stream; None if unavailable."""
-    url = f"http://127.0.0.1:{_ledger(provider).monitor_port}"
+    url = f"http://127.0.0.1:{trial_ledger_settings(provider.ledger_port).monitor_port}"
     with suppress(OSError, ValueError):
         return find_stream_copy(
             await fetch_monitoring(url, "/jsz?accounts=true&streams=true&config=true"), STREAM
         )
     return None
-
-
-def _ledger(provider: DemoProvider) -> EmbeddedLedger:
-    ledger = load_settings(provider.folder / NODE_FILE).ledger
-    assert isinstance(ledger, EmbeddedLedger), "the demo's daemons have servers of their own"
-    return ledger

@@ -4,30 +4,25 @@ Each fault is followed by a repair. Besides the usual invariants, `yakujo status
 """
 
 import asyncio
-import json
 import time
-import tomllib
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import ExitStack, closing
 from dataclasses import replace
 from functools import partial
 from itertools import permutations
-from pathlib import Path
 from random import Random
-from typing import Any, Final
+from typing import Final
 
-from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
 from node.core.base.exit_codes import FOUND
 from node.operations.monitoring.connectivity import ISOLATED, MEMBER_SILENT, NO_ROUTE
-from node.trials.demo.errors import DemoError
 from node.trials.demo.market import PROVIDERS
-from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.runner import PATIENCE_SECONDS
 from node.trials.demo.scenario_builder import build_scenario
 from node.trials.drill.invariants import last_block_number, read_alarms
 from node.trials.drill.namespaces import LineFault, SimulatedNetwork
-from node.trials.drill.nats_access import connect_to_server, find_leader
-from node.trials.drill.network import PATIENCE_SECONDS, DrillNetwork
+from node.trials.drill.nats_access import wait_for_leader
+from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
 OWN_SECONDS_MAX: Final = 15.0
@@ -43,12 +38,12 @@ async def run_partitions_drill(asked: DrillParameters, account: DrillLog) -> Non
     first, *others = FAULTS
     order = [first, *random.sample(others, len(others))]
     with SimulatedNetwork(PROVIDERS, asked.seed) as lines, ExitStack() as relays:
-        providers = await asyncio.to_thread(_prepare_on_hosts, asked.folder, lines)
-        for provider in providers:
-            for port in (provider.fix_port, _settings(provider)["ledger"]["client_port"]):
-                relays.enter_context(closing(await lines.hosts[provider.sp].relay(port)))
-        scenario = build_scenario(TRADES_PER_FAULT * asked.count, asked.seed)
-        async with DrillNetwork(asked, account, scenario, lambda _: providers) as stage:
+        stage = DrillNetwork(asked, account, build_scenario(TRADES_PER_FAULT * asked.count, asked.seed))
+        _move_to_hosts(stage.providers, lines)
+        for sp, provider in stage.providers.items():
+            for port in (provider.fix_port, provider.ledger_port):
+                relays.enter_context(closing(await lines.hosts[sp].relay(port)))
+        async with stage:
             injector, enough = FaultInjector(stage, lines, random, asked.seconds), asyncio.Event()
             async with asyncio.TaskGroup() as group:
                 group.create_task(stage.play_until(enough, TRADES_PER_SECOND), name="load")
@@ -56,27 +51,17 @@ async def run_partitions_drill(asked: DrillParameters, account: DrillLog) -> Non
                 for number in range(asked.count):
                     await injector.inject(order[number % len(order)])
                 enough.set()
-            await stage.wait_until_idle()
-            account.tell(f"at rest: {stage.format_heads()}")
-            await stage.check_invariants()
-            await stage.check_no_alarms()
+            await stage.finish()
 
 
-def _prepare_on_hosts(folder: Path, lines: SimulatedNetwork) -> tuple[DemoProvider, ...]:
-    """Create the demo's providers, each with the address of its host, and its commands running there."""
-    providers = prepare_providers(folder)
-    settings = {one.sp: _settings(one) for one in providers}
-    routes = [f"{lines.hosts[sp].address}:{own['ledger']['cluster_port']}" for sp, own in settings.items()]
-    for provider in providers:
-        host, own = lines.hosts[provider.sp], settings[provider.sp]
-        own["ledger"] |= {"host": host.address, "routes": routes}
-        write_toml_data(provider.folder / NODE_FILE, own)
+def _move_to_hosts(providers: Mapping[str, DemoProvider], lines: SimulatedNetwork) -> None:
+    """Give each provider the address of its simulated host, and have its commands run there."""
+    routes = [f"{lines.hosts[sp].address}:{one.ledger_port + 1}" for sp, one in providers.items()]
+    for sp, provider in providers.items():
+        host = lines.hosts[sp]
+        with provider.editing() as node:
+            node["ledger"] |= {"host": host.address, "routes": routes}
         provider.program = replace(provider.program, command=(*host.prefix, *provider.program.command))
-    return providers
-
-
-def _settings(provider: DemoProvider) -> dict[str, Any]:
-    return tomllib.loads((provider.folder / NODE_FILE).read_text(encoding="utf-8"))
 
 
 Fault = Callable[["FaultInjector", str, str, str], Awaitable[None]]
@@ -95,7 +80,7 @@ class FaultInjector:
 
     async def inject(self, fault: Fault) -> None:
         """Inject a fault, repair the lines, and wait until every node publishes and has no such alarm."""
-        leader = await self._find_leader()
+        leader = await wait_for_leader(self._stage.providers[PROVIDERS[0]])
         followers = self._random.sample([sp for sp in PROVIDERS if sp != leader], 2)
         self._began = time.monotonic()
         await fault(self, leader, *followers)
@@ -103,8 +88,8 @@ class FaultInjector:
         self._lines.faults.clear()
         self._stage.account.tell("all lines work again")
         await self.wait_for_blocks(*PROVIDERS)
-        await self._stage.wait_for(self._stage.is_connected, "the connectivity alarms are over")
-        self._stage.account.tell("all nodes publish, and their alarms are over")
+        await self._stage.wait_for(self._stage.is_connected, "the connectivity alarms have cleared")
+        self._stage.account.tell("all nodes publish, and their alarms have cleared")
 
     async def cut_leader(self, leader: str, *followers: str) -> None:
         """Cut the leader off in both directions."""
@@ -118,7 +103,7 @@ class FaultInjector:
 
     async def deafen_leader(self, leader: str, *followers: str) -> None:
         """Drop all packets to the leader, and none from it."""
-        self._stage.account.tell(f"{leader}, which leads the ledger, can send and receives nothing")
+        self._stage.account.tell(f"{leader}, which leads the ledger, can send but not receive")
         self._lines.faults.update({(sp, leader): CUT for sp in followers})
         await self._expect(leader, ISOLATED, followers, OWN_SECONDS_MAX)
         await self.wait_for_blocks(*followers)
@@ -185,17 +170,9 @@ class FaultInjector:
         stage.account.tell(f"{sp} after {seconds:.1f} s: {text}")
         late = [f"after {seconds:.1f} s"] if seconds > seconds_max else []
         stage.account.check(f"{what} within {seconds_max:.0f} s", late, is_timed=True)
-        code, output, _ = await stage.typed(sp, "status", "--json", str(stage.providers[sp].folder))
-        is_shown = code == FOUND and any(one["about"] == key for one in json.loads(output)["alarms"])
+        code, status = await stage.status(sp)
+        is_shown = code == FOUND and any(one["about"] == key for one in status["alarms"])
         stage.account.check(f"status at {sp} shows {key}", [] if is_shown else [f"exit code {code}"])
-
-    async def _find_leader(self) -> str:
-        async with connect_to_server(self._stage.providers[PROVIDERS[0]]) as client:
-            for _ in range(int(PATIENCE_SECONDS)):
-                if (found := await find_leader(client)) is not None:
-                    return found
-                await asyncio.sleep(1)
-        raise DemoError("no server leads the ledger")
 
 
 FAULTS: Final[tuple[Fault, ...]] = (

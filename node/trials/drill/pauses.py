@@ -6,10 +6,9 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Final
 
-from node.trials.demo.errors import DemoError
 from node.trials.demo.providers import ProviderProcess
 from node.trials.demo.scenario_builder import build_scenario
-from node.trials.drill.nats_access import connect_to_server, find_leader
+from node.trials.drill.nats_access import wait_for_leader
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
@@ -24,33 +23,14 @@ async def run_pauses_drill(asked: DrillParameters, account: DrillLog) -> None:
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(2 * asked.seconds + 2 * BREATH_SECONDS), name="load")
             await asyncio.sleep(BREATH_SECONDS)
-            leads = await _leader(stage)
+            leads = await wait_for_leader(stage.providers[DAEMON])
             async with _stopped(stage, leads, ProviderProcess.LEDGER, asked.seconds):
-                await _another_leads(stage, leads)
+                running = next(one for one in stage.providers.values() if one.sp != leads)
+                account.tell(f"the server of {await wait_for_leader(running, but=leads)} leads now")
             await asyncio.sleep(BREATH_SECONDS)
             async with _stopped(stage, DAEMON, ProviderProcess.DAEMON, asked.seconds):
                 pass
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
-
-
-async def _leader(stage: DrillNetwork, *, but: str = "") -> str:
-    """Return the provider whose server leads the ledger, asking a running server."""
-    asks = next(provider for sp, provider in stage.providers.items() if sp != but)
-    async with connect_to_server(asks) as client:
-        for _ in range(30):
-            found = await find_leader(client)
-            if found is not None and found != but:
-                return found
-            await asyncio.sleep(1)
-    raise DemoError("no server leads the ledger")
-
-
-async def _another_leads(stage: DrillNetwork, leads: str) -> None:
-    found = await _leader(stage, but=leads)
-    stage.account.tell(f"the server of {found} leads now")
+        await stage.finish()
 
 
 @asynccontextmanager

@@ -6,12 +6,12 @@ log_waits_by_phase(phases, "first answers at sp1", first_answer_waits(provider))
 """
 
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from node.trials.demo.ledger_view import query_store
 from node.trials.demo.providers import DemoProvider
-from node.trials.drill.invariants import query_store
 from node.trials.drill.report import DrillLog
 
 MICROSECONDS = 1_000_000
@@ -103,16 +103,7 @@ def summarize_waits(seconds: Iterable[float]) -> str:
     ordered = sorted(seconds)
     if not ordered:
         return "none"
-    return f"{len(ordered)}, median {ordered[len(ordered) // 2]:.2f} s, longest {ordered[-1]:.2f} s"
-
-
-def check_wait_limit(
-    seconds_max: float, whose: str, waits: Iterable[ClientWait], phases: DrillPhases
-) -> Iterator[str]:
-    """Describe each wait longer than `seconds_max`, with its phase."""
-    for wait in waits:
-        if wait.seconds > seconds_max:
-            yield f"{whose}: {wait.seconds:.2f} s, {phases.of(wait.began)}"
+    return f"count {len(ordered)}, median {ordered[len(ordered) // 2]:.2f} s, longest {ordered[-1]:.2f} s"
 
 
 def _wait(received: int, waited: int) -> ClientWait:

@@ -4,26 +4,25 @@ The steps are those of docs/guide/5-operate.md.
 """
 
 import asyncio
-import json
 import shutil
 import time
 from collections.abc import Iterator, Mapping
-from functools import partial
 from itertools import combinations
-from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.trials.demo.custodians import list_instruction_files, submit_ssis, write_custodian
+from node.trials.demo.custodians import build_custodian_settings, list_instruction_files, submit_ssis
+from node.trials.demo.ledger_view import count_rows, query_store
 from node.trials.demo.market import BROKER, MANAGER_G, PROVIDERS
 from node.trials.demo.program import YakujoProgram, current_program, find_program
 from node.trials.demo.providers import DemoProvider
-from node.trials.drill.invariants import query_store
+from node.trials.demo.scenario_builder import plan_matches, plan_mixed_trades, script_trades
+from node.trials.drill.incidents import STORE_FILES
+from node.trials.drill.invariants import list_disputed
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.phases import DrillPhases, first_answer_waits, result_waits, summarize_waits
 from node.trials.drill.release_setup import TRADING, found_providers
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_matches, plan_mixed_trades, script_trades
 
 ROUNDS: Final = 30
 BLOCKS_PER_SECOND: Final = 1
@@ -32,7 +31,6 @@ BACK: Final = "sp3"
 _AGREED: Final = """
     SELECT trade, MIN(position) FROM outcome WHERE kind = 'result' AND status = 'MAGR' GROUP BY trade
 """
-STORE_FILES: Final = "yakujo.db*"
 
 
 async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
@@ -41,10 +39,11 @@ async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -
     old, new = find_program(asked.program), current_program()
     told = plan_mixed_trades(ROUNDS) + plan_matches(MANAGER_G, 3 * ROUNDS)
     Random(asked.seed).shuffle(told)  # noqa: S311 - reproducible test data
-    account.tell(f"{old.command[0]} makes three providers")
-    away = {f"{BACK} goes back": BACK}
+    account.tell(f"{old.command[0]} sets up three providers")
+    away = {f"{BACK} is rolled back": BACK}
     scenario, pause = script_trades(told, asked.seed), asked.seconds / (len(PROVIDERS) + 2)
-    async with DrillNetwork(asked, account, scenario, partial(found_providers, old), (MANAGER_G,)) as stage:
+    providers = await found_providers(old, asked.folder)
+    async with DrillNetwork(asked, account, scenario, lambda _: providers, (MANAGER_G,)) as stage:
         phases, enough = DrillPhases(account), asyncio.Event()
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_until(enough, BLOCKS_PER_SECOND), name="load")
@@ -59,23 +58,24 @@ async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -
             phases.begin("the broker gets a custodian")
             for provider in stage.providers.values():
                 await asyncio.to_thread(submit_ssis, provider, TRADING)
-            write_custodian(stage.providers[BROKER.sp], BROKER)
+            stage.providers[BROKER.sp].write_client(
+                build_custodian_settings(BROKER, stage.providers[BROKER.sp])
+            )
             await stage.command("reload", BROKER.sp)
             await asyncio.sleep(pause)
-            phases.begin(f"{BACK} goes back")
+            phases.begin(f"{BACK} is rolled back")
             await _go_back(stage, BACK, old)
             await stage.level()
             await asyncio.sleep(pause)
             enough.set()
         phases.begin("afterwards")
-        await stage.wait_until_idle()
-        await stage.wait_for_attestations(*PROVIDERS)
-        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.finish(*PROVIDERS)
         _log_waits(stage, phases, away)
-        await stage.check_invariants()
-        account.check("both releases have come to the same", _disputed(stage))
-        await stage.check_no_alarms()
-        text = "the custodian is instructed of all that is agreed since it is there, and of nothing before"
+        disputed = (
+            f"{one.sp}: ledger entry {at} is disputed" for one in providers for at in list_disputed(one)
+        )
+        account.check("both releases have the same results", disputed)
+        text = "the custodian gets exactly the trades agreed since it was added"
         account.check(text, _instructed_otherwise(stage.providers[BROKER.sp]))
 
 
@@ -85,8 +85,8 @@ def _instructed_otherwise(provider: DemoProvider) -> Iterator[str]:
     instructed = {trade for (trade,) in query_store(provider, "SELECT trade FROM instruction")}
     for trade in sorted(agreed.keys() | instructed):
         if (agreed.get(trade, -1) >= since) != (trade in instructed):
-            yield f"{trade} is agreed at {agreed.get(trade)}, the custodian is there since {since}"
-    [(count,)] = query_store(provider, "SELECT COUNT(*) FROM instruction WHERE standing <> 'incomplete'")
+            yield f"{trade} was agreed at entry {agreed.get(trade)}; the custodian was added at {since}"
+    count = count_rows(provider, "instruction WHERE standing <> 'incomplete'")
     files = list_instruction_files(BROKER, provider)
     if not count or len(files) != count:
         yield f"there are {count} instructions, and the custodian has {len(files)} files"
@@ -95,11 +95,11 @@ def _instructed_otherwise(provider: DemoProvider) -> Iterator[str]:
 async def _upgrade(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None:
     """Stop a node, copy its store, and start it with another release."""
     provider = stage.providers[sp]
-    await asyncio.to_thread(program.run, "check", str(provider.folder))
+    await program.run("check", str(provider.folder))
     began = time.monotonic()
     await stage.end(sp)
     stopped = time.monotonic()
-    copy = _copy(stage, provider)
+    copy = stage.folder / "copies" / sp
     copy.mkdir(parents=True)
     for file in provider.data.glob(STORE_FILES):
         shutil.copy2(file, copy)
@@ -119,9 +119,9 @@ async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None
     provider, began = stage.providers[sp], time.monotonic()
     folder = str(provider.folder)
     await stage.end(sp)
-    await asyncio.to_thread(provider.program.run, "downgrade", folder)
+    await provider.program.run("downgrade", folder)
     downgraded = time.monotonic()
-    await asyncio.to_thread(program.run, "restore", folder)
+    await program.run("restore", folder)
     restored = time.monotonic()
     provider.program = program
     await stage.start(sp)
@@ -132,17 +132,10 @@ async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None
     )
 
 
-def _copy(stage: DrillNetwork, provider: DemoProvider) -> Path:
-    return stage.folder / "copies" / provider.sp
-
-
 def _changing(provider: DemoProvider) -> float:
     """Return the seconds that the last store migration took, according to the node's log."""
-    seconds = 0.0
-    for line in provider.log.read_text(encoding="utf-8", errors="replace").splitlines():
-        if line.startswith("{") and "the store is changed" in line:
-            seconds = float(json.loads(line).get("seconds", seconds))
-    return seconds
+    migrations = [one["seconds"] for one in provider.read_log() if one.keys() >= {"version", "seconds"}]
+    return float(migrations[-1]) if migrations else 0.0
 
 
 def _log_waits(stage: DrillNetwork, phases: DrillPhases, away: Mapping[str, str]) -> None:
@@ -164,9 +157,3 @@ def _log_waits(stage: DrillNetwork, phases: DrillPhases, away: Mapping[str, str]
         ]
         stage.account.tell(f"{phase}; clients of {', '.join(up)}: first answers: {summarize_waits(answers)}")
         stage.account.tell(f"    results of trades between them: {summarize_waits(between)}")
-
-
-def _disputed(stage: DrillNetwork) -> Iterator[str]:
-    for provider in stage.providers.values():
-        for (position,) in query_store(provider, "SELECT position FROM decided WHERE finality = 'disputed'"):
-            yield f"{provider.sp}: entry {position} is disputed"

@@ -46,8 +46,7 @@ async def run_recoveries_drill(asked: DrillParameters, account: DrillLog) -> Non
             found = [one async for one in market.check_all() if one not in known]
             known.update(found)
             clean += not found
-            account.check(f"after round {rounds}, {name}, all is as if nothing had happened", found)
-        account.check("`yakujo audit` finds nothing at any node", [one async for one in market.audit_nodes()])
-        account.tell(
-            f"{clean} of {rounds} rounds were clean; {market.trades} trades; {market.format_heads()}"
-        )
+            account.check(f"round {rounds}: full recovery from {name}", found)
+        await market.check_audits()
+        account.tell(f"{clean} of {rounds} rounds passed, with {market.trades} trades")
+        market.log_heads()

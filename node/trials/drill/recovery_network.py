@@ -2,14 +2,14 @@
 
 import json
 import re
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import replace
-from functools import partial
+from itertools import chain
+from pathlib import Path
 from typing import Final
 
 from node.trials.demo.answers import parse_answer
 from node.trials.demo.clients import DemoClient, DemoFixClient, DemoFolderClient, RawAnswer
-from node.trials.demo.ledger_view import check_outcomes
 from node.trials.demo.market import (
     ALL_EXTRA_MANAGERS,
     MANAGER_B,
@@ -24,14 +24,7 @@ from node.trials.demo.mt_messages import build_affirmations
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import UNKNOWN, DemoPayload, ExpectedAnswers, Scenario, ScenarioBlock
-from node.trials.drill.invariants import (
-    check_alarms,
-    check_archives,
-    check_block_faults,
-    check_entry_counts,
-    check_once_in_order,
-    find_superseded_blocks,
-)
+from node.trials.drill.invariants import check_alarms, check_entry_counts, find_superseded_blocks
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
@@ -92,6 +85,11 @@ class _Affirming(DemoFolderClient):
         return {name: sending for name, sending in self._affirmed.items() if name not in heard}
 
 
+def _prepare(folder: Path) -> tuple[DemoProvider, ...]:
+    plan = build_network_plan(ALL_EXTRA_MANAGERS)
+    return prepare_providers(folder, plan, (*ALL_EXTRA_MANAGERS, *BACKED_UP_FIRMS))
+
+
 class RecoveryNetwork(DrillNetwork):
     """A drill network whose firms resend unanswered messages after the loss of a store.
 
@@ -101,14 +99,13 @@ class RecoveryNetwork(DrillNetwork):
     fix_client = _ByContent
 
     def __init__(
-        self, asked: DrillParameters, account: DrillLog, guests: tuple[DemoFirm, ...] = ALL_EXTRA_MANAGERS
+        self,
+        asked: DrillParameters,
+        account: DrillLog,
+        prepared: Callable[[Path], tuple[DemoProvider, ...]] = _prepare,
+        guests: tuple[DemoFirm, ...] = ALL_EXTRA_MANAGERS,
     ) -> None:
-        prepared = partial(
-            prepare_providers,
-            planned=build_network_plan(ALL_EXTRA_MANAGERS),
-            also=(*ALL_EXTRA_MANAGERS, *BACKED_UP_FIRMS),
-        )
-        super().__init__(asked, account, Scenario(()), prepared, guests=guests)
+        super().__init__(asked, account, Scenario(()), prepared, guests)
         self.blocks: list[ScenarioBlock] = []
         self.repeated: set[tuple[str, str]] = set()
         self._before_loss = 0
@@ -129,7 +126,7 @@ class RecoveryNetwork(DrillNetwork):
             clients = {one.client for one in block.expected if self._has_no_answer(one)}
             for sending in block.sendings:
                 if sending.client in clients:
-                    self.account.tell(f"{sending.client} sends {sending.name} again: it has no answer")
+                    self.account.tell(f"{sending.client} resends the unanswered {sending.name}")
                     again = replace(sending, name=f"{len(self.repeated)}-{sending.name}")
                     await self.clients[sending.client].send(again)
             self.repeated |= {(one.client, one.reference) for one in block.expected if one.client in clients}
@@ -137,7 +134,7 @@ class RecoveryNetwork(DrillNetwork):
         affirming = self.clients[MANAGER_D.client]
         if self._before_loss and isinstance(affirming, _Affirming):
             for reference, sending in affirming.unanswered().items():
-                self.account.tell(f"{sending.client} affirms {reference} again: that has no answer")
+                self.account.tell(f"{sending.client} resends the unanswered affirmation {reference}")
                 await affirming.send(replace(sending, name=f"again-{sending.name}"))
                 self.repeated.add((sending.client, reference))
         self._before_loss = 0
@@ -165,7 +162,7 @@ class RecoveryNetwork(DrillNetwork):
 
     def times_sent(self, lei: str, reference: str) -> int:
         """Return how many times an institution has sent the message with this reference."""
-        client = next(firm.client for firm in self._firms if firm.lei == lei)
+        client = next(firm.client for firm in self.firms if firm.lei == lei)
         key = (client, reference)
         expected = self.verdict.expected.get(key)
         more = expected.again + len(expected.refusals) if expected is not None else 0
@@ -180,25 +177,12 @@ class RecoveryNetwork(DrillNetwork):
         files = {one.name: one.raw for block in self.blocks for one in block.sendings}
         for key in self.repeated:  # each message of a resent MT file is answered
             self.allow_repetitions([key], files.get(f"{key[1]}.fin", b"").count(b"{1:") or 1)
-        for found in (
-            (
-                f"{' '.join(key)}: {text}"
-                for key, texts in self.verdict.deviations().items()
-                for text in texts
-            ),
-            self.verdict.unsound,
-            check_entry_counts(providers, self.times_sent),
-            check_outcomes(providers),
-            check_archives(providers),
-            check_block_faults(providers, find_superseded_blocks(providers[0])),
-            check_once_in_order(providers),
-            check_alarms(providers),
-        ):
-            for text in found:
-                yield text
+        common = (found for _, found in self._list_invariants(find_superseded_blocks(providers[0])))
+        for text in chain(*common, check_entry_counts(providers, self.times_sent), check_alarms(providers)):
+            yield text
         trades: dict[str, tuple[str, object]] = {}
         for sp in self.providers:
             for trade in await self.told(sp, "trades", "--limit", "1000000"):
                 known = trades.setdefault(trade["trade"], (sp, trade))
                 if known[1] != trade:
-                    yield f"{known[0]} and {sp} show the trade {trade['trade']} unlike"
+                    yield f"{known[0]} and {sp} show the trade {trade['trade']} differently"

@@ -6,25 +6,19 @@ from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
 
-from pydantic import BaseModel, ConfigDict
+from node.trials.demo.report import ReportPart
 
 DEVIATIONS_MAX = 50
 
 
-class DrillReportPart(BaseModel):
-    """Base class of the immutable models in a drill's report."""
-
-    model_config = ConfigDict(frozen=True)
-
-
-class DrillEvent(DrillReportPart):
+class DrillEvent(ReportPart):
     """One line of a drill's log, with the seconds since the drill began."""
 
     seconds: float
     text: str
 
 
-class DrillCheck(DrillReportPart):
+class DrillCheck(ReportPart):
     """An invariant that a drill checked. deviations: its violations. is_timed: it is a time limit."""
 
     text: str
@@ -33,7 +27,7 @@ class DrillCheck(DrillReportPart):
     is_timed: bool = False
 
 
-class DrillReport(DrillReportPart):
+class DrillReport(ReportPart):
     """The report of a drill run. skipped: why this machine cannot run it. folder: its files."""
 
     drill: str

@@ -9,11 +9,10 @@ from typing import Final
 
 from node.core.store.connections import connect
 from node.core.store.sqlite_pages import PAGE_BYTES
-from node.trials.demo.providers import ProviderProcess
+from node.trials.demo.scenario_builder import plan_mixed_trades, script_trades
 from node.trials.drill.bit_flip import flip_bit
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 SP: Final = "sp2"
 RESTORE_COMMAND: Final = "yakujo restore"
@@ -28,19 +27,15 @@ async def run_damaged_store_drill(asked: DrillParameters, account: DrillLog) -> 
         await stage.play_over(asked.seconds / 2, scenario.blocks[:half])
         await stage.answered(scenario.blocks[:half])
         await stage.level()
-        await stage.kill(SP, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
-        account.tell(f"kill -9: daemon and nats-server of {SP}")
+        await stage.kill_host(SP)
         account.tell(f"the last {_cut(store, asked.count)} bytes of the store of {SP} are cut")
-        await _check_restore(stage, "cut")
+        await _check_restore(stage, "truncated store")
         await stage.play_over(asked.seconds / 2, scenario.blocks[half:])
         await stage.level()
         await stage.end(SP)
         account.tell(f"bit {flip_bit(store, Random(asked.seed))} of the store of {SP} is flipped")  # noqa: S311 - test data
         await _check_restore(stage, "flipped bit")
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
+        await stage.finish()
 
 
 async def run_lost_directory_drill(asked: DrillParameters, account: DrillLog) -> None:
@@ -51,29 +46,23 @@ async def run_lost_directory_drill(asked: DrillParameters, account: DrillLog) ->
         await stage.play_over(asked.seconds / 2, scenario.blocks[:half])
         await stage.answered(scenario.blocks[:half])
         await stage.level()
-        await stage.kill(SP, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
+        await stage.kill_host(SP)
         await asyncio.to_thread(shutil.rmtree, stage.providers[SP].data)
-        account.tell(f"kill -9: daemon and nats-server of {SP}; its data directory is lost")
-        await _check_restore(stage, "lost directory")
+        account.tell(f"the data folder of {SP} is deleted")
+        await _check_restore(stage, "lost data folder")
         await stage.play_over(asked.seconds / 2, scenario.blocks[half:])
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
+        await stage.finish()
 
 
 async def _check_restore(stage: DrillNetwork, damage: str) -> None:
     """Check that the node refuses to start and names the remedy; then restore and start it."""
     reason = await stage.refused(SP)
-    said = [] if RESTORE_COMMAND in reason else [f"it says: {reason}"]
-    stage.account.check(f"a node does not start with this ({damage}), and its log says what to do", said)
+    said = [] if RESTORE_COMMAND in reason else [f"its log has: {reason}"]
+    stage.account.check(f"{damage}: the node does not start, and logs the remedy", said)
     began = stage.account.seconds
-    await stage.command("restore", SP)
-    await stage.start(SP)
+    await stage.restore(SP)
     await stage.level()
-    stage.account.tell(
-        f"{SP} is back and equal, {stage.account.seconds - began:.1f} s after `{RESTORE_COMMAND}` was typed"
-    )
+    stage.account.tell(f"{SP} has recovered, {stage.account.seconds - began:.1f} s after `{RESTORE_COMMAND}`")
 
 
 def _cut(store: Path, most: int) -> int:

@@ -1,9 +1,9 @@
 """Drill: a broker's first provider is killed, it fails over to its second, and the first returns."""
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -13,24 +13,24 @@ from node.trials.demo.ledger_view import check_deliveries
 from node.trials.demo.market import BROKER
 from node.trials.demo.native_messages import BrokerReporting
 from node.trials.demo.provider_setup import prepare_providers
-from node.trials.demo.providers import DemoProvider, ProviderProcess
+from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import DemoPayload, ExpectedAnswers
+from node.trials.demo.scenario_builder import plan_mixed_trades, script_trades
 from node.trials.drill.invariants import compare_stores
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 ROUNDS: Final = 2
 UNHEARD_MIN: Final = 8  # messages that the first provider has not answered when it is killed
 RUSH_LOOK_SECONDS: Final = 0.01
 FIRST, SECOND = BROKER.sp, "sp2"
-BACKUP: Final = replace(BROKER, sp=SECOND)
+BACKUP: Final = replace(BROKER, sp=SECOND, is_backup=True)
 
 
 async def run_failover_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade for `asked.seconds`, killing the broker's first provider midway; check the failover."""
     # mismatches first: they produce the most answers
-    told = sorted(plan_mixed_trades(ROUNDS), key=lambda trade: trade[1] != "mismatched")
+    told = sorted(plan_mixed_trades(ROUNDS), key=lambda trade: trade[0] != "mismatched")
     scenario = script_trades(
         told, asked.seed, (BrokerReporting.RECAP, BrokerReporting.REPORT, BrokerReporting.RECAP)
     )
@@ -40,27 +40,21 @@ async def run_failover_drill(asked: DrillParameters, account: DrillLog) -> None:
         scenario.blocks[third : 2 * third],
         scenario.blocks[2 * third :],
     )
-
-    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
-        return prepare_providers(folder, also=(BACKUP,))
-
-    async with DrillNetwork(asked, account, scenario, prepared) as stage, _with_two_sessions(stage) as broker:
+    async with DrillNetwork(asked, account, scenario, partial(prepare_providers, also=(BACKUP,))) as stage:
+        broker = await _add_second_session(stage)
         await stage.play_over(asked.seconds / 2, morning)
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(0, rush), name="rush")
             while broker.count_unanswered() < UNHEARD_MIN:  # noqa: ASYNC110 - there is no event for answers
                 await asyncio.sleep(RUSH_LOOK_SECONDS)
-            await stage.kill(FIRST, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
-            account.tell(f"kill -9: daemon and nats-server of {FIRST}, in the midst of a rush")
+            await stage.kill_host(FIRST)
             repeated = await broker.turn()
-        account.tell(f"the broker repeats {repeated} messages, which nobody has answered, through {SECOND}")
+        account.tell(f"the broker repeats {repeated} unanswered messages through {SECOND}")
         await stage.play_over(asked.seconds / 2, afternoon)
         await _check_second_answers(stage, broker)
         await stage.start(FIRST)
-        await stage.wait_until_idle()
-        await stage.wait_for_attestations(FIRST, SECOND)
+        await stage.settle(FIRST, SECOND)
         await _check_first_deliveries(stage, broker)
-        account.tell(f"at rest: {stage.format_heads()}")
         await _hold(stage, broker)
 
 
@@ -112,38 +106,27 @@ class FailoverBroker(DemoFixClient):
         return len(unheard)
 
 
-@asynccontextmanager
-async def _with_two_sessions(stage: DrillNetwork) -> AsyncIterator[FailoverBroker]:
+async def _add_second_session(stage: DrillNetwork) -> FailoverBroker:
     """Replace the single-session broker with one that has two sessions."""
     first = stage.clients[BROKER.client]
     assert isinstance(first, DemoFixClient), "the demo's broker speaks FIX"
     folder = stage.folder / "clients" / f"{BROKER.client}-{SECOND}"
     broker = stage.clients[BROKER.client] = FailoverBroker(first, stage.providers[SECOND], folder)
-    running = asyncio.create_task(broker.run(), name="broker's second session")
-    try:
-        await stage.wait_for(broker.is_ready, f"the broker is logged on at {SECOND}")
-        yield broker
-    finally:
-        running.cancel()
-        with suppress(asyncio.CancelledError):
-            await running
+    stage.spawn(broker.run(), "broker's second session")
+    await stage.wait_for(broker.is_ready, f"the broker is logged on at {SECOND}")
+    return broker
 
 
 async def _check_second_answers(stage: DrillNetwork, broker: FailoverBroker) -> None:
     """Check that every result reaches the broker through its second provider while the first is down."""
-
-    def is_told() -> bool:
-        stage.collect_answers()
-        return stage.verdict.count_outstanding() == 0
-
-    text = (
-        f"all results reach the broker at {SECOND} while {FIRST} is dead, also about what {FIRST} had carried"
-    )
+    text = f"all results reach the broker at {SECOND} while {FIRST} is down"
     try:
-        await stage.wait_for(is_told, text)
+        await stage.wait_for_answers(lambda: not stage.verdict.count_outstanding(), text)
     finally:
         _allow_repetitions(stage, broker)
-        stage.account.check(text, _lines(stage))
+        stage.account.check(
+            text, stage.verdict.describe_deviations() if stage.verdict.count_outstanding() else ()
+        )
 
 
 async def _check_first_deliveries(stage: DrillNetwork, broker: FailoverBroker) -> None:
@@ -152,7 +135,7 @@ async def _check_first_deliveries(stage: DrillNetwork, broker: FailoverBroker) -
     def deviations() -> list[str]:
         return list(check_deliveries(stage.providers[FIRST], broker.first))
 
-    text = f"each delivery of {FIRST} came once"
+    text = f"each delivery of {FIRST} arrived once"
     try:
         await stage.wait_for(lambda: not deviations(), text)
     finally:
@@ -164,9 +147,7 @@ async def _hold(stage: DrillNetwork, broker: FailoverBroker) -> None:
     _allow_repetitions(stage, broker)
     await stage.check_invariants()
     account, providers = stage.account, stage.providers
-    account.check(
-        f"{FIRST} tells the broker the same in the end", _other_words(broker, stage.verdict.expected)
-    )
+    account.check(f"{FIRST} sends the same final statuses", _other_words(broker, stage.verdict.expected))
     apart = compare_stores(providers[FIRST], providers[SECOND])
     account.check(f"{FIRST} and {SECOND} agree in all outcomes and states", apart)
     await stage.check_no_alarms()
@@ -184,13 +165,7 @@ def _other_words(broker: FailoverBroker, expected: dict[tuple[str, str], Expecte
     for reference, statuses in said.items():
         due, times = expected[BROKER.client, reference], 2 if reference in broker.repeated else 1
         if (due.final and statuses[-1] != due.final) or statuses.count(RECEIVED) > times:
-            yield f"{reference}: {due.final} is due, {FIRST} has told {', '.join(statuses)}"
-
-
-def _lines(stage: DrillNetwork) -> list[str]:
-    """Describe the deviations while answers are outstanding."""
-    found = stage.verdict.deviations() if stage.verdict.count_outstanding() else {}
-    return [f"{' '.join(key)}: {text}" for key, texts in found.items() for text in texts]
+            yield f"{reference}: expected {due.final}, but {FIRST} sent {', '.join(statuses)}"
 
 
 def _received_answers(client: DemoFixClient) -> list[ParsedAnswer]:

@@ -1,36 +1,34 @@
 """Drill: a network activates the next matching contract under load; one node installs it only later."""
 
 import asyncio
-import json
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from pathlib import Path
+from functools import partial
 from random import Random
 from typing import Final
 
 from node.consortium.network.act import ActivateContract
 from node.consortium.network.act_descriptions import short_contract
-from node.consortium.setup.node_folder import NODE_FILE
-from node.consortium.setup.settings import load_settings
 from node.core.base.exit_codes import LACKS_CONTRACT
 from node.operations.governance.act_submission import describe_outcome, submit_act
 from node.pipeline.contracts.deferral import MISSING
 from node.pipeline.contracts.identity import contract_id
 from node.trials.demo.errors import DemoError
-from node.trials.demo.ledger_view import entries_applied
+from node.trials.demo.ledger_view import count_rows, entries_applied, query_store
 from node.trials.demo.market import PROVIDERS, build_network_plan
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.runner import PATIENCE_SECONDS
 from node.trials.demo.scenario import Scenario
+from node.trials.demo.scenario_builder import plan_mixed_trades, script_trades
 from node.trials.drill.contracts import patch_canonical
-from node.trials.drill.invariants import query_store, read_alarms
+from node.trials.drill.invariants import knows_all_versions, read_alarms
 from node.trials.drill.nats_access import connect_to_server, transfer_leadership
-from node.trials.drill.network import PATIENCE_SECONDS, DrillNetwork
+from node.trials.drill.network import DrillNetwork
 from node.trials.drill.phases import (
     ClientWait,
     DrillPhases,
-    check_wait_limit,
     first_answer_waits,
     has_overdue_answer,
     log_waits_by_phase,
@@ -39,7 +37,6 @@ from node.trials.drill.phases import (
 )
 from node.trials.drill.program_upgrade import run_release_upgrade_drill
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 ROUNDS: Final = 36
 BLOCKS_PER_SECOND: Final = 5
@@ -52,7 +49,7 @@ BEHIND: Final = "sp3"
 PAUSE_SECONDS_MAX: Final = 2.0
 BEFORE: Final = "before the vote"
 VOTE: Final = "vote and activation"
-HALTED: Final = f"{BEHIND} lacks the next"
+HALTED: Final = f"{BEHIND} lacks the new version"
 LEADS: Final = f"the lead passes to {BEHIND}"
 ENDED: Final = f"{BEHIND} ends"
 STARTED: Final = f"{BEHIND} starts"
@@ -73,31 +70,20 @@ async def run_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
     if asked.program is not None:
         await run_release_upgrade_drill(asked, account)
         return
-
-    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
-        providers = prepare_providers(folder, {**build_network_plan(), "contract": FROM})
-        behind = next(provider for provider in providers if provider.sp == BEHIND)
-        behind.environment = patch_canonical(folder / "altered", WITHOUT_THE_NEXT)
-        return providers
-
-    async with DrillNetwork(asked, account, _scenario(asked.seed), prepared) as stage:
-        await stage.wait_for(lambda: _all_announced_versions(stage), "all have said what they have")
+    prepared = partial(prepare_providers, planned={**build_network_plan(), "contract": FROM})
+    stage = DrillNetwork(asked, account, _scenario(asked.seed), prepared)
+    stage.providers[BEHIND].environment = patch_canonical(asked.folder / "altered", WITHOUT_THE_NEXT)
+    providers = tuple(stage.providers.values())
+    async with stage:
+        await stage.wait_for(lambda: all(map(knows_all_versions, providers)), "all versions are announced")
         account.tell(f"{BEHIND} runs a release without {TO}")
         phases, enough = DrillPhases(account), asyncio.Event()
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_until(enough, BLOCKS_PER_SECOND), name="load")
             since = await _play(stage, phases, asked.seconds / 3, enough)
             enough.set()
-        await stage.wait_until_idle()
-        await stage.wait_for_attestations(*PROVIDERS)
-        account.tell(f"at rest: {stage.format_heads()}")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
-        providers = tuple(stage.providers.values())
-        account.check(
-            "each result names one contract, that of its position, at all nodes",
-            _mixed(providers, since, account),
-        )
+        await stage.finish(*PROVIDERS)
+        account.check("each result names the matching version in force", _mixed(providers, since, account))
         _hold_waits(stage, phases)
 
 
@@ -116,13 +102,13 @@ async def _play(stage: DrillNetwork, phases: DrillPhases, seconds: float, enough
     since = await _vote(stage)
     await stage.wait_for(lambda: MISSING in read_alarms(stage.providers[BEHIND]), f"{BEHIND} halts")
     phases.begin(HALTED)
-    stage.account.check("the node that lacks it says which one it needs", await _unsaid(stage))
+    stage.account.check("the outdated node names the matching version it needs", await _unsaid(stage))
     await asyncio.sleep(seconds)
     await stage.wait_for(
         lambda: query_store(stage.providers[BEHIND], "SELECT 1 FROM deferred LIMIT 1"),
         f"a submission waits at {BEHIND}",
     )
-    stage.account.check("it decides nothing from there on, and keeps all", _decided(stage, since))
+    stage.account.check("the outdated node defers all new submissions", _decided(stage, since))
     phases.begin(LEADS)
     await _lead(stage)
     phases.begin(ENDED)
@@ -142,7 +128,7 @@ async def _lead(stage: DrillNetwork) -> None:
     """Make the server that will be stopped the ledger's leader, so that stopping it hurts most."""
     async with connect_to_server(stage.providers[PROVIDERS[0]]) as client:
         if not await transfer_leadership(client, BEHIND):
-            raise DemoError(f"the server of {BEHIND} does not come to lead the ledger")
+            raise DemoError(f"the server of {BEHIND} did not become the ledger's leader")
     stage.account.tell(f"the server of {BEHIND} leads the ledger")
 
 
@@ -168,35 +154,29 @@ async def _caught_up(stage: DrillNetwork, size: int, enough: asyncio.Event) -> N
 
 
 def _is_at_rest(stage: DrillNetwork, behind: DemoProvider, size: int) -> bool:
-    [(waiting,)] = query_store(behind, "SELECT COUNT(*) FROM deferred")
+    waiting = count_rows(behind, "deferred")
     if waiting or MISSING in read_alarms(behind) or entries_applied(behind) < size:
         return False
     own = [client for client in stage.clients.values() if client.firm.sp == BEHIND]
     return all(client.is_ready() for client in own) and not has_overdue_answer(FRESH_SECONDS, behind)
 
 
-def _all_announced_versions(stage: DrillNetwork) -> bool:
-    query = "SELECT COUNT(DISTINCT sp) FROM act WHERE json_extract(act, '$.act') = 'installed'"
-    return all(query_store(provider, query)[0][0] == len(PROVIDERS) for provider in stage.providers.values())
-
-
 async def _vote(stage: DrillNetwork) -> int:
     """Have two of three members vote for the next contract; return the first position it decides."""
     act = ActivateContract(contract=contract_id(TO))
     for sp in ("sp1", "sp2"):
-        settings = load_settings(stage.providers[sp].folder / NODE_FILE)
+        settings = stage.providers[sp].settings
         voted = await asyncio.to_thread(submit_act, settings, act, PATIENCE_SECONDS)
         stage.account.tell(f"{sp}: {describe_outcome(voted)}")
     if voted.position is None or not voted.in_effect:
-        raise DemoError(f"two of three have voted, and it is not in effect: {describe_outcome(voted)}")
+        raise DemoError(f"two of three have voted, but {TO} is not in force: {describe_outcome(voted)}")
     return voted.position + 1
 
 
 async def _unsaid(stage: DrillNetwork) -> list[str]:
     """Report if `yakujo status` does not name the missing contract or has the wrong exit code."""
     needed = contract_id(TO)
-    code, out, _ = await stage.typed(BEHIND, "status", "--json", str(stage.providers[BEHIND].folder))
-    told = json.loads(out)
+    code, told = await stage.status(BEHIND)
     findings = told["findings"]
     said = next((one for one in findings if needed in one), None)
     stage.account.tell(f"yakujo status at {BEHIND}, exit code {code}: {said}")
@@ -206,11 +186,11 @@ async def _unsaid(stage: DrillNetwork) -> list[str]:
 
 def _decided(stage: DrillNetwork, since: int) -> Iterator[str]:
     provider = stage.providers[BEHIND]
-    [(decided,)] = query_store(provider, "SELECT COUNT(*) FROM decided WHERE position >= ?", since)
-    [(waiting,)] = query_store(provider, "SELECT COUNT(*) FROM deferred")
+    decided = count_rows(provider, "decided WHERE position >= ?", since)
+    waiting = count_rows(provider, "deferred")
     stage.account.tell(f"{waiting} submissions wait at {BEHIND} for {TO}")
     if decided or not waiting:
-        yield f"{BEHIND} has decided {decided} from position {since} on, and {waiting} wait"
+        yield f"{BEHIND} has decided {decided} ledger entries since entry {since}, and {waiting} wait"
 
 
 def _mixed(providers: tuple[DemoProvider, ...], since: int, account: DrillLog) -> Iterator[str]:
@@ -224,12 +204,12 @@ def _mixed(providers: tuple[DemoProvider, ...], since: int, account: DrillLog) -
         for position, decided, told in found:
             due = contract_id(TO if position >= since else FROM)
             if not decided == told == due:
-                yield f"{provider.sp}: position {position} was decided by {decided}, told by {told}"
+                yield f"{provider.sp}: entry {position} was decided by {decided}, but names {told}"
         counted = Counter(short_contract(decided) for _, decided, _ in found)
         named = ", ".join(f"{count} name {contract}" for contract, count in sorted(counted.items()))
-        account.tell(f"{provider.sp}: of {len(found)} receipts, refusals and results {named}")
+        account.tell(f"{provider.sp}: of {len(found)} receipts, rejections and results, {named}")
         if len(counted) != len((FROM, TO)):
-            yield f"{provider.sp} has decided by {', '.join(sorted(counted))} alone"
+            yield f"{provider.sp} has used only {', '.join(sorted(counted))}"
 
 
 def _hold_waits(stage: DrillNetwork, phases: DrillPhases) -> None:
@@ -245,11 +225,9 @@ def _hold_waits(stage: DrillNetwork, phases: DrillPhases) -> None:
     name = f"first answers at {BEHIND} before the vote, and after it has caught up"
     waits[name] = [wait for wait in own if phases.of(wait.began) in (BEFORE, AFTER)]
     awaited = [wait.seconds for wait in between if phases.of(wait.began) not in (BEFORE, AFTER)]
-    account.tell(
-        f"results between {up[0].sp} and {BEHIND} of what was said meanwhile: {summarize_waits(awaited)}"
-    )
+    account.tell(f"results between {up[0].sp} and {BEHIND} during the upgrade: {summarize_waits(awaited)}")
     account.check(
-        f"nobody whose node was there has waited longer than {PAUSE_SECONDS_MAX:g} s for it, in any phase",
+        f"no client of a running node waited longer than {PAUSE_SECONDS_MAX:g} s",
         _too_long(waits, phases),
         is_timed=True,
     )
@@ -259,4 +237,6 @@ def _too_long(waits: Mapping[str, list[ClientWait]], phases: DrillPhases) -> Ite
     for whose, found in waits.items():
         if not found:
             yield f"{whose}: none"
-        yield from check_wait_limit(PAUSE_SECONDS_MAX, whose, found, phases)
+        for wait in found:
+            if wait.seconds > PAUSE_SECONDS_MAX:
+                yield f"{whose}: {wait.seconds:.2f} s, {phases.of(wait.began)}"

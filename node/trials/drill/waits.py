@@ -6,14 +6,13 @@ from typing import Any, Final
 
 from node.core.ledger.block import parse_archived_block
 from node.trials.demo.answers import MATCHED, decode_fix
+from node.trials.demo.ledger_view import count_rows, query_store
 from node.trials.demo.market import BROKER, MANAGER_B, build_network_plan
 from node.trials.demo.provider_setup import prepare_providers
-from node.trials.demo.providers import ProviderProcess
 from node.trials.demo.scenario import ScenarioBlock
-from node.trials.drill.invariants import query_store
+from node.trials.demo.scenario_builder import plan_matches, script_trades
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
-from node.trials.drill.trades import plan_matches, script_trades
 
 TRADES: Final = 5
 ADVISORY: Final = ("3", "2")
@@ -29,21 +28,18 @@ async def run_waits_drill(asked: DrillParameters, account: DrillLog) -> None:
     ) as stage:
         for block in scenario.blocks:
             await _send_side(stage, block, by_broker=False)
-        await stage.wait_for(lambda: _accepted(stage) == TRADES, f"{BROKER.sp} has read the investor")
-        await stage.kill(MANAGER_B.sp, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
-        account.tell(f"kill -9: daemon and nats-server of {MANAGER_B.sp}, the investor's provider")
+        receipts = partial(count_rows, stage.providers[BROKER.sp], "outcome WHERE kind = 'receipt'")
+        await stage.wait_for(lambda: receipts() == TRADES, f"{BROKER.sp} has read the allocations")
+        await stage.kill_host(MANAGER_B.sp)
         for block in scenario.blocks:
             await _send_side(stage, block, by_broker=True)
-        account.tell(f"the broker has reported {TRADES} trades that match; the rules have it wait {wait} s")
-        await stage.wait_for(lambda: len(_provisional(stage)) >= TRADES, "provisional results are told")
-        account.tell("the broker has heard all results, as provisional")
-        account.check("no result is told as final while the other side's node is away", _final(stage))
+        account.tell(f"the broker has reported {TRADES} matching trades; the agreed wait is {wait} s")
+        await stage.wait_for(lambda: len(_provisional(stage)) >= TRADES, "provisional results arrive")
+        account.tell("the broker has received a provisional result for each trade")
+        account.check("no result is final while the counterparty's node is down", _final(stage))
         account.check("no provisional result is released before the wait is over", _early(stage, wait))
         await stage.start(MANAGER_B.sp)
-        await stage.wait_until_idle()
-        account.tell(f"at rest: {stage.format_heads()}; every result is confirmed")
-        await stage.check_invariants()
-        await stage.check_no_alarms()
+        await stage.finish()
 
 
 def _plan(wait: int) -> Mapping[str, Any]:
@@ -60,13 +56,6 @@ async def _send_side(stage: DrillNetwork, block: ScenarioBlock, *, by_broker: bo
             stage.sent += 1
 
 
-def _accepted(stage: DrillNetwork) -> int:
-    [(count,)] = query_store(
-        stage.providers[BROKER.sp], "SELECT COUNT(*) FROM outcome WHERE kind = 'receipt'"
-    )
-    return int(count)
-
-
 def _provisional(stage: DrillNetwork) -> set[str]:
     """Return the references for which the broker has received a provisional result."""
     heard = [decode_fix(native.raw)[1] for native in stage.clients[BROKER.client].heard()]
@@ -77,7 +66,7 @@ def _final(stage: DrillNetwork) -> Iterator[str]:
     stage.collect_answers()
     for (client, reference), answers in stage.verdict.heard.items():
         if any(answer.status == MATCHED for answer in answers):
-            yield f"{client} has been told a final result about {reference}"
+            yield f"{client} has received a final result about {reference}"
 
 
 def _early(stage: DrillNetwork, wait: int) -> Iterator[str]:
@@ -90,4 +79,4 @@ def _early(stage: DrillNetwork, wait: int) -> Iterator[str]:
     for name, queued, raw in query_store(stage.providers[BROKER.sp], query):
         waited = (queued - parse_archived_block(raw).time) / 1_000_000
         if waited < wait:
-            yield f"{name} was released after {waited:.1f} seconds, due are {wait}"
+            yield f"{name} was released after {waited:.1f} s, before the agreed {wait} s"

@@ -23,12 +23,12 @@ SOUND = [new("Y1", "T1", 100), back("Y2", "Y1"), new("Y3", "T1", 101), new("Y4",
     [
         (SOUND, []),
         (SOUND[:3], ["a trade of JPY 200 is not instructed"]),
-        ([*SOUND, SOUND[3]], ["Y4 came 2 times"]),
-        ([*SOUND, back("Y5", "Y1")], ["Y1 was taken back 2 times, and instructed 1 times"]),
-        ([*SOUND, back("Y5", "Y9")], ["Y9 was taken back 1 times, and instructed 0 times"]),
+        ([*SOUND, SOUND[3]], ["Y4  arrived 2 times"]),
+        ([*SOUND, back("Y5", "Y1")], ["Y1 was cancelled 2 times, and instructed 1 times"]),
+        ([*SOUND, back("Y5", "Y9")], ["Y9 was cancelled 1 times, and instructed 0 times"]),
         (
             [*SOUND, new("Y6", "T2", 300)],
-            ["2 instructions stand for T2", "a trade of JPY 300 is instructed and does not stand"],
+            ["2 instructions are live for T2", "a trade of JPY 300 is instructed but is not live"],
         ),
     ],
 )
