@@ -33,7 +33,7 @@ def demo(
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Confirm a day's trades between a broker and six asset managers through three SPs on this machine.
+    """Confirm a day's trades between a broker and six asset managers through three local providers.
 
     The trades are dated on the latest business day in Tokyo.
 

@@ -1,6 +1,8 @@
 """`yakujo drill`: inject faults locally and check that the guarantees hold."""
 
+import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, NoReturn
 
@@ -8,11 +10,13 @@ import typer
 from rich.table import Table
 
 from node.cli.options import AsJson, make_console, print_json
+from node.cli.prose import print_prose, wrap_prose
 from node.consortium.setup.cards import SetupError
 from node.core.base.exit_codes import FOUND
+from node.trials.progress import COLUMNS, MINUTE, Progress
 
 if TYPE_CHECKING:
-    from node.trials.drill import Drill, DrillReport
+    from node.trials.drill import Drill, DrillOptions, DrillReport
 
 
 Keep = Annotated[
@@ -53,8 +57,8 @@ def drill(
 ) -> None:
     """Inject a fault on this machine and check that the guarantees hold.
 
-    Each drill sets up three SPs as the demo does, in a folder of its own, and touches nothing else. Exit code
-    1: a guarantee was violated. 2: no drill ran.
+    Each drill sets up three providers as the demo does, in its own folder, and touches nothing else.
+    Exit code 1: a guarantee was violated. 2: no drill ran.
     """
     from node.trials import drill as stage  # noqa: PLC0415 - what it imports takes a while and serves it alone
 
@@ -66,14 +70,13 @@ def drill(
     if program is not None and name != "upgrade":
         raise SetupError("--from is for the drill upgrade: write `yakujo drill upgrade --from FOLDER`")
     if program is not None and processes > 1:
-        raise SetupError("--processes is not for --from: the earlier release may not know it")
-    reports = []
+        raise SetupError("--processes cannot be used with --from: the earlier release may lack it")
+    reports: list[DrillReport] = []
     for one in [name] if name is not None else stage.DRILLS:
         folder = keep / one if keep is not None and name is None else keep
-        watcher = _quiet if as_json else _print_line
-        options = stage.DrillOptions(one, seed, folder, seconds, count, program, watcher, processes)
+        options = stage.DrillOptions(one, seed, folder, seconds, count, program, processes=processes)
         try:
-            reports.append(stage.run_drill(options))
+            reports.append(_run(options, as_json=as_json))
         except stage.DemoError as error:
             raise SetupError(str(error)) from error
         if not as_json:
@@ -81,6 +84,31 @@ def drill(
     if as_json:
         print_json(reports)
     _end(reports)
+
+
+def _run(options: "DrillOptions", *, as_json: bool) -> "DrillReport":
+    """Run a drill. A long one prints its expected time on stderr, and with --json its steps too."""
+    from node.trials.drill import DRILLS, run_drill  # noqa: PLC0415 - as above
+
+    known = DRILLS.get(options.name)
+    expected = known.estimate_seconds(options.seconds, options.count) if known else 0
+    with Progress(expected, quiet=expected < MINUTE) as progress:
+
+        def show(line: str) -> None:
+            if as_json:
+                progress.write(_wrap(line, COLUMNS))
+            else:
+                print(_wrap(line, make_console().width), flush=True)
+
+        progress.step(f"drill {options.name}")
+        return run_drill(replace(options, watcher=show))
+
+
+def _wrap(line: str, width: int) -> str:
+    """Wrap a line of a drill's log so that its text stays clear of the time column."""
+    text = re.sub(r"^ *([\d.]+ s +)?", "", line)
+    indent = len(line) - len(text)
+    return line[:indent] + wrap_prose(text, width - indent).replace("\n", "\n" + " " * indent)
 
 
 def _end(reports: "Sequence[DrillReport]") -> NoReturn:
@@ -91,30 +119,20 @@ def _end(reports: "Sequence[DrillReport]") -> NoReturn:
     raise typer.Exit(0 if all(report.held for report in played) else FOUND)
 
 
-def _print_line(line: str) -> None:
-    make_console().print(line)
-
-
-def _quiet(_: str) -> None:
-    pass
-
-
 def _conclude(report: "DrillReport") -> None:
     if report.skipped is not None:
-        _print_line(f"{report.drill}: not run: {report.skipped}")
+        print_prose(f"{report.drill}: not run: {report.skipped}")
     elif report.held:
-        _print_line(f"{report.drill}: all {len(report.promises)} promises held, in {report.seconds:.0f} s")
+        print_prose(f"{report.drill}: all {len(report.promises)} checks passed, in {report.seconds:.0f} s")
     else:
         broken = sum(not promise.held for promise in report.promises)
-        where = (
-            f"; see {report.folder}" if report.folder is not None else "; --keep FOLDER keeps what led to it"
-        )
-        _print_line(f"{report.drill}: {broken} of {len(report.promises)} promises did not hold{where}")
+        where = f"; see {report.folder}" if report.folder is not None else "; --keep FOLDER keeps the logs"
+        print_prose(f"{report.drill}: {broken} of {len(report.promises)} checks failed{where}")
 
 
 def _print_drills(drills: "Mapping[str, Drill]") -> None:
     table = Table(box=None, pad_edge=False)
-    for column in ("drill", "what it brings about", "--seconds", "--count"):
+    for column in ("drill", "fault", "--seconds", "--count"):
         table.add_column(column, overflow="fold")
     for name, one in drills.items():
         seconds = f"{one.seconds:g}" if one.seconds else "-"

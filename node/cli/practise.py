@@ -1,11 +1,13 @@
 """`yakujo practise`: act as the counterparty in a trial network."""
 
+import sys
 import time
 from typing import Annotated
 
 import typer
 
 from node.cli.options import HERE, Folder, load_lenient_settings
+from node.cli.prose import print_prose
 from node.consortium.setup.data_folder import is_running
 from node.core.store.store import STORE_FILE
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
@@ -35,10 +37,10 @@ def practise(
     practice = PracticeSession(folder, settings, answer, _print_line)
     is_new = practice.connect()
     if not is_running(settings.data_folder):
-        _print_line(f"No node runs yet: start it with `yakujo run {folder}` in another terminal.")
+        _print_line(f"The node is not running: start it with `yakujo run {folder}` in another terminal.")
     elif is_new:
         for text in send_command(settings, OperatorCommand(word=READ_AGAIN)).refused:
-            _print_line(f"The node does not take the other side as a client: {text}")
+            _print_line(f"The node rejects the simulated counterparty's client file: {text}")
             raise typer.Exit(1)
     _print_line(
         "Send a trade from your system. The first one "
@@ -50,8 +52,9 @@ def practise(
                 practice.poll()
             time.sleep(LOOK_SECONDS)
     except KeyboardInterrupt:
-        _print_line("Ended. Start it again to go on where you were.")
+        _print_line("Stopped. Run it again to resume.")
 
 
 def _print_line(text: str) -> None:
-    print(text, flush=True)
+    print_prose(text)
+    sys.stdout.flush()

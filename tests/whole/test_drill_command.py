@@ -64,9 +64,9 @@ def test_the_list_names_each_with_what_its_options_mean() -> None:
 @pytest.mark.parametrize(
     ("name", "code", "said"),
     [
-        ("well", 0, ["holds: all is well", "all 1 promises held"]),
-        ("broken", 1, ["DOES NOT HOLD: all is well", "it is not", "1 of 1 promises did not hold"]),
-        ("stuck", 1, ["DOES NOT HOLD: the drill comes to its end", "nothing happens any more"]),
+        ("well", 0, ["holds: all is well", "all 1 checks passed"]),
+        ("broken", 1, ["DOES NOT HOLD: all is well", "it is not", "1 of 1 checks failed"]),
+        ("stuck", 1, ["DOES NOT HOLD: the drill runs to its end", "nothing happens any more"]),
         ("blind", 1, []),
     ],
 )
@@ -97,7 +97,7 @@ def test_all_are_played_where_none_is_named() -> None:
     done = played()
     assert done.exit_code == 1
     assert "impossible: not run: install it first" in done.output
-    assert "well: all 1 promises held" in done.output
+    assert "well: all 1 checks passed" in done.output
 
 
 def test_the_report_as_data_has_what_was_asked(tmp_path: Path) -> None:
@@ -114,3 +114,16 @@ def test_a_folder_in_use_is_refused(tmp_path: Path) -> None:
     done = played("well", "--keep", tmp_path)
     assert isinstance(done.exception, SetupError)
     assert "is not empty" in str(done.exception)
+
+
+def test_a_long_drill_reports_progress_on_stderr(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def wordy(_: DrillParameters, account: DrillLog) -> None:
+        account.check("word " * 30 + "end", [])
+
+    monkeypatch.setitem(DRILLS, "wordy", Drill(wordy, "it has long lines"))
+    done = played("wordy", "--json", "--seconds", "570")
+    lines = done.stderr.splitlines()
+    assert json.loads(done.stdout)[0]["held"]
+    assert lines[0] == "Expected time: about 10 minutes."
+    assert lines[-1].startswith(" " * 10 + "word")
+    assert max(map(len, lines)) <= 80

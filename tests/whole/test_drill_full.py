@@ -1,5 +1,6 @@
 import os
 from pathlib import Path
+from threading import Timer
 
 import pytest
 from drilled import held
@@ -31,3 +32,15 @@ def test_what_is_written_while_the_disk_shrinks(tmp_path: Path, monkeypatch: pyt
         assert left.f_bfree * left.f_frsize == FULL_BYTES
     finally:
         disk.unmount()
+
+
+def test_unmounting_waits_for_a_file_that_is_still_open(tmp_path: Path) -> None:
+    disk = ResizableDisk(tmp_path / "disk")
+    try:
+        disk.mount()
+    except DrillUnsupportedError as error:
+        pytest.skip(str(error))
+    Timer(0.3, (disk.folder / "file").open("w").close).start()
+    disk.unmount()
+    assert not disk.folder.is_mount()
+    assert (disk.folder / "file").exists()

@@ -34,15 +34,15 @@ def test_each_trade_is_answered_otherwise_and_a_restart_goes_on(tmp_path: Path):
 
     with Daemon(node) as daemon:
         daemon.drop("manager-cp932", of_manager(node, "A-1"))
-        until(lambda: hears("A-1: the same figures as yours", "matched", "one yen less"))
+        until(lambda: hears("A-1: the counterparty sends the same figures", "matched", "one yen less"))
         practice = started(node, said)
         assert not practice.connect()
         daemon.drop("broker-files", node / "samples" / "report.fix")
-        until(lambda: hears("B20261120-1: one yen less commission", "mismatched", "refused"))
+        until(lambda: hears("B20261120-1: the counterparty sends one yen less", "mismatched", "rejected"))
         statuses = {one["status"] for one in as_data("trades", node)}
         assert statuses == {"MAGR", "MISM"}
         practice = started(node, said, PracticeOutcome.CANCELLED)
         daemon.drop("manager-cp932", of_manager(node, "A-2"))
-        until(lambda: hears("A-2: the other side asks you to cancel it"))
+        until(lambda: hears("A-2: the counterparty asks you to cancel the trade"))
         practice.poll()
         assert len([line for line in said if line.startswith("A-1")]) == 2

@@ -14,6 +14,7 @@ from adapters.links.http.access import generate_token, token_digest
 from node.consortium.setup.cards import make_member
 from node.consortium.setup.genesis import create_signed_network
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_toml, write_toml_data
+from node.consortium.setup.settings import NodeSettings
 from node.consortium.setup.trial import trial_ledger_settings
 from node.core.base.private_file import write_private
 from node.core.keys.files import load_keys
@@ -71,13 +72,13 @@ def prepare_providers(
     network = create_signed_network(planned or build_network_plan(), cards, identities, founders)
     for sp in PROVIDERS:
         write_toml(folder / sp / NETWORK_FILE, network)
-    return configure_providers(folder, firms, sftp=sftp, processes=1)  # all providers share one machine
+    return configure_providers(folder, firms, sftp=sftp)
 
 
 def configure_providers(
-    folder: Path, firms: Sequence[DemoFirm], *, sftp: bool = False, **more: object
+    folder: Path, firms: Sequence[DemoFirm], *, sftp: bool = False, is_older: bool = False
 ) -> tuple[DemoProvider, ...]:
-    """Give the three founders free ports, and settings that every release accepts. more: for node.toml."""
+    """Give the three founders free ports and settings. is_older: only those that every release accepts."""
     providers = tuple(_claim_provider(sp, folder / sp, sftp=sftp) for sp in PROVIDERS)
     ledgers = {one.sp: trial_ledger_settings(one.ledger_port) for one in providers}
     cluster_secret = secrets.token_hex(32).encode()
@@ -86,14 +87,21 @@ def configure_providers(
         served = [firm for firm in firms if firm.sp == sp and firm.client]
         ledger = ledgers[sp].model_dump(mode="json", exclude_unset=True)
         ledger["routes"] = [f"127.0.0.1:{one.cluster_port}" for name, one in ledgers.items() if name != sp]
-        settings: dict[str, object] = {"sp": sp, "provider_bic": PROVIDER_BICS[sp], "ledger": ledger, **more}
+        settings: dict[str, object] = {"sp": sp, "provider_bic": PROVIDER_BICS[sp], "ledger": ledger}
         if any(firm.link == "http" for firm in served):
             settings["api"] = {"port": provider.api_port}
+        if not is_older:
+            node = NodeSettings.model_validate({**settings, "processes": 1})  # they share one machine
+            settings = node.model_dump(mode="json", exclude_none=True, exclude={"clients"})
         write_toml_data(provider.folder / NODE_FILE, settings)
         write_private(provider.folder / "keys" / "cluster.secret", cluster_secret)
         (provider.folder / "clients").mkdir(mode=0o700, exist_ok=True)
         for firm in served:
-            provider.write_client(build_client_settings(firm, provider))
+            client = build_client_settings(firm, provider)
+            if is_older:
+                write_toml_data(provider.folder / "clients" / f"{firm.client}.toml", client)
+            else:
+                provider.write_client(client)
     return providers
 
 

@@ -21,8 +21,8 @@ from typing import Any, Final
 import psutil
 
 from adapters.orphaned_process import stop_orphan
-from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
-from node.consortium.setup.settings import NodeSettings, load_settings
+from node.consortium.setup.node_folder import NODE_FILE, write_client, write_toml_data
+from node.consortium.setup.settings import ClientSettings, NodeSettings, load_settings
 from node.trials.demo.errors import DemoError
 from node.trials.demo.program import YakujoProgram, current_program
 
@@ -81,8 +81,8 @@ class DemoProvider:
         write_toml_data(self.folder / file, tables)
 
     def write_client(self, settings: Mapping[str, Any]) -> None:
-        """Write a client's settings file."""
-        write_toml_data(self.folder / "clients" / f"{settings['name']}.toml", settings)
+        """Write a client's settings file, with this release's defaults."""
+        write_client(self.folder / "clients", ClientSettings.model_validate(settings))
 
     @property
     def data(self) -> Path:

@@ -74,7 +74,9 @@ def print_summary(report: DemoReport, console: Console) -> None:
     for story in report.stories:
         console.print(f"{story.blocks:>5,}  {_OUTCOMES[story.story]}")
         if story.story == "mismatched":
-            kinds = ", ".join(f"{name.replace(',', '')} {count}" for name, count in story.details.items())
+            kinds = ", ".join(
+                f"{name.replace('net, by a ', '')} {count}" for name, count in story.details.items()
+            )
             console.print(textwrap.indent(textwrap.fill(f"({kinds})"), _INDENT))
     if report.instruments:
         console.print("\nBesides Japanese shares, the matched trades include:")
@@ -87,9 +89,10 @@ def print_summary(report: DemoReport, console: Console) -> None:
     console.print(
         f"Custodians received {report.instructions:,} settlement instructions, one per fund and side."
     )
+    found = sum(len(one.found) for one in report.secrecy)
     console.print(
         f"Privacy: providers' disks were searched for {sum(one.words for one in report.secrecy):,} values"
-        f" from trades of firms\nthat they do not serve. Found: {sum(len(one.found) for one in report.secrecy)}."
+        f" from trades of firms\nthat they do not serve. Found: {found}."
     )
     if report.folder is not None:
         console.print(f"The answers to each firm are in {escape(report.folder)}.", soft_wrap=True)
@@ -169,7 +172,9 @@ def _clients(report: DemoReport) -> Table:
     for client in report.clients:
         counts = ", ".join(f"{_label(status)} {count}" for status, count in sorted(client.answers.items()))
         name = f"{client.name}\n{client.client}"
-        table.add_row(name, _label(client.format), client.provider, counts, str(client.copies))
+        table.add_row(
+            name, client.format.replace("listens", "drop copy"), client.provider, counts, str(client.copies)
+        )
     return table
 
 
@@ -221,8 +226,5 @@ def _table(title: str, *columns: str) -> Table:
 
 def _label(value: str) -> str:
     """Translate a value of the JSON report into the manual's terms."""
-    return (
-        value.replace("refused", "rejected")
-        .replace("investor", "asset manager")
-        .replace("listens", "drop copy")
+    return value.replace("refused", "rejected").replace("investor", "asset manager")
     )

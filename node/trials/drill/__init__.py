@@ -34,12 +34,15 @@ from node.trials.drill.waits import run_waits_drill
 
 __all__ = ["DRILLS", "DemoError", "Drill", "DrillCheck", "DrillOptions", "DrillReport", "run_drill"]
 
+START_AND_CHECK_SECONDS: Final = 30
+
 
 @dataclass(frozen=True, slots=True)
 class Drill:
     """The definition of one fault drill. brings: a description of the fault. seconds, count: defaults.
 
-    counts: the unit of `count`; empty if the drill ignores it.
+    counts: the unit of `count`; empty if the drill ignores it. lasts: estimates the seconds between
+    the start and the final checks, from `seconds` and `count`.
     """
 
     play: Callable[[DrillParameters, DrillLog], Awaitable[None]]
@@ -47,6 +50,11 @@ class Drill:
     seconds: float = 0
     count: int = 0
     counts: str = ""
+    lasts: Callable[[float, int], float] = lambda seconds, _: seconds
+
+    def estimate_seconds(self, seconds: float | None, count: int | None) -> float:
+        """Estimate the duration of a run on an idle machine with two cores. None stands for the default."""
+        return START_AND_CHECK_SECONDS + self.lasts(seconds or self.seconds, count or self.count)
 
 
 DRILLS: Final[dict[str, Drill]] = {
@@ -56,6 +64,7 @@ DRILLS: Final[dict[str, Drill]] = {
         seconds=60,
         count=25,
         counts="kills",
+        lasts=lambda seconds, count: seconds + 2 * count,
     ),
     "custodians": Drill(
         run_custodians_drill,
@@ -63,6 +72,7 @@ DRILLS: Final[dict[str, Drill]] = {
         seconds=10,
         count=10,
         counts="kills",
+        lasts=lambda seconds, count: seconds + 8 * count,
     ),
     "two-providers": Drill(
         run_failover_drill,
@@ -75,11 +85,13 @@ DRILLS: Final[dict[str, Drill]] = {
         seconds=2,
         count=20,
         counts="kills",
+        lasts=lambda seconds, count: count * (seconds + 45),
     ),
     "pauses": Drill(
         run_pauses_drill,
         "SIGSTOP of the server that leads the ledger, then of a daemon, under load",
         seconds=30,
+        lasts=lambda seconds, _: 2 * seconds,
     ),
     "partitions": Drill(
         run_partitions_drill,
@@ -87,6 +99,7 @@ DRILLS: Final[dict[str, Drill]] = {
         seconds=20,
         count=7,
         counts="faults",
+        lasts=lambda seconds, count: count * (seconds + 25),
     ),
     "malice": Drill(
         run_malice_drill,
@@ -102,6 +115,7 @@ DRILLS: Final[dict[str, Drill]] = {
         run_upgrade_drill,
         "the members activate a new matching version under load; one node installs it late",
         seconds=18,
+        lasts=lambda seconds, _: seconds + 45,
     ),
     "waits": Drill(
         run_waits_drill,
@@ -136,17 +150,20 @@ DRILLS: Final[dict[str, Drill]] = {
         seconds=300,
         count=1_000,
         counts="rounds",
+        lasts=lambda seconds, count: min(seconds, 45 * count),
     ),
     "full": Drill(
         run_full_disk_drill,
         "one node's disk runs low, fills up, and is freed",
         seconds=5,
+        lasts=lambda seconds, _: 2 * seconds,
     ),
     "behind": Drill(
         run_catch_up_drill,
         "a node is down while the ledger grows, and catches up",
         count=100_000,
         counts="entries",
+        lasts=lambda _, count: count / 250,
     ),
     "clock": Drill(
         run_clock_drill,

@@ -36,7 +36,7 @@ from node.trials.drill.invariants import (
     count_unattested,
     read_alarms,
 )
-from node.trials.drill.network import PATIENCE_SECONDS
+from node.trials.demo.runner import PATIENCE_SECONDS
 from node.trials.drill.report import DrillLog, DrillParameters
 
 RESTART_SECONDS: Final = 1.0

@@ -32,7 +32,7 @@ async def found_providers(program: YakujoProgram, folder: Path) -> tuple[DemoPro
     signatures = [one / f"{one.name}.signature.toml" for one in founders]
     collect = [("sign", one, *(file for file in signatures if file.parent != one)) for one in founders]
     await program.run_all([*(("sign", other) for other in others), *collect])
-    return tuple(replace(one, program=program) for one in configure_providers(folder, TRADING))
+    return tuple(replace(one, program=program) for one in configure_providers(folder, TRADING, is_older=True))
 
 
 def _cards(folder: Path) -> Iterator[tuple[str, ...]]:

@@ -20,13 +20,13 @@ class PracticeOutcome(StrEnum):
 
 OUTCOME_TEXTS: Final[Mapping[PracticeOutcome, str]] = {
     PracticeOutcome.MATCHED: "will match",
-    PracticeOutcome.ONE_YEN_OFF: "will get one yen less commission from the other side",
-    PracticeOutcome.REFUSED: "will be refused by the other side",
-    PracticeOutcome.CANCELLED: "will match, and then the other side asks to cancel it",
-    PracticeOutcome.OTHER_PRICE: "will get another price from the other side",
-    PracticeOutcome.LATE: "will have to wait for the other side's figures",
-    PracticeOutcome.WITHDRAWN: "will lose its counterpart: the other side takes back what it has said",
-    PracticeOutcome.AMENDED: "will match, and then the other side asks to change it",
+    PracticeOutcome.ONE_YEN_OFF: "will get one yen less commission from the counterparty",
+    PracticeOutcome.REFUSED: "will be rejected by the counterparty",
+    PracticeOutcome.CANCELLED: "will match, and then the counterparty asks to cancel it",
+    PracticeOutcome.OTHER_PRICE: "will get a different price from the counterparty",
+    PracticeOutcome.LATE: "will have to wait for the counterparty's figures",
+    PracticeOutcome.WITHDRAWN: "will become unmatched: the counterparty withdraws its message",
+    PracticeOutcome.AMENDED: "will match, and then the counterparty asks to amend it",
 }
 """The description of each outcome, completing the sentence "the next trade …"."""
 

@@ -32,17 +32,17 @@ RESULT_SECONDS: Final = 10.0
 _REFUSALS: Final = 50
 
 STATUS_TEXTS: Final = {
-    AnswerStatus.PENDING: "it waits for what is missing",
-    AnswerStatus.MISMATCHED: "it is mismatched",
-    AnswerStatus.FUNDS_MISMATCHED: "its funds are mismatched",
-    AnswerStatus.MATCHED: "it is matched",
-    AnswerStatus.WITHIN_TOLERANCE: "it is matched within tolerance",
-    AnswerStatus.UNMATCHED: "it has no counterpart any more",
-    AnswerStatus.CANCELLED: "it is cancelled",
-    AnswerStatus.CANCEL_ASKED: "you have to consent or refuse",
-    AnswerStatus.AMEND_ASKED: "you have to consent or refuse",
-    AnswerStatus.CANCEL_REFUSED: "it stays as agreed",
-    AnswerStatus.AMEND_REFUSED: "it stays as agreed",
+    AnswerStatus.PENDING: "the trade is pending",
+    AnswerStatus.MISMATCHED: "the trade is mismatched",
+    AnswerStatus.FUNDS_MISMATCHED: "the funds are mismatched",
+    AnswerStatus.MATCHED: "the trade is matched",
+    AnswerStatus.WITHIN_TOLERANCE: "the trade is matched within tolerance",
+    AnswerStatus.UNMATCHED: "the trade is unmatched",
+    AnswerStatus.CANCELLED: "the trade is cancelled",
+    AnswerStatus.CANCEL_ASKED: "you must accept or reject the request",
+    AnswerStatus.AMEND_ASKED: "you must accept or reject the request",
+    AnswerStatus.CANCEL_REFUSED: "the trade stays as agreed",
+    AnswerStatus.AMEND_REFUSED: "the trade stays as agreed",
 }
 
 
@@ -157,7 +157,11 @@ class PracticeSession:
         """Report messages that the provider rejected, which never reach the counterparty."""
         found = [one for one in list_rejected_messages(view, None, None, _REFUSALS) if one.at > self._began]
         for one in reversed(found):
-            whose = "the other side's message" if one.client in NAMES.values() else f"what {one.client} sent"
+            whose = (
+                "the counterparty's message"
+                if one.client in NAMES.values()
+                else f"the message from {one.client}"
+            )
             first = one.problems[0] if one.problems else None
             why = f": {first.field} {first.value}: {first.text}" if first is not None else ""
             self.say(f"{one.reference or one.came_as}: your provider rejects {whose}{why}")

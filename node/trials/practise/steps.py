@@ -38,7 +38,7 @@ FIRST, TAKE, CONSENT, REFUSE, BACK = "first", "take", "consent", "refuse", "back
 
 _OPEN: Final = (TradeStatus.UNMATCHED, TradeStatus.PENDING, TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
 _MONEY: Final = (Confirmation, InvestorCalculation)
-_WHY: Final = "practice: the other side refuses this one"
+_WHY: Final = "practice: the counterparty rejects this trade"
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,9 +94,7 @@ def choose_next_step(
     if now.asked:
         return _answering(now, consents=consents)
     if not now.heard:
-        return (
-            _taking_back(now, BACK, "you have taken it back, and so has the other side") if now.said else None
-        )
+        return _taking_back(now, BACK, "the counterparty follows your cancellation") if now.said else None
     if not now.said:
         return _first(now, turn if is_new(taken) else PracticeOutcome.MATCHED, taken, accounts)
     if now.status is TradeStatus.MATCH_AGREED:
@@ -108,7 +106,7 @@ def choose_next_step(
     if now.status not in _OPEN:
         return None
     if turn is PracticeOutcome.WITHDRAWN:
-        return _taking_back(now, ASK, "the other side takes back what it has said")
+        return _taking_back(now, ASK, "the counterparty withdraws its message")
     if REST not in taken and all(not isinstance(one, _MONEY) for one in now.said):
         is_refused = turn is PracticeOutcome.REFUSED and not now.answers_last
         return None if is_refused else _rest(now, turn)
@@ -137,26 +135,28 @@ def _first(
     saying = ReplyBuilder(now.role, heard, reference, names_block=now.has_likes)
     if now.role is Role.INVESTOR and not heard.is_whole:
         if turn is PracticeOutcome.REFUSED:
-            return _step(name, _refusing_block(saying), "the other side refuses the block")
+            return _step(name, _refusing_block(saying), "the counterparty rejects the block")
         split = saying.block(accounts)
-        return _step(name, split, "the other side splits it, and waits for your figures of its funds")
+        return _step(name, split, "the counterparty allocates the block and awaits your fund amounts")
     if turn is PracticeOutcome.LATE:
-        return _step(name, saying.block(accounts), "the other side has given the block alone")
+        return _step(name, saying.block(accounts), "the counterparty sends the block without amounts")
     funds, side = copy_client_figures(heard), heard.terms.side
     if turn is PracticeOutcome.REFUSED:
         refusal = _refusing(saying)
         if refusal:
             first = saying.whole(funds)[: MESSAGES_MAX - len(refusal)]
             said = first if now.role is Role.BROKER else first[:1]
-            return _step(name, (*said, *refusal), "the other side refuses it")
+            return _step(name, (*said, *refusal), "the counterparty rejects the trade")
     if turn is PracticeOutcome.OTHER_PRICE:
         block, dearer = increase_price(heard.block, funds, side)
-        did = f"a price that is {_amount(Decimal(1), block.price.currency)} higher than yours"
+        did = f"the counterparty's price is {_amount(Decimal(1), block.price.currency)} higher than yours"
         return _step(name, saying.whole(dearer, block), did)
     if turn in (PracticeOutcome.ONE_YEN_OFF, PracticeOutcome.REFUSED, PracticeOutcome.WITHDRAWN):
-        return _step(name, saying.whole(shift_commission(funds, side)), _off(heard))
-    did = "the same figures as yours" if heard.funds else "the other side's figures for your split"
-    return _step(name, saying.whole(funds), did)
+        return _step(
+            name, saying.whole(shift_commission(funds, side)), f"the counterparty sends {_off(heard)}"
+        )
+    did = "the same figures" if heard.funds else "amounts for your allocations"
+    return _step(name, saying.whole(funds), f"the counterparty sends {did}")
 
 
 def _off(heard: ClientMessages) -> str:
@@ -212,7 +212,7 @@ def _rest(now: PracticeSituation, turn: PracticeOutcome) -> PracticeStep | None:
         return None
     funds = copy_client_figures(heard)
     is_off = turn is PracticeOutcome.ONE_YEN_OFF
-    did = _off(heard) if is_off else "the other side's figures have come"
+    did = f"the counterparty sends {_off(heard) if is_off else 'its amounts'}"
     if is_off:
         funds = shift_commission(funds, heard.terms.side)
     return _step(REST, ReplyBuilder(now.role, heard, derive_reference(now.trade, REST)).money(funds), did)
@@ -223,9 +223,9 @@ def _request_change(now: PracticeSituation, turn: PracticeOutcome) -> PracticeSt
     heard, own = ClientMessages(now.heard), now.said[0].reference
     saying = ReplyBuilder(now.role, heard, derive_reference(now.trade, ASK))
     if turn is PracticeOutcome.CANCELLED:
-        return _taking_back(now, ASK, "the other side asks you to cancel it")
+        return _taking_back(now, ASK, "the counterparty asks you to cancel the trade")
     changed = saying.whole(shift_commission(copy_client_figures(heard), heard.terms.side), replaces=own)
-    return _step(ASK, changed, f"the other side asks you to change it to {_off(heard)}")
+    return _step(ASK, changed, f"the counterparty asks you to amend the trade to {_off(heard)}")
 
 
 def _taking_back(now: PracticeSituation, name: str, did: str) -> PracticeStep:
@@ -242,8 +242,8 @@ def _answering(now: PracticeSituation, *, consents: bool) -> PracticeStep | None
     offer = next((one for one in now.offers if (one.act is Act.REFUSE) is not consents), None)
     if offer is None:
         return None
-    name, did = (CONSENT, "consents to") if consents else (REFUSE, "refuses")
-    return PracticeStep(f"{name}-{offer.name}", offer.said, f"the other side {did} what you ask for")
+    name, did = (CONSENT, "accepts") if consents else (REFUSE, "rejects")
+    return PracticeStep(f"{name}-{offer.name}", offer.said, f"the counterparty {did} your request")
 
 
 def _accept_figures(now: PracticeSituation) -> PracticeStep | None:
@@ -251,4 +251,4 @@ def _accept_figures(now: PracticeSituation) -> PracticeStep | None:
     offer = next(iter(now.offers), None)
     if offer is None:
         return None
-    return PracticeStep(f"{TAKE}-{offer.name}", offer.said, "the other side takes over your new figures")
+    return PracticeStep(f"{TAKE}-{offer.name}", offer.said, "the counterparty adopts your new figures")

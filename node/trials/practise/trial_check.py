@@ -7,7 +7,7 @@ from adapters.errors import YakujoError
 from node.consortium.network.network_file import Network
 from node.consortium.setup.package_data import shared_folder
 
-_ONLY = "`yakujo practise` speaks for the other side, so it runs only in a trial that `yakujo init` made"
+_ONLY = "`yakujo practise` acts as the counterparty, so it runs only in a trial from `yakujo init`"
 
 
 class NoTrialError(YakujoError):
@@ -19,12 +19,12 @@ def check_trial(folder: Path, founded: Network, now: Network) -> None:
     plan = tomllib.loads((shared_folder("conf") / "plan.toml").read_text(encoding="utf-8"))
     made_up = {institution["lei"] for institution in plan["institutions"]}
     if founded.shadow:
-        raise NoTrialError(f"{_ONLY}: this network is the shadow of one in earnest")
+        raise NoTrialError(f"{_ONLY}: this network is a shadow of production")
     if len(now.members) > 1 or len(founded.members) > 1:
         names = ", ".join(member.sp for member in max((now.members, founded.members), key=len))
         raise NoTrialError(f"{_ONLY}: this network has several members, {names}")
     for institution in founded.institutions:
         if institution.lei not in made_up:
-            raise NoTrialError(f"{_ONLY}: {institution.name} was not made up for trials")
+            raise NoTrialError(f"{_ONLY}: {institution.name} is not one of the fictitious trial firms")
         if not (folder / "institutions" / institution.lei).is_dir():
             raise NoTrialError(f"{_ONLY}: the identity of {institution.name} is not in {folder}")

@@ -192,5 +192,5 @@ def test_it_runs_in_no_network_that_is_not_a_trial(tmp_path: Path):
         check_trial(tmp_path / "trial", made.model_copy(update={"shadow": True}), made)
     real = made.institutions[0].model_copy(update={"lei": BROKER, "name": "Real Securities"})
     changed = made.model_copy(update={"institutions": (real,)})
-    with pytest.raises(NoTrialError, match="Real Securities was not made up"):
+    with pytest.raises(NoTrialError, match="Real Securities is not one of the fictitious"):
         check_trial(tmp_path / "trial", changed, changed)
