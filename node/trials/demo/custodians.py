@@ -82,7 +82,7 @@ class DemoInstruction(NamedTuple):
 def custodian_of(firm: DemoFirm) -> DemoFirm:
     """Return a firm's custodian, which the firm's provider serves through folders."""
     native, bic = "swift_mt" if firm is BROKER else "iso20022", f"{firm.bic[0]}C{firm.bic[2:]}"
-    return replace(firm, client=f"{firm.client}-custodian", bic=bic, format=native, link="folder")
+    return replace(firm, client=f"{firm.client}-custodian", bic=bic, format=native)
 
 
 def add_custodians(provider: DemoProvider, firms: Iterable[DemoFirm], *, all_markets: bool = False) -> None:

@@ -20,7 +20,7 @@ BytesChange = Callable[[bytes], bytes]
 
 
 @dataclass(frozen=True, slots=True)
-class Fault(Generic[Change]):
+class BadInput(Generic[Change]):
     """An error to inject into a message or file. names: texts that the rejection must contain.
 
     is_parts: the last fund's message breaks the format itself, so it alone is rejected and the block waits.
@@ -59,24 +59,26 @@ def _with_unknown_counterparty(fields: dict[str, Any]) -> None:
 
 # These apply to both a broker's report (AS) and an investor's instruction (J).
 FIX_FAULTS: Final = (
-    Fault("wrong check digit of the ISIN", ("48: ISIN has a wrong check digit",), _set("48", "JP3633400002")),
-    Fault("price with an exponent", ("6: ", "2.8455E3"), _set("6", "2.8455E3")),
-    Fault("yen with decimals", ("78[1]/12: JPY has 0 decimals",), _set_in("78", "12", "1234.5")),
-    Fault("funds do not add up", ("add up to",), _set("53", "77700")),
-    Fault("settlement before trade", ("settlement date is before trade date",), _set("64", "20200106")),
-    Fault("unknown account", ("78[1]/79: ", "NOFUND"), _set_in("78", "79", "NOFUND")),
-    Fault("unknown counterparty", ("NONEJPJT",), _with_unknown_counterparty),
-    Fault(
+    BadInput(
+        "wrong check digit of the ISIN", ("48: ISIN has a wrong check digit",), _set("48", "JP3633400002")
+    ),
+    BadInput("price with an exponent", ("6: ", "2.8455E3"), _set("6", "2.8455E3")),
+    BadInput("yen with decimals", ("78[1]/12: JPY has 0 decimals",), _set_in("78", "12", "1234.5")),
+    BadInput("funds do not add up", ("add up to",), _set("53", "77700")),
+    BadInput("settlement before trade", ("settlement date is before trade date",), _set("64", "20200106")),
+    BadInput("unknown account", ("78[1]/79: ", "NOFUND"), _set_in("78", "79", "NOFUND")),
+    BadInput("unknown counterparty", ("NONEJPJT",), _with_unknown_counterparty),
+    BadInput(
         "unknown security",
         ("not a security of this network",),
         _several(_set("22", "8"), _set("48", "1111"), _set("55", "1111")),
     ),
-    Fault("trade date missing", ("75: ",), _without("75")),
-    Fault("unknown side", ("54: ",), _set("54", "Z")),
-    Fault("negative quantity", ("78[1]/80: ",), _set_in("78", "80", "-100")),
-    Fault("zero quantity", ("53: ",), _set("53", "0")),
-    Fault("Japanese where a code belongs", ("48: ",), _set("48", "ZZZ")),
-    Fault(
+    BadInput("trade date missing", ("75: ",), _without("75")),
+    BadInput("unknown side", ("54: ",), _set("54", "Z")),
+    BadInput("negative quantity", ("78[1]/80: ",), _set_in("78", "80", "-100")),
+    BadInput("zero quantity", ("53: ",), _set("53", "0")),
+    BadInput("Japanese where a code belongs", ("48: ",), _set("48", "ZZZ")),
+    BadInput(
         "three faults at once",
         ("48: ISIN has a wrong check digit", "6: ", "78[1]/12: "),
         _several(_set("48", "JP3633400002"), _set("6", "1e3"), _set_in("78", "12", "0.5")),
@@ -99,20 +101,20 @@ def _cell(name: str, value: str) -> RowsChange:
 
 
 CSV_FAULTS: Final = (
-    Fault("unknown security", ("銘柄コード unknown_instrument",), _column("銘柄コード", "1111")),
-    Fault("malformed security code", ("銘柄コード malformed",), _column("銘柄コード", "72O3")),
-    Fault("price with an exponent", ("平均単価 malformed",), _column("平均単価", "2.8E3")),
-    Fault("yen with decimals", ("手数料 decimals",), _cell("手数料", "123.5")),
-    Fault("funds do not add up", ("sum",), _column("合計数量", "77,700")),
-    Fault("settlement before trade", ("date_order",), _column("受渡日", "2020/01/06")),
-    Fault("unknown fund", ("ファンドコード unknown_account",), _cell("ファンドコード", "存在しない号")),
-    Fault("unknown broker", ("証券会社BIC unknown_party",), _column("証券会社BIC", "NONEJPJT")),
-    Fault("trade date missing", ("約定日 required",), _column("約定日", "")),
-    Fault("unknown side", ("売買区分 unknown_code",), _column("売買区分", "借")),
-    Fault("negative quantity", ("数量 out_of_range",), _cell("数量", "-100")),
-    Fault("bytes that are no text", ("備考 undecodable",), _column("備考", UNDECODABLE)),
-    Fault("net amount does not add up", ("受渡金額", "sum"), _cell("受渡金額", "1,234,567")),
-    Fault(
+    BadInput("unknown security", ("銘柄コード unknown_instrument",), _column("銘柄コード", "1111")),
+    BadInput("malformed security code", ("銘柄コード malformed",), _column("銘柄コード", "72O3")),
+    BadInput("price with an exponent", ("平均単価 malformed",), _column("平均単価", "2.8E3")),
+    BadInput("yen with decimals", ("手数料 decimals",), _cell("手数料", "123.5")),
+    BadInput("funds do not add up", ("sum",), _column("合計数量", "77,700")),
+    BadInput("settlement before trade", ("date_order",), _column("受渡日", "2020/01/06")),
+    BadInput("unknown fund", ("ファンドコード unknown_account",), _cell("ファンドコード", "存在しない号")),
+    BadInput("unknown broker", ("証券会社BIC unknown_party",), _column("証券会社BIC", "NONEJPJT")),
+    BadInput("trade date missing", ("約定日 required",), _column("約定日", "")),
+    BadInput("unknown side", ("売買区分 unknown_code",), _column("売買区分", "借")),
+    BadInput("negative quantity", ("数量 out_of_range",), _cell("数量", "-100")),
+    BadInput("bytes that are no text", ("備考 undecodable",), _column("備考", UNDECODABLE)),
+    BadInput("net amount does not add up", ("受渡金額", "sum"), _cell("受渡金額", "1,234,567")),
+    BadInput(
         "three faults at once",
         ("売買区分 unknown_code", "約定日 malformed", "消費税 malformed"),
         _several(_column("売買区分", "借"), _column("約定日", "2026/13/20"), _cell("消費税", "1e2")),
@@ -137,42 +139,42 @@ def _last(pattern: bytes, new: bytes) -> BytesChange:
 _ACCOUNT = rb"(<PrtryId>\s*<Id>)[^<]*(</Id>\s*<Issr>[^<]*</Issr>\s*</PrtryId>\s*</Id>\s*<SfkpgAcct>)[^<]*<"
 
 ISO_FAULTS: Final = (
-    Fault(
+    BadInput(
         "wrong check digit of the ISIN",
         ("FinInstrmId/ISIN", "check digit"),
         _swap(rb"<ISIN>.*?<", b"<ISIN>JP3633400002<"),
     ),
-    Fault(
+    BadInput(
         "unknown security",
         ("FinInstrmId/OthrId", "contains this SEDOL"),
         _swap(
             rb"(?s)<ISIN>.*?(?=</FinInstrmId>)", b"<OthrId><Id>6248990</Id><Tp><Cd>SEDL</Cd></Tp></OthrId>"
         ),
     ),
-    Fault(
+    BadInput(
         "yen with decimals", ("JPY has 0 decimals",), _last(rb'(<CsmptnTax>\s*<Amt Ccy="JPY">\d+)', rb"\1.5")
     ),
-    Fault("funds do not add up", ("add up to",), _swap(rb"<Unit>\d+<", b"<Unit>77700<", 1)),
-    Fault(
+    BadInput("funds do not add up", ("add up to",), _swap(rb"<Unit>\d+<", b"<Unit>77700<", 1)),
+    BadInput(
         "settlement before trade",
         ("settlement date is before",),
         _swap(rb"(<SttlmDt>\s*<Dt>\s*<Dt>)[\d-]+", rb"\g<1>2020-01-06"),
     ),
-    Fault("unknown account", ("SfkpgAcct", "NOFUND"), _last(_ACCOUNT, rb"\1NOFUND\2NOFUND<")),
-    Fault("unknown broker", ("NONEJPJT",), _swap(rb"<AnyBIC>DEMOJPJT<", b"<AnyBIC>NONEJPJT<")),
-    Fault(
+    BadInput("unknown account", ("SfkpgAcct", "NOFUND"), _last(_ACCOUNT, rb"\1NOFUND\2NOFUND<")),
+    BadInput("unknown broker", ("NONEJPJT",), _swap(rb"<AnyBIC>DEMOJPJT<", b"<AnyBIC>NONEJPJT<")),
+    BadInput(
         "price with an exponent",
         ("DealPric/Val/Amt",),
         _last(rb'(<DealPric>\s*<Val>\s*<Amt Ccy="JPY">)[\d.]+', rb"\g<1>2.8E3"),
         is_parts=True,
     ),
-    Fault(
+    BadInput(
         "trade date missing",
         ("TradDt",),
         _last(rb"<TradDt>\s*<Dt>\s*<Dt>[^<]*</Dt>\s*</Dt>\s*</TradDt>", b""),
         is_parts=True,
     ),
-    Fault("unknown side", ("TradDtls/Sd", "LEND"), _last(rb"<Sd>....<", b"<Sd>LEND<")),
+    BadInput("unknown side", ("TradDtls/Sd", "LEND"), _last(rb"<Sd>....<", b"<Sd>LEND<")),
 )
 
 

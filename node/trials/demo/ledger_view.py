@@ -12,6 +12,7 @@ from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import StoreError, fetch_all
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 from node.trials.demo.clients import DemoClient
+from node.trials.demo.market import FIX_CLIENTS, MANAGER_F, MANAGER_G
 from node.trials.demo.providers import DemoProvider
 
 # PossResend (97) is set on deliveries that were still queued when a store was restored.
@@ -100,10 +101,10 @@ def check_deliveries(provider: DemoProvider, client: DemoClient) -> Iterator[str
     # Session-level rejects stay between the FIX engines: the application never sees them.
     query = "SELECT id, bytes FROM delivery WHERE client = ? AND id NOT LIKE 'engine-%' ORDER BY number"
     rows = query_store(provider, query, client.firm.client)
-    if client.firm.link in ("fix", "mqtt"):
+    if client.firm.client in (*FIX_CLIENTS, MANAGER_F.client):
         queued = Counter(_content(raw) for _, raw in rows)
         came = Counter(_content(native.raw) for native in client.heard())
-    elif client.firm.link == "http":
+    elif client.firm is MANAGER_G:
         queued = Counter(row[0] for row in rows)
         came = Counter(native.id for native in client.heard())
     else:

@@ -49,7 +49,7 @@ class DemoFund:
 class DemoFirm:
     """A broker, asset manager or third party in the demo. sp: its provider. client: its name there.
 
-    format, link: as in its client settings. is_backup: `sp` is its second provider.
+    format: as in its client settings. is_backup: `sp` is its second provider.
     """
 
     name: str
@@ -58,7 +58,6 @@ class DemoFirm:
     sp: str
     client: str
     format: str
-    link: str = "folder"
     letter: str = ""
     is_backup: bool = False
 
@@ -76,28 +75,27 @@ class DemoFirm:
         )
 
 
-def _manager(letter: str, kana: str, sp: str, native: str, link: str = "folder") -> DemoFirm:
+def _manager(letter: str, kana: str, sp: str, native: str) -> DemoFirm:
     lei, client = _lei(f"9999DEMOMANAGER{letter}00"), f"manager-{letter.lower()}"
-    return DemoFirm(f"デモ投信{kana}", lei, f"DEM{letter}JPJT", sp, client, native, link, letter)
+    return DemoFirm(f"デモ投信{kana}", lei, f"DEM{letter}JPJT", sp, client, native, letter)
 
 
-BROKER: Final = DemoFirm(
-    "約定デモ証券", _lei("9999DEMOBROKER0000"), "DEMOJPJT", "sp1", "broker", "fix", "fix"
-)
+BROKER: Final = DemoFirm("約定デモ証券", _lei("9999DEMOBROKER0000"), "DEMOJPJT", "sp1", "broker", "fix")
 MANAGER_A: Final = _manager("A", "エー", "sp2", "delimited")
 MANAGER_B: Final = _manager("B", "ビー", "sp3", "iso20022")
-MANAGER_C: Final = _manager("C", "シー", "sp3", "fix", "fix")
+MANAGER_C: Final = _manager("C", "シー", "sp3", "fix")
 MANAGER_D: Final = _manager("D", "ディー", "sp2", "swift_mt")
-MANAGER_E: Final = _manager("E", "イー", "sp2", "fixed_width", "sftp_server")
-MANAGER_F: Final = _manager("F", "エフ", "sp3", "canonical", "mqtt")
-MANAGER_G: Final = _manager("G", "ジー", "sp2", "canonical", "http")
-MANAGER_H: Final = _manager("H", "エイチ", "sp2", "canonical", "amqp")
+MANAGER_E: Final = _manager("E", "イー", "sp2", "fixed_width")
+MANAGER_F: Final = _manager("F", "エフ", "sp3", "canonical")
+MANAGER_G: Final = _manager("G", "ジー", "sp2", "canonical")
+MANAGER_H: Final = _manager("H", "エイチ", "sp2", "canonical")
 """The asset manager that uses AMQP. It takes part in the failover drill, where RabbitMQ is installed."""
 MANAGERS: Final = (MANAGER_A, MANAGER_B, MANAGER_C)
 EXTRA_MANAGERS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
 """Asset managers that take part in the demo, but by default not in tests and drills."""
 ALL_EXTRA_MANAGERS: Final = (*EXTRA_MANAGERS, MANAGER_G)
 """The extra asset managers plus G, which uses the API, so that every kind of client is covered."""
+FIX_CLIENTS: Final = (BROKER.client, MANAGER_C.client)
 FIRMS: Final = (BROKER, *MANAGERS)
 TRUST_BANK: Final = DemoFirm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank", "iso20022")
 THIRD_PARTIES: Final = (TRUST_BANK,)

@@ -15,7 +15,17 @@ from node.trials.demo import (
 )
 from node.trials.demo.faults import insert_bad_bytes
 from node.trials.demo.figures import BLOCK, DemoFigures, Differences
-from node.trials.demo.market import BROKER, BY_CLIENT, MANAGER_A, DemoFirm
+from node.trials.demo.market import (
+    BROKER,
+    MANAGER_A,
+    MANAGER_B,
+    MANAGER_D,
+    MANAGER_E,
+    MANAGER_F,
+    MANAGER_G,
+    MANAGER_H,
+    DemoFirm,
+)
 from node.trials.demo.scenario import DemoPayload
 
 
@@ -57,16 +67,15 @@ class DemoMessage:
     def sending(self, times: int = 1) -> DemoPayload:
         """Encode the message for sending. times: the attempt's number, which goes into the payload's name."""
         name = self.reference if times == 1 else f"{self.reference}-{times}"
-        native_format = BY_CLIENT[self.client].format
-        if native_format == "delimited":
+        if self.client == MANAGER_A.client:
             return DemoPayload(
                 self.client, f"{name}.csv", insert_bad_bytes(csv_messages.encode_rows(self.content))
             )
-        if native_format == "iso20022":
+        if self.client == MANAGER_B.client:
             return DemoPayload(self.client, f"{name}.xml", iso_messages.encode_file(self.content))
-        if native_format == "swift_mt":
+        if self.client == MANAGER_D.client:
             return DemoPayload(self.client, f"{name}.fin", mt_messages.encode_file(self.content))
-        if native_format in ("fixed_width", "canonical"):
+        if isinstance(self.content, bytes):
             return DemoPayload(self.client, f"{name}.txt", self.content)
         native = fix_messages.REPORT if self.native == BrokerReporting.RECAP else self.native
         raw = insert_bad_bytes(fix_messages.encode_message(native, self.content))
@@ -107,21 +116,21 @@ def build_investor_message(
     reference: str, manager: DemoFirm, figures: DemoFigures, *, own_figures: bool = True
 ) -> DemoMessage:
     """Build the asset manager's message for a trade, in that manager's format."""
-    if manager.format == "delimited":
+    if manager is MANAGER_A:
         remark = f"{reference} 消費税切捨て"
         rows = csv_messages.build_rows(reference, figures, remark=remark)
         return DemoMessage(manager.client, "csv", reference, rows)
-    if manager.format == "iso20022":
+    if manager is MANAGER_B:
         messages = iso_messages.build_messages(reference, figures, remark=f"{reference} 消費税切捨て")
         return DemoMessage(manager.client, "setr.027", reference, messages)
-    if manager.format == "swift_mt":
+    if manager is MANAGER_D:
         messages = mt_messages.build_messages(reference, figures)
         return DemoMessage(manager.client, mt_messages.ALLOCATION, reference, messages)
-    if manager.format == "fixed_width":
+    if manager is MANAGER_E:
         return DemoMessage(
             manager.client, "records", reference, fixed_width_messages.encode_block(reference, figures)
         )
-    if manager.format == "canonical":
+    if manager in (MANAGER_F, MANAGER_G, MANAGER_H):
         return DemoMessage(manager.client, "json", reference, json_messages.encode_block(reference, figures))
     fields = fix_messages.build_allocation_instruction(reference, manager, figures, own_figures=own_figures)
     return DemoMessage(manager.client, fix_messages.INSTRUCTION, reference, fields)

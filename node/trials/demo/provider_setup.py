@@ -19,13 +19,23 @@ from node.consortium.setup.trial import trial_ledger_settings
 from node.core.base.private_file import write_private
 from node.core.keys.files import load_keys
 from node.core.keys.identity import create_identity
-from node.trials.demo.market import FIRMS, PROVIDER_BICS, PROVIDERS, DemoFirm, build_network_plan
+from node.trials.demo.market import (
+    FIRMS,
+    FIX_CLIENTS,
+    MANAGER_E,
+    MANAGER_F,
+    MANAGER_G,
+    PROVIDER_BICS,
+    PROVIDERS,
+    DemoFirm,
+    build_network_plan,
+)
 from node.trials.demo.providers import DemoProvider
 from node.trials.ports import claim_ports
 
 POLL_SECONDS: Final = 0.2
 PORTS_PER_PROVIDER: Final = 8
-_MAPPINGS: Final = {"fix": "fix44", "swift_mt": "mt"}  # the others have their format's name
+_MAPPINGS: Final = {"fix": "fix44", "swift_mt": "mt", "canonical": ""}  # others have their format's name
 _MESSAGES: Final[Mapping[str, Mapping[str, Any]]] = {
     "broker": {"reads": {name: name for name in ("8", "AE", "AK", "AS")}},
     "manager-a": {
@@ -88,7 +98,7 @@ def configure_providers(
         ledger = ledgers[sp].model_dump(mode="json", exclude_unset=True)
         ledger["routes"] = [f"127.0.0.1:{one.cluster_port}" for name, one in ledgers.items() if name != sp]
         settings: dict[str, object] = {"sp": sp, "provider_bic": PROVIDER_BICS[sp], "ledger": ledger}
-        if any(firm.link == "http" for firm in served):
+        if MANAGER_G in served:
             settings["api"] = {"port": provider.api_port}
         if not is_older:
             node = NodeSettings.model_validate({**settings, "processes": 1})  # they share one machine
@@ -113,30 +123,30 @@ def _claim_provider(sp: str, folder: Path, *, sftp: bool) -> DemoProvider:
 def build_client_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
     """Build a firm's client settings, and create the keys or the token that its link needs."""
     settings = {"name": firm.client, "institution": firm.lei, "backup": firm.is_backup, "format": firm.format}
-    if firm.format != "canonical":
-        settings["mappings"] = _MAPPINGS.get(firm.format, firm.format)
-    link = {"kind": firm.link, **_build_link(firm, provider)}
-    return {**settings, **_MESSAGES.get(firm.client, {}), "link": link}
+    if mappings := _MAPPINGS.get(firm.format, firm.format):
+        settings["mappings"] = mappings
+    return {**settings, **_MESSAGES.get(firm.client, {}), "link": _build_link(firm, provider)}
 
 
 def _build_link(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
-    if firm.link == "fix":
+    if firm.client in FIX_CLIENTS:
         comp_ids = {"sender_comp_id": provider.sp.upper(), "target_comp_id": comp_id(firm)}
-        return {**comp_ids, "port": provider.fix_port}
-    if firm.link == "mqtt":
+        return {"kind": "fix", **comp_ids, "port": provider.fix_port}
+    if firm is MANAGER_F:
         inbound, answers = f"{firm.client}/in", f"{firm.client}/out"
         return {
+            "kind": "mqtt",
             "port": provider.mqtt_port,
             "in_topic": inbound,
             "out_topic": answers,
             "status_topic": answers,
         }
-    if firm.link == "http":
+    if firm is MANAGER_G:
         token = generate_token()
         write_private(provider.token_file(firm.client), token.encode())
-        return {"token_sha256": [token_digest(token)]}
+        return {"kind": "http", "token_sha256": [token_digest(token)]}
     files = {"pattern": f"*.{firm.extension}", "extension": firm.extension}
-    if firm.link == "sftp_server" and provider.sftp_port:
+    if firm is MANAGER_E and provider.sftp_port:
         return _build_sftp_link(firm, provider) | files
     boxes = ("in", "out", "error", "archive")
     folders = {f"{box}_folder": str(provider.client_folder(firm.client, box)) for box in boxes}
@@ -151,6 +161,7 @@ def _build_sftp_link(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
     for holder, key in keys.items():
         write_private(provider.ssh_key_file(holder), key.export_private_key())
     return {
+        "kind": "sftp_server",
         "port": provider.sftp_port,
         "host_key_file": str(provider.ssh_key_file("host")),
         "user": firm.client,

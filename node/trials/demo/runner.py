@@ -30,7 +30,18 @@ from node.trials.demo.ledger_view import (
     entries_applied,
     is_idle,
 )
-from node.trials.demo.market import BROKER, FIRMS, MANAGER_A, MANAGER_C, MANAGER_D, DemoFirm
+from node.trials.demo.market import (
+    BROKER,
+    FIRMS,
+    FIX_CLIENTS,
+    MANAGER_A,
+    MANAGER_C,
+    MANAGER_D,
+    MANAGER_E,
+    MANAGER_F,
+    MANAGER_G,
+    DemoFirm,
+)
 from node.trials.demo.mqtt_client import DemoMqttClient
 from node.trials.demo.mt_messages import build_affirmations
 from node.trials.demo.provider_setup import prepare_providers
@@ -218,14 +229,14 @@ class Demo:
 
     def _client(self, firm: DemoFirm) -> DemoClient:
         provider, folder = self._provider_of(firm), self.folder / "clients" / firm.client
-        if firm.link == "fix":
+        if firm.client in FIX_CLIENTS:
             replies = self._affirmations if firm is MANAGER_C else lambda _: ()
             return self.fix_client(firm, provider, folder, replies)
-        if firm.link == "http":
+        if firm is MANAGER_G:
             return DemoApiClient(firm, provider, folder)
-        if firm.link == "mqtt":
+        if firm is MANAGER_F:
             return DemoMqttClient(firm, provider, folder)
-        if firm.link == "sftp_server" and provider.sftp_port:
+        if firm is MANAGER_E and provider.sftp_port:
             return DemoSftpClient(firm, provider, folder)
         return DemoFolderClient(firm, provider, build_affirmations if firm is MANAGER_D else lambda _: ())
 

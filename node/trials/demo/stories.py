@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from canonical.message import part_reference
 from node.trials.demo import fix_messages, native_messages
-from node.trials.demo.faults import BytesChange, Fault
+from node.trials.demo.faults import BadInput, BytesChange
 from node.trials.demo.figures import (
     DemoFigures,
     Differences,
@@ -136,9 +136,9 @@ class StoryBuilder:
         right = native_messages.mark_as_replacement(right, said.reference)
         self._add(right, ExpectedAnswers(right.client, right.reference, final="matched", passing=True))
 
-    def script_rejection(self, fault: Fault[Any], *, by_broker: bool, mended: bool) -> None:
+    def script_rejection(self, fault: BadInput[Any], *, by_broker: bool, mended: bool) -> None:
         """Script a rejected FIX message or CSV file; if `mended`, it is corrected, resent and matches."""
-        if by_broker or self._manager.format == "fix":
+        if by_broker or self._manager is MANAGER_C:
             self._way = BrokerReporting.REPORT
         sound = (
             self._broker_messages(self._figures)[0] if by_broker else self._investor_message(self._figures)
@@ -148,7 +148,7 @@ class StoryBuilder:
         self._block.sendings.append(replace(sound, content=fields).sending(times=2))
         self._refused(sound, fault.names, mended=mended)
 
-    def script_iso_rejection(self, fault: Fault[BytesChange], *, mended: bool) -> None:
+    def script_iso_rejection(self, fault: BadInput[BytesChange], *, mended: bool) -> None:
         """Script a rejected ISO 20022 file; if only one message is rejected, the others wait for it."""
         sound = self._investor_message(self._figures)
         sending = sound.sending(times=2)

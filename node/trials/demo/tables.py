@@ -208,15 +208,15 @@ def _secrecy(report: DemoReport) -> Table:
 def _conclude(report: DemoReport, console: Console) -> None:
     seconds = report.seconds
     console.print(
-        f"Took {seconds.start:.0f} s to start, {seconds.play:.0f} s to confirm and {seconds.check:.0f} s to check"
-        f" {report.answers:,} answers."
+        f"Took {seconds.start:.0f} s to start, {seconds.play:.0f} s to confirm and"
+        f" {seconds.check:.0f} s to check {report.answers:,} answers."
     )
     for deviation in report.deviations[:DEVIATIONS_SHOWN_MAX]:
         console.print(f"[red]Unexpected:[/red] {escape(deviation)}")
     if report.as_expected:
         console.print("[green]Everything is as the scenario expects.[/green]")
     else:
-        console.print("[red]The demo failed. Repeat it with --details --keep FOLDER to investigate.[/red]")
+        console.print("[red]The demo failed. Investigate with --details --keep FOLDER.[/red]")
 
 
 def _table(title: str, *columns: str) -> Table:
@@ -227,4 +227,3 @@ def _table(title: str, *columns: str) -> Table:
 def _label(value: str) -> str:
     """Translate a value of the JSON report into the manual's terms."""
     return value.replace("refused", "rejected").replace("investor", "asset manager")
-    )

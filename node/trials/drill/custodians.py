@@ -45,7 +45,7 @@ async def run_custodians_drill(asked: DrillParameters, account: DrillLog) -> Non
         while not market.is_over():
             await market.wait_for_progress("all trades and instructions are final")
         fates = Counter(deal.fate.value for deal in deals)
-        account.tell(", ".join(f"{count} {fate}" for fate, count in fates.items()))
+        account.tell("; ".join(f"{count} {fate}" for fate, count in fates.items()))
         for firm in SIDES:
             told = [file.read_bytes() for file in list_instruction_files(firm, stage.providers[firm.sp])]
             account.tell(f"the custodian of {firm.client} has {len(told)} messages")

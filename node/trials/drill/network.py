@@ -26,7 +26,7 @@ from node.trials.demo.ledger_view import check_outcomes, read_node_head
 from node.trials.demo.market import DemoFirm
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider, ProviderProcess
-from node.trials.demo.runner import LOOK_SECONDS, Demo
+from node.trials.demo.runner import LOOK_SECONDS, PATIENCE_SECONDS, Demo
 from node.trials.demo.scenario import Scenario, ScenarioBlock
 from node.trials.drill.invariants import (
     check_alarms,
@@ -36,7 +36,6 @@ from node.trials.drill.invariants import (
     count_unattested,
     read_alarms,
 )
-from node.trials.demo.runner import PATIENCE_SECONDS
 from node.trials.drill.report import DrillLog, DrillParameters
 
 RESTART_SECONDS: Final = 1.0

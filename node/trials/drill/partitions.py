@@ -64,7 +64,7 @@ def _move_to_hosts(providers: Mapping[str, DemoProvider], lines: SimulatedNetwor
         provider.program = replace(provider.program, command=(*host.prefix, *provider.program.command))
 
 
-Fault = Callable[["FaultInjector", str, str, str], Awaitable[None]]
+Partition = Callable[["FaultInjector", str, str, str], Awaitable[None]]
 """Injects a fault and checks what the nodes report. Takes the ledger's leader, then the two followers."""
 
 
@@ -78,7 +78,7 @@ class FaultInjector:
         self._seconds = seconds
         self._began = 0.0
 
-    async def inject(self, fault: Fault) -> None:
+    async def inject(self, fault: Partition) -> None:
         """Inject a fault, repair the lines, and wait until every node publishes and has no such alarm."""
         leader = await wait_for_leader(self._stage.providers[PROVIDERS[0]])
         followers = self._random.sample([sp for sp in PROVIDERS if sp != leader], 2)
@@ -175,7 +175,7 @@ class FaultInjector:
         stage.account.check(f"status at {sp} shows {key}", [] if is_shown else [f"exit code {code}"])
 
 
-FAULTS: Final[tuple[Fault, ...]] = (
+FAULTS: Final[tuple[Partition, ...]] = (
     FaultInjector.cut_leader,
     FaultInjector.deafen_leader,
     FaultInjector.cut_followers,

@@ -23,9 +23,7 @@ from node.trials.drill.custodian_files import CANCELLED_REFERENCE, REFERENCE, fi
 from node.trials.drill.network import DrillNetwork
 
 SIDES: Final = (BROKER, MANAGER_A)
-DESKS: Final = tuple(
-    replace(firm, client=f"{firm.client}-desk", format="canonical", link="folder") for firm in SIDES
-)
+DESKS: Final = tuple(replace(firm, client=f"{firm.client}-desk", format="canonical") for firm in SIDES)
 PRICE: Final = Decimal(1000)
 ANSWER_SECONDS_MAX: Final = 3.0
 
