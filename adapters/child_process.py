@@ -108,10 +108,12 @@ class NatsChild:
         """Stop a server on this configuration that outlived the daemon that started it."""
         await stop_orphan(self.config.with_suffix(".pid"), str(self.config), NATS_STOP_SECONDS)
 
-    async def wait(self, seconds: float | None = None) -> None:
-        """Wait until the server is not running, or for at most `seconds`."""
-        if self._process is not None and self.pid is not None:
-            await _wait_for_exit(self._process, seconds)
+    async def wait(self, seconds: float | None = None) -> int | None:
+        """Wait at most `seconds` for the server to exit, and return its exit code if it has one."""
+        process = self._process
+        if process is not None and process.returncode is None:
+            await _wait_for_exit(process, seconds)
+        return process.returncode if process is not None else None
 
     def send_signal(self, number: signal.Signals) -> None:
         """Send a signal to the server if it is running."""

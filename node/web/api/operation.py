@@ -47,7 +47,7 @@ class ApiOperation:
     summary: str
     responses: Mapping[int, type[Model]]
     query: type[BaseModel] | None = None
-    body: type[Model] | None = None
+    body: type[BaseModel] | None = None
     handler: OperationHandler | None = None
     right: Permission | None = Permission.INSTITUTION
     name_help: str = "A reference of the trade, or its id."
