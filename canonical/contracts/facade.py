@@ -7,7 +7,8 @@ use the tables in canonical.contracts.
 No matching version may import this module: its identity is a digest of all that it imports.
 """
 
-from canonical.contracts.matching.partner import Alone, corrected, likely_partner
+from canonical.contracts.matching.partner import Alone, corrected, likely_partner, list_references
+from canonical.contracts.matching.rebooking import find_cancelled_funds, find_rebooked_funds
 from canonical.contracts.matching.v1.admission import Spoken
 from canonical.contracts.matching.v1.agreed_change import asked_for
 from canonical.contracts.matching.v1.book import Book
@@ -96,6 +97,8 @@ __all__ = [
     "corrected",
     "economics_keys",
     "figures_of",
+    "find_cancelled_funds",
+    "find_rebooked_funds",
     "half_key",
     "half_of",
     "history_key",
@@ -107,6 +110,7 @@ __all__ = [
     "link_keys",
     "link_text",
     "links_of",
+    "list_references",
     "mentioned",
     "mentions_key",
     "message_of",

@@ -244,18 +244,60 @@ def test_an_early_confirmation_of_a_second_block_does_not_reprice_the_first(*, i
     assert sorted(script.nets) == ["B", "C", "D"]
 
 
-@pytest.mark.parametrize("agreed", [True, False])
-def test_a_fund_is_not_confirmed_again_beside_the_investors_cancellation(*, agreed: bool):
-    script = Script("AK", "replace")
+@pytest.mark.parametrize("style", STYLES[1:])
+@pytest.mark.parametrize("ending", ["all funds", "consent", "rejection"])
+def test_a_broker_answers_a_cancellation_fund_by_fund(style: str, ending: str):
+    script = Script(style, "replace")
     [request] = script.state("manager", {})
+    first, second, third = script.confirm({}, set("ABC"))
+    script.send(answer("manager", first))
+    assert script.status == "CREQ"
+    if ending == "all funds":
+        script.send(answer("manager", *script.state("D", {})))
+    else:
+        script.send(answer("broker", request, agreed=ending == "consent"))
+    script.send(answer("manager", second))
+    if ending == "rejection":
+        script.send(answer("manager", third, agreed=False))
+        assert (script.status, sorted(script.nets)) == ("MAGR", ["C", "D"])
+    else:
+        assert script.status == "CANA"
+
+
+@pytest.mark.parametrize("style", ["AK", "MT515", "AS late AK"])
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize(
+    ("cancels", "amends", "net"), [(True, True, 600_990), (True, False, None), (False, False, 600_550)]
+)
+def test_a_cancellation_and_its_new_confirmation_are_answered_in_any_order(
+    style: str, step: int, net: int | None, *, cancels: bool, amends: bool
+):
+    script = Script(style, "cancel and new")
+    [cancellation] = script.state("A", {})
+    [new] = script.state("A", {"A": Fund(600, commission=900)})
+    for request, agreed in [(cancellation, cancels), (new, amends)][::step]:
+        script.send(answer("manager", request, agreed=agreed))
+    assert (script.status, script.nets.get("A"), script.nets["B"]) == ("MAGR", net, 500_550)
+
+
+def test_an_equal_block_of_another_order_is_affirmed_beside_a_cancellation():
+    script = Script("AS", "replace")
+    script.state("broker", {})
     script.nets = {}
-    script.send(figures("J2", ["A 600 commission=900"], quantity="600"))
-    new = single("K2", "A 600 commission=900", quantity="600")
-    with pytest.raises(AssertionError, match="asked to cancel this trade"):
-        script.send(new)
-    script.send(answer("broker", request, agreed=agreed))
-    script.send(new)
-    assert script.nets == {"A": 600_990}
+    script.send(report("S", ["A 2200 commission=500"], quantity="2200", links={"client_order": "O2"}))
+    script.send(Step("manager", [{"affirmation": "U", "answers": "S", "affirmed": True}]))
+    assert script.nets == {"A": 2_200_550}
+
+
+def test_a_repetition_of_a_second_report_replaces_no_cancelled_confirmation():
+    script, funds = Script("AK", "replace"), ["A 600 commission=500", "B 400 commission=500"]
+    script.nets = {}
+    script.send(figures("J2", funds, price="1010"))
+    script.send(report("S2", funds, price="1010"))
+    [request] = script.state("A", {})
+    script.send(single("K", funds[0], price="1010"))
+    script.send(answer("manager", request))
+    assert (script.status, sorted(script.nets)) == ("MAGR", ["B", "C", "D"])
 
 
 @pytest.mark.parametrize("style", ["AK", "MT515", "AS late AK"])

@@ -88,7 +88,7 @@ def likely_partner(alone: Alone, half: Half) -> Partner | None:
     other, apart = found[0]
     if len(_fitting(alone, other)) != 1:  # it fits another one as well
         return None
-    return Partner(trade=other.id, references=_references(other), apart=apart)
+    return Partner(trade=other.id, references=list_references(other), apart=apart)
 
 
 def corrected(working: Working, half: Half) -> tuple[Reference, ...]:
@@ -110,7 +110,7 @@ def corrected(working: Working, half: Half) -> tuple[Reference, ...]:
     for other in _halves(working, _listed(working, keys, is_likely)):
         is_open = other.other is not None and not other.agreed and other.opened < half.opened
         if is_open and other.role is half.role and same_deal(half, other):
-            return _references(other)
+            return list_references(other)
     return ()
 
 
@@ -127,8 +127,12 @@ def _is_alone(half: Half) -> bool:
     return half.other is None and not half.agreed and not half.candidates and bool(half.statements)
 
 
-def _references(half: Half) -> tuple[Reference, ...]:
-    return tuple(dict.fromkeys(statement.source.reference for statement in half.statements))
+def list_references(half: Half) -> tuple[Reference, ...]:
+    """List a side's references. For a consent without one, list those of the messages that it supersedes."""
+    own = [one.source.reference for one in half.statements if one.source.reference != one.source.raw]
+    linked = (link.partition("/")[2] for link in links_of(half))
+    own = own or [one for one in linked if f"{half.role}/{one}" in half.mentions]
+    return tuple(dict.fromkeys(own))
 
 
 def _listed(working: Working, keys: Iterable[str], is_likely: Callable[[Card], bool]) -> Iterator[str]:

@@ -22,11 +22,12 @@ from canonical.contracts.facade import (
 from canonical.contracts.state import Working
 from canonical.message import Cancellation, Confirmation, Kind, Message, Role, whole_reference
 from canonical.problems import Problem, Rule
-from canonical.result import AnyOutcome, Receipt, Rejection, Result
-from node.core.store import decrypted_table
+from canonical.result import AnyOutcome, Receipt, Rejection, Result, TradeStatus
+from node.core.store import decrypted_table, outcome_table
 from node.pipeline.contracts.ambiguous_matches import add_ambiguity_advice
 from node.pipeline.contracts.in_force import find_replacement, iter_messages_in_force
 from node.pipeline.contracts.likely_corrections import find_agreed_duplicates, find_unpaired_duplicates
+from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.outbound.after_consent import ASK_OTHER, CONSENTS
 
 Adviser = Callable[[Answer], Answer]
@@ -48,10 +49,31 @@ def find_adviser(
         return (
             _giving_reasons(connection, outcome)
             if is_refused
-            else _name_cancelled_fund(connection, outcome, role)
+            else _explain_request(connection, outcome, role)
         )
     if isinstance(outcome, Result) and outcome.candidates:
         return partial(add_ambiguity_advice, alone.working, outcome)
+    if isinstance(outcome, Result) and _is_request_withdrawn(connection, outcome):
+        text = "only the change request is withdrawn: the trade stays agreed"
+        if outcome.cancellations[0].author is role:
+            text += f"{SEPARATOR}to cancel the trade, cancel the agreed message"
+        return partial(_with_words, SEPARATOR + text)
+    return _suggest_other_trade(alone, outcome, role)
+
+
+def _is_request_withdrawn(connection: sqlite3.Connection, result: Result) -> bool:
+    if result.status is not TradeStatus.MATCH_AGREED or len(result.cancellations) != 1:
+        return False
+    [source] = result.cancellations
+    asked = outcome_table.change_request_before(connection, result.trade, source.raw)
+    if asked is None or asked.change is None or asked.change.by is not source.author:
+        return False
+    record = load_agreed(connection, result)
+    return record is not None and record.position < result.position
+
+
+def _suggest_other_trade(alone: Alone, outcome: AnyOutcome, role: Role) -> Adviser | None:
+    """Return an adviser that names the trade which an unpaired message was probably meant for."""
     half = _half_of(alone.working, outcome)
     if half is None:
         return None
@@ -88,12 +110,12 @@ def _giving_reasons(connection: sqlite3.Connection, result: Result) -> Adviser |
     return partial(_with_words, f"{SEPARATOR}the {who} says: {reasons}")
 
 
-def _name_cancelled_fund(connection: sqlite3.Connection, result: Result, role: Role) -> Adviser | None:
-    """Name the fund whose confirmation the broker asks to cancel: the request itself is not copied."""
+def _explain_request(connection: sqlite3.Connection, result: Result, role: Role) -> Adviser | None:
+    """Name the fund that a broker asks to cancel, or warn that a new confirmation counts as an amendment."""
     if role is Role.BROKER or result.change is None or result.change.by is role or result.change.cancels:
         return None
     request = [one for one in result.block.sources if one.author is Role.BROKER]
-    if [one.kind for one in request] != [Kind.CANCELLATION]:
+    if [one.kind for one in request] not in ([Kind.CANCELLATION], [Kind.CONFIRMATION]):
         return None
 
     def list_messages(reference: str) -> list[Message]:
@@ -101,6 +123,9 @@ def _name_cancelled_fund(connection: sqlite3.Connection, result: Result, role: R
         messages = (message for one in found for message in one.messages)
         return [one for one in messages if (one.reference, one.investor.lei) == (reference, result.investor)]
 
+    if any(isinstance(one, Confirmation) and not one.replaces for one in list_messages(request[0].reference)):
+        text = f"{request[0].reference} was sent as a new confirmation: reject it if it is for another block"
+        return partial(_with_words, SEPARATOR + text)
     codes = {
         (cancellation.account or fund.account).code
         for cancellation in list_messages(request[0].reference)

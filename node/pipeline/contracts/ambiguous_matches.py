@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from adapters.messages import render_both
 from canonical.answer import Answer
 from canonical.answer_text import SEPARATOR, shortened_text
-from canonical.contracts.facade import Half, half_key, links_of
+from canonical.contracts.facade import Half, half_key, links_of, list_references
 from canonical.contracts.state import Working
 from canonical.identifiers import LinkKind
 from canonical.result import Result
@@ -55,5 +55,5 @@ def _is_of_one_order(halves: list[Half]) -> bool:
 
 
 def _names(halves: list[Half]) -> str:
-    references = (statement.source.reference for half in halves for statement in half.statements)
+    references = (reference for half in halves for reference in list_references(half))
     return ", ".join(dict.fromkeys(references))

@@ -10,16 +10,19 @@ from itertools import islice
 
 from canonical.contracts.facade import (
     Book,
+    Change,
     Figures,
     Half,
     Index,
     Standing,
     block_of,
     card_in,
+    change_key,
     half_key,
     half_of,
     link_keys,
     links_of,
+    list_references,
     same_deal,
 )
 from canonical.contracts.state import Working
@@ -53,12 +56,17 @@ def _earlier_references(
         return ()
     for other in _of_order(working, half, standings):
         is_alike = other.opened < half.opened and same_deal(half, other) and block_of(other) == block
-        if not is_alike:
+        if not is_alike or _is_being_cancelled(working, other):
             continue
         ours, theirs = _figures(working, half), _figures(working, other)
         if ours != theirs and not (same_fund and dict(ours).keys().isdisjoint(dict(theirs))):
-            return tuple(dict.fromkeys(statement.source.reference for statement in other.statements))
+            return list_references(other)
     return ()
+
+
+def _is_being_cancelled(working: Working, half: Half) -> bool:
+    changes = (working.get(change_key(name), Change) for name in (half.id, half.other) if name)
+    return any(one is not None and one.cancels for one in changes)
 
 
 def _figures(working: Working, half: Half) -> frozenset[tuple[str, Figures]]:

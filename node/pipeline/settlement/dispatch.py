@@ -54,6 +54,7 @@ from node.pipeline.settlement.holds import (
 )
 from node.pipeline.settlement.in_transit import would_overtake
 from node.pipeline.settlement.party_check import PartyCheck
+from node.pipeline.settlement.rebooking_check import RebookingCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import may_be_settled_manually
@@ -75,7 +76,10 @@ class InstructionDispatcher:
         find_evidence: FindEvidence,
         gate: ReleaseGate,
         parties: PartyCheck,
+        *,
+        rebookings: RebookingCheck,
     ) -> None:
+        self._rebookings = rebookings
         self._register = register
         self._parties = parties
         self._gate = gate
@@ -268,6 +272,7 @@ class InstructionDispatcher:
         if not self._deliveries.is_restoring():
             findings = self._gate.check(connection, told, message)
             findings += self._parties.check(connection, told, message, custodians)
+            findings += self._rebookings.check(connection, told, message.account)
             if findings:
                 return InstructionHold(HoldReason.UNPROVEN, findings=tuple(findings))
         message = replace(message, quantity_type=kind)

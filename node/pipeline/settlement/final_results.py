@@ -38,12 +38,13 @@ def is_fund_agreed(connection: sqlite3.Connection, trade: str, key: str) -> bool
 
 def was_agreed_within(connection: sqlite3.Connection, trade: str, span: InstructingRange) -> bool:
     """Return whether a trade was first agreed within an institution's instructing range."""
-    if span.until is not None and not _was_agreed_before(connection, trade, span.until):
+    if span.until is not None and not was_agreed_before(connection, trade, span.until):
         return False
-    return not _was_agreed_before(connection, trade, span.since)
+    return not was_agreed_before(connection, trade, span.since)
 
 
-def _was_agreed_before(connection: sqlite3.Connection, trade: str, position: int) -> bool:
+def was_agreed_before(connection: sqlite3.Connection, trade: str, position: int) -> bool:
+    """Return whether a trade was agreed at any time before a ledger position."""
     found = outcome_table.agreed_texts_before(connection, trade, position)
     results = [OUTCOME.validate_json(text) for text in found]
     return any(isinstance(one, Result) and is_agreed(one) for one in results)

@@ -68,6 +68,7 @@ from node.pipeline.settlement.kind_evidence import collect_evidence
 from node.pipeline.settlement.notes import HandoverInstruction
 from node.pipeline.settlement.on_hold import find_due_release
 from node.pipeline.settlement.party_check import PartyCheck
+from node.pipeline.settlement.rebooking_check import MatchState, RebookingCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi import SsiUpdate
@@ -79,7 +80,7 @@ _DUE_AT_ONCE = 500  # messages in one transaction
 class SettlementInstructor:
     """Creates, cancels and replaces settlement instructions as trades change. Writer thread only."""
 
-    def __init__(self, register: NetworkState, deliveries: DeliveryRouter) -> None:
+    def __init__(self, register: NetworkState, deliveries: DeliveryRouter, state: MatchState) -> None:
         self.gate = ReleaseGate(register, self._earlier_submissions)
         self._retried_at: tuple[datetime.date, int, int] | None = (
             None  # the day, and the count of signed rules
@@ -87,8 +88,9 @@ class SettlementInstructor:
         self._register = register
         self._deliveries = deliveries
         self._parties = PartyCheck(self._load_funds)
+        self._rebookings = RebookingCheck(state)
         self._dispatcher = InstructionDispatcher(
-            register, deliveries, self._find_evidence, self.gate, self._parties
+            register, deliveries, self._find_evidence, self.gate, self._parties, rebookings=self._rebookings
         )
         self._said = set[str]()
         self._looked_among: ServedClients | None = None  # last searched for held messages
@@ -148,6 +150,7 @@ class SettlementInstructor:
         funds = self._parties.load_funds(connection, told) if has_record else ()
         if funds is None:
             return  # depends on a destroyed day: the sent instructions stay in force
+        self._rebookings.reset()
         due = dict(self._due(lei, told, funds))
         for key in sorted(due.keys() | before.keys()):
             instruct = partial(
@@ -367,7 +370,9 @@ class SettlementInstructor:
         self.gate.reset()
         if securities is not self._securities:
             self._securities, self._evidence = securities, ("", {})
-        for reference, _, _ in list_held_messages(connection) if is_changed else ():
+        held = list_held_messages(connection)
+        answered = self._rebookings.select_retries(connection, held)
+        for reference in (one for one, _, _ in held if is_changed or one in answered):
             self._release(connection, reference)
         self._looked_among = served
         self.decide_due(connection)

@@ -7,6 +7,7 @@ from typing import Annotated, Final
 from pydantic import Field
 
 from adapters.links.http.call import http_error
+from canonical.contracts.facade import account_key, find_cancelled_funds
 from canonical.problems import Problem, Rule, shortened
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
@@ -36,12 +37,16 @@ FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR, Act.RELEASE,
 
 
 class OfferedAct(OutputModel):
-    """An available action. name: send it to take the action. block, funds: the resulting figures."""
+    """An available action. name: send it to take the action. block, funds: the resulting figures.
+
+    cancelled_funds: the agreed figures of the funds whose cancellation it accepts.
+    """
 
     name: str
     act: Act
     block: BlockFigures | None = None
     funds: tuple[FundFigures, ...] = ()
+    cancelled_funds: tuple[FundFigures, ...] = ()
 
 
 class ChangedFigure(OutputModel):
@@ -237,7 +242,13 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs:
         seen=found.standing.position if found.standing is not None else 0,
         under_way=found.is_under_way,
         acts=tuple(
-            OfferedAct(name=one.name, act=one.act, block=one.block, funds=one.funds)
+            OfferedAct(
+                name=one.name,
+                act=one.act,
+                block=one.block,
+                funds=one.funds,
+                cancelled_funds=_list_cancelled(view, standing, one),
+            )
             for one in found.offers
             if one.act not in FURTHER
         ),
@@ -247,6 +258,15 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs:
         figures=() if form.is_amendment else figures,
         amendable=figures if form.is_amendment else (),
     )
+
+
+def _list_cancelled(
+    view: StoreReader, standing: PartyTradeState | None, offer: TradeAction
+) -> tuple[FundFigures, ...]:
+    if standing is None or standing.agreed is None or offer.act not in (Act.CONSENT, Act.CANCEL):
+        return ()
+    accounts = find_cancelled_funds(view.state, standing.agreed)
+    return tuple(one.figures for one in standing.agreed.parts if account_key(one.figures.account) in accounts)
 
 
 def _further(standing: PartyTradeState, offer: TradeAction) -> FurtherAct:

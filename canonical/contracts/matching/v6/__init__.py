@@ -2,6 +2,7 @@
 
     contract, admission                  the entry points; who may send what, and references
     processing, changes, lapses          the effect of each message; amendments and cancellations by consent
+    pending, attribution                 unanswered requests; the trade that a message about one fund is for
     consent, supersession                the statement that a consent makes, and later changes to it
     grouping, pairing, single_funds      which messages make one side, and which sides make one trade
     trade, calculation                   the trade as derived from both sides; the shared calculation

@@ -150,8 +150,18 @@ class Register:
             if (record := self.find(source.author, source.reference, source.kind)) is not None:
                 self.store(record.model_copy(update={"live": False, "asks": False}))
 
+    def suspend(self, *sources: Source) -> None:
+        """Record that a request's messages are not in force, but may still be answered."""
+        for source in sources:
+            if (record := self.find(source.author, source.reference, source.kind)) is not None:
+                self.store(record.model_copy(update={"live": False, "asks": True}))
+
+    def find_suspended(self, author: Role, reference: str) -> MessageRecord | None:
+        """Find a suspended message."""
+        return next((one for one in self.list_records(author, reference) if one.asks and not one.live), None)
+
     def reinstate(self, source: Source) -> None:
-        """Put a message that a consent has superseded in force again."""
+        """Put a suspended message, or one that a consent has superseded, in force again."""
         if (record := self.find(source.author, source.reference, source.kind)) is not None:
             self.store(record.model_copy(update={"live": True}))
 

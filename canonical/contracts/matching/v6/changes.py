@@ -15,6 +15,7 @@ from canonical.contracts.matching.v6.admission import (
     is_acceptance,
     reject,
 )
+from canonical.contracts.matching.v6.attribution import anticipates_consent, find_amended, is_misattributed
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, list_in_force
@@ -25,12 +26,13 @@ from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import (
     REQUESTS_MAX,
     Request,
-    is_being_cancelled,
+    SuspendedCancellation,
     list_agreed_sides,
     list_requests,
     list_sources,
     list_withdrawn,
     merge_changes,
+    note_answer,
     read_as_replacement,
     select_changes,
     store_requests,
@@ -40,30 +42,15 @@ from canonical.contracts.matching.v6.restatement import Funds, collect_changed, 
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import (
-    anticipates_cancellation,
-    anticipates_consent,
     find_cancelled_fund,
-    find_contested,
     follow_funds,
-    has_part,
-    is_for_other_block,
-    is_misfiled,
     is_outdated,
-    is_rebooked,
-    is_removed,
-    list_cancellations,
     note_contested,
     renew_repetition,
 )
 from canonical.contracts.matching.v6.single_funds import total_broker_blocks
 from canonical.contracts.matching.v6.statement import collect_accounts, read_statement
-from canonical.contracts.matching.v6.storage import (
-    Change,
-    Values,
-    account_key,
-    discard,
-    security_key,
-)
+from canonical.contracts.matching.v6.storage import Change, Values, account_key, discard, security_key
 from canonical.contracts.matching.v6.supersession import note_restatement
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
@@ -81,52 +68,25 @@ class ChangeHandler:
     context: Context
     effects: Effects
 
-    def state_anew(self, messages: list[AdmittedMessage]) -> bool:
+    def request_implicitly(self, messages: list[AdmittedMessage]) -> bool:
         """File a new message about a cancelled fund as an amendment. Return False for other entries."""
         book, stated = self.book, [one.message for one in messages]
         role = messages[0].source.author
         sides = list_agreed_sides(book, role, stated)
         if not sides or any(book.register.list_records(role, one.reference) for one in stated):
             return False
-        accounts = collect_accounts(stated)
-        if role is Role.BROKER and len(accounts) == 1 and self._confirm_anew(sides, messages):
-            return True
-        if len(sides) == 1 and (
-            is_removed(book, sides[0], accounts) or is_rebooked(book, sides[0], accounts)
-        ):
-            self.request(sides[0], messages)
-            return True
-        return False
-
-    def _confirm_anew(self, sides: list[TradeSide], messages: list[AdmittedMessage]) -> bool:
-        """File a new confirmation as the replacement of a cancelled or contested one, if there is one."""
-        book, last = self.book, messages[-1].message
-        assert isinstance(last, StatementMessage), "only a statement has agreed sides"
-        new = read_statement(last, messages[-1].source)
-        line = new.stated_lines[0]
-        found = [(side, one) for side in sides for one in list_cancellations(book, side, new)]
-        if len(found) > 1:
-            found = [one for one in found if has_part(one[0].statements, line)]
-            if len(found) != 1:
-                text = "you ask to cancel this fund in several trades: name the block by its own reference"
-                raise reject("reference", last.reference, Rule.UNKNOWN_REFERENCE, text)
-        if found and not is_for_other_block(book, found[0][0], new):
-            side, cancellation = found[0]
-            book.register.retire(*list_sources(cancellation.change))
-            cancelled = list_withdrawn(cancellation.change.messages)[0]
-            self.request(side, read_as_replacement(messages, cancelled), cancellation)
-            return True
-        if found or len(sides) > 1 or is_being_cancelled(book, sides[0]):
+        if not isinstance(last := stated[-1], StatementMessage) or len(collect_accounts(stated)) > 1:
             return False
-        if (contested := find_contested(book, sides[0], new)) is not None:
-            self.request(sides[0], read_as_replacement(messages, contested))
-            return True
-        cancels = anticipates_cancellation(book, sides[0], line)
-        if cancels or anticipates_consent(book, sides[0], line):
-            asked = "cancel" if cancels else "amend"
-            text = f"the other side has asked to {asked} this trade: accept or reject that first"
-            raise reject("reference", last.reference, Rule.NOT_ALLOWED, text)
-        return False
+        new = read_statement(last, messages[-1].source)
+        if (claim := find_amended(book, sides, new)) is None:
+            if len(sides) == 1 and anticipates_consent(book, sides[0], new):
+                raise _reject_unanswered(last.reference, "amend")
+            return False
+        if claim.request is not None:
+            book.register.suspend(*list_sources(claim.request.change))
+        meant = read_as_replacement(messages, claim.replaces) if claim.replaces else messages
+        self.request(claim.side, meant, claim.request)
+        return True
 
     def request(
         self, side: TradeSide, messages: list[AdmittedMessage], instead_of: Request | None = None
@@ -153,16 +113,39 @@ class ChangeHandler:
         account = find_cancelled_fund(book, side, change)
         if is_crossing:
             earlier = select_changes(pending)
+            if earlier[0].cancels and _cancels_some_funds(trial, side, change):
+                self._consent_in_part(side, pending, change)
+                return
             cancels = _is_emptied(self._try_out(side, earlier), side, earlier[0].by)
             if cancels or account or not change.cancels:
                 self._cross(side, earlier, change, cancels=cancels)
                 return
-            while pending:  # to cancel the trade is to refuse its amendment
-                self._refuse(side, pending.pop(0).change)
+            for rejected in (each for one in pending for each in (*one.suspended, one)):
+                self._decline(side, rejected.change)  # to cancel the trade is to reject its amendment
+            pending.clear()
         is_final = change.cancels and not is_outdated(side, change)
-        cancellation = instead_of.change if instead_of else None
-        new = Request(change=change, account=None if is_final else account, cancellation=cancellation)
+        suspended = (
+            (SuspendedCancellation(change=instead_of.change, answer=instead_of.consent),)
+            if instead_of
+            else ()
+        )
+        new = Request(change=change, account=None if is_final else account, suspended=suspended)
         self._file(side, [*pending, new])
+
+    def _consent_in_part(self, side: TradeSide, pending: list[Request], change: Change) -> None:
+        """Suspend a fund's cancellation behind that of the trade. The last fund's is the consent to it."""
+        old = next(one for one in pending if one.change.cancels)
+        if len(old.suspended) >= REQUESTS_MAX:
+            raise _reject_unanswered(change.messages[0].reference, "cancel")
+        new = replace(old, suspended=(*old.suspended, SuspendedCancellation(change=change)))
+        rest = self._try_out(side, [one.change for one in new.suspended]).get(side.id)
+        trade = read_trade(self.book, self.context, side)
+        position = trade.broker if side.role is Role.BROKER else trade.investor
+        self.book.register.suspend(*list_sources(change))
+        if rest.lines or not position.is_complete:
+            self._settle(side, [new if one is old else one for one in pending])
+        else:
+            self._carry_out(side, [old.change], *list_sources(change))
 
     def _file(self, side: TradeSide, requests: list[Request]) -> None:
         """File the last of a party's requests, unless it depends on the answer to an earlier one."""
@@ -260,9 +243,7 @@ class ChangeHandler:
         """Carry out both sides' requests, unless they contradict each other. cancels: the earlier ones do."""
         reference, pending = change.messages[0].reference, merge_changes(earlier)
         if cancels is not change.cancels:
-            asked = "cancel" if cancels else "amend"
-            text = f"the other side has asked to {asked} this trade: accept or reject that first"
-            raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+            raise _reject_unanswered(reference, "cancel" if cancels else "amend")
         before = {one.by: self._read_funds(side, one.by) for one in (pending, change)}
         if not self._carry_out(side, (*earlier, change)):
             return
@@ -319,6 +300,8 @@ class ChangeHandler:
         ):
             return False
         if (found := self._find_request(COUNTERPARTY[source.author], message.answers)) is None:
+            if self._answer_suspended(incoming, message):
+                return True
             if isinstance(message, ChangeResponse):
                 text = "the other side asks for no change under this reference"
                 raise reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
@@ -327,9 +310,9 @@ class ChangeHandler:
         self.book.record_message(incoming, side.id)
         requests = list_requests(self.book, side)
         if not is_acceptance(message):
-            self._refuse(side, request.change)
+            self._decline(side, request.change)
             self._withdraw(side, request)
-        elif is_misfiled(self.book, side, request):
+        elif is_misattributed(self.book, side, request):
             text = "it amends one block but fits your open one: have the broker cancel and resend it"
             raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
         elif request.change.cancels:
@@ -338,21 +321,37 @@ class ChangeHandler:
             self._settle(side, [replace(one, consent=source) if one == request else one for one in requests])
         return True
 
-    def _withdraw(self, side: TradeSide, request: Request) -> None:
-        """Withdraw a request. The cancellation whose place it has taken is pending again."""
-        book, earlier = self.book, request.cancellation
-        book.register.retire(*list_sources(request.change))
-        requests = [one for one in list_requests(book, side) if one != request]
-        if earlier is not None:
-            records = (
-                book.register.find(one.author, one.reference, one.kind) for one in list_sources(earlier)
-            )
-            for record in filter(None, records):
-                book.register.store(replace(record, live=True, asks=True))
-            requests.insert(0, Request(change=earlier, account=find_cancelled_fund(book, side, earlier)))
-        self._settle(side, requests)
+    def _answer_suspended(self, incoming: AdmittedMessage, message: ResponseMessage | ChangeResponse) -> bool:
+        """Keep the answer to a suspended cancellation. Once that is needless, a consent changes nothing."""
+        book, source, is_accepted = self.book, incoming.source, is_acceptance(message)
+        if (record := book.register.find_suspended(COUNTERPARTY[source.author], message.answers)) is None:
+            return False
+        side = book.find(record.half)
+        old = list_requests(book, side) if side else []
+        new = [note_answer(one, record.source, source, is_accepted=is_accepted) for one in old]
+        if side is not None and new != old:
+            self._settle(side, new)
+        elif not is_accepted:
+            return False
+        book.record_message(incoming, record.half)
+        return True
 
-    def _refuse(self, side: TradeSide, change: Change) -> None:
+    def _withdraw(self, side: TradeSide, request: Request) -> None:
+        """Withdraw a request. The cancellations that it has suspended apply again, with their answers."""
+        book, resumed = self.book, list[Request]()
+        book.register.retire(*list_sources(request.change))
+        others = [one for one in list_requests(book, side) if one != request]
+        for one in request.suspended:
+            if not one.is_accepted or any(other.change.by is not one.change.by for other in others):
+                self._decline(side, one.change)
+                continue
+            for source in list_sources(one.change):
+                book.register.reinstate(source)
+            account = find_cancelled_fund(book, book.find_by_role(side, one.change.by) or side, one.change)
+            resumed.append(Request(change=one.change, consent=one.answer, account=account))
+        self._settle(side, resumed + others)
+
+    def _decline(self, side: TradeSide, change: Change) -> None:
         note_contested(self.book, side, change)
         self.book.register.retire(*list_sources(change))
         self._report(side, change, refused=True)
@@ -389,6 +388,7 @@ class ChangeHandler:
         stated = [source for one in sides for source in list_in_force(one)]
         preserve_revision(before)
         book.advance(side, Event.CONSENT)
+        suspended = [each.change for one in list_requests(book, side) for each in one.suspended]
         needless = [one.change for one in list_requests(book, side) if one.change not in changes]
         book.register.retire(*(source for one in needless for source in list_sources(one)))
         store_requests(book, side, ())
@@ -408,7 +408,7 @@ class ChangeHandler:
             }
             return True
         book.advance(side, Event.EMPTY)
-        requests = (source for change in (*changes, *needless) for source in list_sources(change))
+        requests = (source for change in (*changes, *needless, *suspended) for source in list_sources(change))
         self.effects.cancelled_trades[before.id] = (
             before.terms,
             tuple(dict.fromkeys((*requests, *consent, *stated))),
@@ -418,6 +418,19 @@ class ChangeHandler:
             book.register.retire(*list_in_force(one))
             book.remove(one)
         return False
+
+
+def _reject_unanswered(reference: str, verb: str) -> RejectedError:
+    text = f"the counterparty has asked to {verb} this trade: accept or reject that first"
+    return reject("reference", reference, Rule.NOT_ALLOWED, text)
+
+
+def _cancels_some_funds(trial: Book, side: TradeSide, change: Change) -> bool:
+    """Return whether a change only removes some of its author's funds. trial: has it applied."""
+    if change.cancels or side.role is not change.by or collect_accounts(change.messages):
+        return False
+    has_cancellation = any(isinstance(one, Cancellation) for one in change.messages)
+    return has_cancellation and len(trial.get(side.id).lines) < len(side.lines)
 
 
 def _is_emptied(trial: Book, side: TradeSide, role: Role) -> bool:

@@ -75,7 +75,7 @@ def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
 
 def _decide(book: Book, context: Context) -> Decision:
     messages, effects = admit_entry(context.entry), Effects()
-    is_request = ChangeHandler(book, context, effects).state_anew(messages)
+    is_request = ChangeHandler(book, context, effects).request_implicitly(messages)
     if not is_request and (agreed := _process(book, context, effects, messages)) is not None:
         book, effects = context.open_book(book.state.view), Effects()
         ChangeHandler(book, context, effects).request(book.get(agreed), messages)

@@ -86,15 +86,23 @@ class SideSearch:
         return break_tie(found, lambda one: not one.is_locked, self._has_room)
 
     def _is_other_block(self, side: TradeSide, cards: list[Card]) -> bool:
-        """Return whether a confirmation is beyond an agreed side: its price is new, or it is awaited."""
+        """Return whether a message is beyond an agreed side: its price is new, or it is awaited."""
         new = self.statement
+        waiting = (one.half for one in cards if one.role == Role.INVESTOR and one.standing != Standing.AGREED)
+        if side.is_locked and side.role is Role.BROKER and side.block is None and new.header.block:
+            agreed = self.book.list_pair(side)[-1]
+            return not self._has_block(agreed) and any(self._has_block(self.book.get(one)) for one in waiting)
         if not (side.is_locked and new.is_single) or select_added(side, new):
             return False
         if not side.lines or (side.block and sum_funds(side) < Decimal(side.block["quantity"])):
             return False  # the calculation has confirmed the rest
-        is_awaited = any(one.role == Role.INVESTOR and one.standing != Standing.AGREED for one in cards)
+        is_awaited = any(waiting)
         prices = {line.figures.values.get("price") for line in side.lines}
         return is_awaited or all(line.figures.values.get("price") not in prices for line in new.stated_lines)
+
+    def _has_block(self, side: TradeSide) -> bool:
+        block = self.statement.header.block or {}
+        return all(side.get_figure(name) == block.get(name) for name in ("quantity", "price"))
 
     def _search_by_economics(self) -> list[TradeSide]:
         """Find the one side with equal economics, or without a block and with such a counterpart."""

@@ -144,6 +144,12 @@ def contradict(ours: LinksByKind, theirs: LinksByKind) -> bool:
     return False
 
 
+def is_other_order(ours: LinksByKind, theirs: LinksByKind) -> bool:
+    """Return whether both name orders of the same kind, and have none in common."""
+    kinds = [kind for kind in ORDER_LINKS if kind in ours and kind in theirs]
+    return bool(kinds) and all(ours[kind].isdisjoint(theirs[kind]) for kind in kinds)
+
+
 def is_same_deal(ours: Terms, theirs: Terms) -> bool:
     """Return whether side, trade date and security are equal."""
     one, other = name_securities(ours.instrument, theirs.instrument)

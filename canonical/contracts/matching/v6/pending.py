@@ -7,7 +7,7 @@ from typing import Final
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage, build_source
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pairing import contradict, is_same_deal
+from canonical.contracts.matching.v6.pairing import contradict, is_other_order, is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import list_funds, list_given_links
 from canonical.contracts.matching.v6.storage import (
@@ -25,17 +25,28 @@ from canonical.source import Source
 REQUESTS_MAX: Final = 200
 
 
+class SuspendedCancellation(Canonical):
+    """A request to cancel funds that applies only if another request is rejected or withdrawn.
+
+    answer: the counterparty's, which then applies too. is_accepted: whether that is a consent.
+    """
+
+    change: Change
+    answer: Source | None = None
+    is_accepted: bool = True
+
+
 class Request(Canonical):
     """One entry's request. consent: the counterparty's, while other requests await their answers.
 
     account: the fund whose single confirmation it cancels, if a new one may take its place.
-    cancellation: the request whose place it has taken, and which is pending again if it is withdrawn.
+    suspended: the cancellation whose place it has taken, or the counterparty's that agree with it in part.
     """
 
     change: Change
     consent: Source | None = None
     account: str | None = None
-    cancellation: Change | None = None
+    suspended: tuple[SuspendedCancellation, ...] = ()
 
 
 class Requests(Canonical):
@@ -62,7 +73,8 @@ def is_being_cancelled(book: Book, side: TradeSide) -> bool:
 
 def find_rival_cancellation(book: Book, new: TradeSide) -> str | None:
     """Find a party's pending cancellation of a trade that its new side may stand for: same deal and fund."""
-    cards = (one for one in book.list_neighbours(new) if one.role == new.role)
+    near = book.list_neighbours(new)
+    cards = (one for one in near if one.role == new.role and not is_other_order(new.names, one.names))
     for old in (book.get(one.half) for one in cards if one.standing == Standing.AGREED):
         for change in (one.change for one in list_requests(book, old) if one.change.cancels):
             if change.by is new.role and is_same_deal(old.terms, new.terms) and old.accounts & new.accounts:
@@ -81,6 +93,17 @@ def store_requests(book: Book, side: TradeSide, requests: Sequence[Request]) -> 
     book.state.put(requests_key(trade), Requests(requests=tuple(requests)))
     book.touch(side)
     return first
+
+
+def note_answer(request: Request, cancellation: Source, answer: Source, *, is_accepted: bool) -> Request:
+    """Return a request with the answer to a cancellation, if it has suspended that one."""
+    suspended = (
+        replace(one, answer=answer, is_accepted=is_accepted)
+        if cancellation in list_sources(one.change)
+        else one
+        for one in request.suspended
+    )
+    return replace(request, suspended=tuple(suspended))
 
 
 def select_changes(requests: Iterable[Request]) -> list[Change]:

@@ -83,7 +83,8 @@ def with_new_terms(connection: sqlite3.Connection, said: Submission) -> Submissi
         return said
     author = Role.BROKER if said.sender == word.investor.lei else Role.INVESTOR
     between = relationship(word.broker.lei or "", word.investor.lei or "")
-    if not any(known.asks for known in find_message_records(connection, between, author, word.answers)):
+    records = find_message_records(connection, between, author, word.answers)
+    if not any(known.asks and known.live for known in records):
         return said
     theirs = next(find_sides_by_reference(connection, between, author, word.answers), None)
     own = load_side(connection, theirs.other) if theirs is not None else None

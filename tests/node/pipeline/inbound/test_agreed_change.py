@@ -104,3 +104,20 @@ async def test_a_request_to_cancel_one_confirmation_names_its_fund(scene: Scene)
         await scene.sp1.arrives("broker", confirmation("C-3", "F2", 10000, 28455, "C-2", action=2))
         await scene.settled()
         assert "the request cancels fund F2" in heard(scene.sp2, "investor")
+        await scene.sp1.arrives("broker", confirmation("C-4", "F2", 10000, 28456))
+        await scene.settled()
+        assert "C-4 was sent as a new confirmation" in heard(scene.sp2, "investor")
+
+
+async def test_cancelling_a_pending_amendment_says_that_the_trade_stays(scene: Scene):
+    async with running(scene):
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        for raw in (
+            confirmation("C-1", "F1", 20000, 56910),
+            confirmation("C-2", "F2", 10000, 28455),
+            confirmation("C-3", "F2", 10000, 28456, "C-2"),
+            confirmation("C-4", "F2", 10000, 28456, "C-3", action=2),
+        ):
+            await scene.sp1.arrives("broker", raw)
+            await scene.settled()
+        assert "the trade stays agreed; to cancel the trade" in heard(scene.sp1, "broker")

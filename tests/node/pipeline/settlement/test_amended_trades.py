@@ -3,11 +3,22 @@
 from pathlib import Path
 
 import pytest
-from amended_trades import CONVERSATIONS, CORRECTIONS, Step
+from amended_trades import (
+    CONVERSATIONS,
+    CORRECTIONS,
+    FREE_A,
+    USUAL,
+    Step,
+    answer,
+    cancel,
+    figures,
+    report,
+    single,
+)
 from instructing_node import FIRMS, CustodianBooks, build_scene, send
 from messages import fix
 from network_setup import client
-from scene import Scene, running
+from scene import Scene, running, until
 
 
 @pytest.mark.parametrize(
@@ -37,6 +48,45 @@ async def test_instructions_follow_the_changes(tmp_path: Path, name: str):
                 live = sorted(one.amount for one in books.live.values())
                 assert live == sorted(step.nets * len(FIRMS)), step
                 assert cancelled.isdisjoint(live), step
+        assert scene.sp1.rows("SELECT subject, error FROM set_aside") == []
+
+
+@pytest.mark.parametrize(
+    ("version", "agreed", "cancelled"), [(6, True, "J"), (6, False, "J"), (6, True, "KL"), (5, True, "J")]
+)
+async def test_a_rebooked_trade_waits_for_the_cancellation(
+    tmp_path: Path, version: int, cancelled: str, *, agreed: bool
+):
+    scene = build_scene(tmp_path, "AB", f"matching/{version}")
+    books = CustodianBooks(scene)
+    asking, asked = ("manager", "broker") if cancelled == "J" else ("broker", "manager")
+
+    async def expect(steps: list[Step], *nets: int) -> None:
+        for step in steps:
+            await play(scene, step)
+        await scene.settled()
+        if steps[-1].messages[0].get("answers"):
+            await until(lambda: not scene.sp1.rows("SELECT 1 FROM setting WHERE name GLOB 'hold reason/*'"))
+        await books.receive()
+        assert sorted(one.amount for one in books.live.values()) == sorted(nets * len(FIRMS))
+
+    async with running(scene):
+        await expect([figures("J"), single("K", "A 600"), single("L", "B 400")], *USUAL)
+        rebooked = [
+            figures("J2", price="2000"),
+            single("K2", "A 600", price="2000"),
+            single("L2", "B 400", price="2000"),
+        ]
+        await expect([*(cancel(asking, one) for one in cancelled), *rebooked], *USUAL)
+        other_order = [one("O", FREE_A, links={"client_order": "O2"}) for one in (figures, report)]
+        other_block = [
+            figures("P", ["A 100"], quantity="100", price="3000"),
+            single("P", "A 100", price="3000"),
+        ]
+        distinct = (600_000, 400_440, 300_330)
+        await expect(other_order + other_block, *USUAL, *distinct)
+        answers = [answer(asked, f"X{one}", agreed=agreed) for one in cancelled]
+        await expect(answers, 1_201_320, 800_880, *distinct, *(() if agreed else USUAL))
         assert scene.sp1.rows("SELECT subject, error FROM set_aside") == []
 
 

@@ -1,0 +1,187 @@
+"""Decides which trade a new message about one fund belongs to, if it replaces no message by reference.
+
+Every trade that may expect the message has a claim, and `_select_best` is the one rule that chooses. If an
+agreed trade wins, the message is only a change request, on which the counterparty decides.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from enum import IntEnum
+from typing import NamedTuple
+
+from canonical.contracts.matching.v6.admission import StatementMessage, reject
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.pairing import is_other_order, is_same_deal
+from canonical.contracts.matching.v6.pending import (
+    Request,
+    is_being_cancelled,
+    list_requests,
+    list_sources,
+    list_withdrawn,
+)
+from canonical.contracts.matching.v6.repetition import is_repetition
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_changes import find_cancelled_fund, find_fund, is_confirmed_singly
+from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement, collect_accounts, read_statement
+from canonical.contracts.matching.v6.storage import Line, Standing, group_links
+from canonical.message import Role
+from canonical.problems import Rule
+
+
+class Priority(IntEnum):
+    """The reason why a trade expects a message about a fund, from the weakest to the strongest."""
+
+    VACANT = 1  # the fund was removed or its change rejected, or it may take a cancelled fund's place
+    AWAITED = 2  # an ordinary message is missing, which needs no consent
+    REQUESTED = 3  # a pending request cancels or adds the fund
+
+
+class Claim(NamedTuple):
+    """A trade's claim to a message. replaces: the earlier confirmation. request: its pending cancellation."""
+
+    side: TradeSide
+    priority: Priority
+    replaces: str | None = None
+    request: Request | None = None
+
+
+def find_amended(book: Book, sides: Sequence[TradeSide], new: Statement) -> Claim | None:
+    """Find which of its author's agreed sides a message asks to amend. Raises RejectedError on a tie."""
+    claims = [claim for side in sides for claim in _list_claims(book, side, new)]
+    if not claims:
+        return None
+    others = [one for one in sides if all(claim.side is not one for claim in claims)]
+    claims += (
+        Claim(one, Priority.AWAITED) for one in others if _awaits(book, one, new.stated_lines[0].account)
+    )
+    claims += (claim for side in sides for claim in _iter_open_claims(book, side, new))
+    best, *rivals = _select_best(book, claims, new)
+    if best.priority is Priority.AWAITED:
+        return None
+    if rivals:
+        text = "this message could correct the fund in several trades: add the reference of its block"
+        raise reject("reference", new.source.reference, Rule.UNKNOWN_REFERENCE, text)
+    return best
+
+
+def _select_best(book: Book, claims: Sequence[Claim], new: Statement) -> list[Claim]:
+    """Select by the block's reference, then the fund's quantity and price, the priority, and the price."""
+    line = new.stated_lines[0]
+
+    def rank(claim: Claim) -> tuple[bool, bool, Priority, bool]:
+        pair = book.list_pair(claim.side)
+        stating = pair if claim.priority is Priority.AWAITED else pair[:1]
+        statements = [one for side in stating for one in side.statements]
+        statements = [one for one in statements if one.source.reference == claim.replaces] or statements
+        prices = (_get_price(one, each) for one in statements for each in one.lines.values())
+        is_named = any(_names_block(new, one) for one in pair)
+        return is_named, _has_part(statements, new), claim.priority, _get_price(new, line) in prices
+
+    ranks = list(map(rank, claims))
+    best = max(ranks)
+    return [claim for claim, one in zip(claims, ranks, strict=True) if one == best]
+
+
+def _list_claims(book: Book, side: TradeSide, new: Statement) -> list[Claim]:
+    """List an agreed side's claims. It has several only if it cancels several parts of the fund."""
+    account, requests = new.stated_lines[0].account, list_requests(book, side)
+    if cancellations := [one for one in requests if _may_replace(book, side, one, new)]:
+        return [
+            Claim(side, Priority.REQUESTED, list_withdrawn(one.change.messages)[0], one)
+            for one in cancellations
+        ]
+    if (contested := _find_contested(book, side, new)) is not None:
+        return [Claim(side, Priority.VACANT, contested)]
+    other = book.find(side.counterpart)
+    if other is not None and account not in side.accounts:
+        asked = (one.change.messages for one in requests if one.change.by is other.role)
+        is_added = any(collect_accounts(one) == {account} and not list_withdrawn(one) for one in asked)
+        if is_added and (other.superseded or side.superseded):
+            return [Claim(side, Priority.REQUESTED)]
+        is_removed = other.superseded and account in set(other.superseded.named) - other.accounts
+        is_moved = side.role is Role.BROKER and any(
+            one.account and not one.change.cancels for one in requests
+        )
+        if is_removed or is_moved:
+            return [Claim(side, Priority.VACANT)]
+    return []
+
+
+def _awaits(book: Book, side: TradeSide, account: str) -> bool:
+    """Return whether a trade has agreed a fund without its single confirmation, which may still follow."""
+    has_fund = any(account in one.accounts for one in book.list_pair(side))
+    return has_fund and not is_confirmed_singly(book, side, account)
+
+
+def _may_replace(book: Book, side: TradeSide, request: Request, new: Statement) -> bool:
+    """Return whether a confirmation may take a request's place. For a whole trade it must name the block."""
+    if side.role is not Role.BROKER or request.suspended:
+        return False
+    is_named = request.change.cancels and _names_block(new, side)
+    account = find_cancelled_fund(book, side, request.change) if is_named else request.account
+    return account == new.stated_lines[0].account
+
+
+def _find_contested(book: Book, side: TradeSide, new: Statement) -> str | None:
+    """Find the contested confirmation with a new one's fund and quantity, and its price or block."""
+    line = new.stated_lines[0]
+    found = [one for one in side.content.contested or () if find_fund(book, side, one) == line.account]
+    if len(found) != 1 or is_being_cancelled(book, side):
+        return None
+    fits = _has_part(side.statements, new) or any(_names_block(new, one) for one in book.list_pair(side))
+    quantities = [one.figures.quantity for one in side.lines if one.account == line.account]
+    return found[0] if fits and quantities == [line.figures.quantity] else None
+
+
+def _iter_open_claims(book: Book, side: TradeSide, new: Statement) -> Iterator[Claim]:
+    """Yield the claims of the counterparty's open blocks with an agreed side's deal."""
+    names = group_links(new.header.links)
+    for card in (each for one in book.list_pair(side) for each in book.list_neighbours(one)):
+        if card.role != side.role and card.standing != Standing.AGREED:
+            block = book.get(card.half)
+            if is_same_deal(block.terms, side.terms) and not is_other_order(names, block.names):
+                yield Claim(block, Priority.AWAITED)
+
+
+def is_misattributed(book: Book, side: TradeSide, request: Request) -> bool:
+    """Return whether a later block has the better claim to a confirmation that suspended a cancellation."""
+    last = request.change.messages[-1]
+    if not request.suspended or request.change.cancels or not isinstance(last, StatementMessage):
+        return False
+    new = read_statement(last, list_sources(request.change)[-1])
+    claims = [Claim(side, Priority.REQUESTED, last.replaces), *_iter_open_claims(book, side, new)]
+    return _select_best(book, claims, new)[0].side is not side
+
+
+def anticipates_consent(book: Book, side: TradeSide, new: Statement) -> bool:
+    """Return whether a confirmation states a fund as the investor's pending amendment would change it."""
+    asked = [
+        read_statement(message, source)
+        for one in list_requests(book, side)
+        for message, source in zip(one.change.messages, list_sources(one.change), strict=True)
+        if one.change.by is Role.INVESTOR and isinstance(message, StatementMessage)
+    ]
+    if side.role is not Role.BROKER or not _has_part(asked, new) or any(_iter_open_claims(book, side, new)):
+        return False
+    line = new.stated_lines[0]
+    own = [one for one in side.lines if one.account == line.account]
+    return bool(own) and not any(is_repetition(one, line) for one in own)
+
+
+def _names_block(new: Statement, side: TradeSide) -> bool:
+    kind = OWN_BLOCK[side.role]
+    return any(one in side.names.get(kind, ()) for one in group_links(new.header.links).get(kind, ()))
+
+
+def _has_part(statements: Iterable[Statement], new: Statement) -> bool:
+    """Return whether a statement has the new one's fund with its quantity and price."""
+    part = new.stated_lines[0]
+    return any(
+        (line.account, line.figures.quantity) == (part.account, part.figures.quantity)
+        and _get_price(one, line) == _get_price(new, part)
+        for one in statements
+        for line in one.lines.values()
+    )
+
+
+def _get_price(statement: Statement, line: Line) -> str | None:
+    return ((statement.header.block or {}) | line.figures.values).get("price")
