@@ -14,10 +14,10 @@ def with_partner(answer: Answer, partner: Partner) -> Answer:
     In an allegement, the advice names the recipient's own messages instead of the counterparty's.
     """
     is_own, names = answer.status is AnswerStatus.ALLEGED, ", ".join(partner.references)
-    whose, whose_ja = ("your", "貴社") if is_own else ("the other side's", "相手方")
+    whose, whose_ja = ("your", "貴社") if is_own else ("the counterparty's", "相手方")
     apart = difference_text(partner.apart)
     apart_ja = "、".join(difference_in_japanese(each, None) for each in partner.apart)
-    words = f"{whose} {names} fits in all but {apart}: if they are one trade, correct what is wrong"
+    words = f"{whose} {names} matches except for {apart}: if they are one trade, correct the wrong value"
     words_ja = f"{whose_ja}の{names}は次の点を除き一致({apart_ja})。同一の約定であれば訂正してください"
     return _advised(answer, words, words_ja).model_copy(update={"partner": partner})
 

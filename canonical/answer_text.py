@@ -16,7 +16,8 @@ from canonical.trade_ids import plain_id
 
 TEXT_CHARACTERS_MAX = 200_000  # a hundred funds in which every figure differs are less than half of it
 SEPARATOR = "; "  # between what is said
-NOTHING_SAID = "the other side has said nothing yet"
+NOTHING_SAID = "the counterparty has sent nothing yet"
+ROLE_NAMES = {Role.BROKER: "broker", Role.INVESTOR: "asset manager"}
 _WORD_CHARACTERS_MAX = 64  # the longest reference; figures are shorter
 
 
@@ -78,10 +79,10 @@ def change_text(result: Result, role: Role) -> str:
     what = "cancel" if change.cancels else "amend"
     names = ", ".join(dict.fromkeys(s.reference for s in result.block.sources if s.author is change.by))
     if change.refused:
-        return f"what the {change.by} asked for by {names} is refused: the trade stays as it is agreed"
+        return f"the {ROLE_NAMES[change.by]}'s request {names} is rejected: the trade stays agreed"
     if role is change.by:
-        return f"to {what} it waits for the other side's consent"
-    return f"the {change.by} asks to {what} it by {names}: consent or refuse"
+        return f"your request to {what} it awaits the counterparty's consent"
+    return f"the {ROLE_NAMES[change.by]} asks to {what} it by {names}: accept or reject"
 
 
 def result_text(
@@ -95,7 +96,7 @@ def result_text(
     """Describe a result to one side. funds: pairs of a fund's code and its text."""
     parts = [_standing(result)]
     if _is_unlike(result):
-        parts.append("it stands as it was agreed before; these figures are unlike it")
+        parts.append("the trade stays as agreed; these figures differ from it")
     if result.alleged is not None:
         parts.append(NOTHING_SAID)
     if result.change is not None:
@@ -103,7 +104,7 @@ def result_text(
     parts += _counted(result)
     if waiting := sum(bool(fund.unaffirmed) for fund in result.funds):
         parts.append(
-            f"{waiting} not affirmed by the rules, which come to other figures: affirm, or correct them"
+            f"{waiting} not affirmed by the rules, which give other figures: affirm, or correct them"
         )
     if differences:
         parts.append(f"block: {difference_text(differences, japanese=japanese)}")
@@ -115,7 +116,7 @@ def result_text(
         parts.append(f"not calculated: {problem_text(result.problems)}")
     if result.candidates:
         names = ", ".join(map(plain_id, result.candidates))
-        parts.append(f"fits equally well: {names}; give a common reference")
+        parts.append(f"possible matches: {names}; give a common reference")
     return shortened_text(SEPARATOR.join(parts))
 
 
@@ -140,7 +141,7 @@ def _is_unlike(result: Result) -> bool:
 def awaited_text(of: Awaited, until: time | None = None) -> str:
     """Describe whose affirmation is still missing, and its deadline."""
     by = f" until {until:%H:%M}" if until is not None else ""
-    return f"it waits for the {of.replace('_', ' ')}'s affirmation{by}"
+    return f"awaiting the {of.replace('_', ' ')}'s affirmation{by}"
 
 
 def alleged_text(result: Result, alleged: Allegement) -> str:
@@ -152,7 +153,7 @@ def alleged_text(result: Result, alleged: Allegement) -> str:
         price = f"{plain(block.price.value)} {block.price.currency}"
         what = f"{terms.side.value} {plain(block.quantity)} {name} at {price}"
     links = (f"{link.kind.value} {link.value}" for link in alleged.links)
-    parts = (_standing(result), f"the {other.value} waits for your word on: {what}", *links)
+    parts = (_standing(result), f"the {ROLE_NAMES[other]} awaits your side of this trade: {what}", *links)
     return shortened_text(SEPARATOR.join(parts))
 
 

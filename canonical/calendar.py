@@ -34,7 +34,7 @@ class Calendar(Canonical):
             text = "the last day is before the first: correct one of the two"
             raise violation(Rule.DATE_ORDER, text)
         if list(self.closed) != sorted(set(self.closed)):
-            text = "closed days rise: sort them, each once"
+            text = "closed days must be in ascending order: sort them, each once"
             raise violation(Rule.STRUCTURE, text)
         for day in self.closed:
             if not self.covers(day) or day.weekday() >= _SATURDAY:

@@ -7,8 +7,8 @@ from canonical.problems import Problem
 _PROBLEM_CHARACTERS_MAX = 512  # of Problem.text
 _SUFFIX = {Finality.PROVISIONAL: "-p", Finality.WITHDRAWN: "-w"}
 _WORDS = {
-    Finality.PROVISIONAL: "provisional: the other side's node has not confirmed this yet; ",
-    Finality.WITHDRAWN: "withdrawn: no longer valid; it said: ",
+    Finality.PROVISIONAL: "provisional: the counterparty's node has not confirmed this yet; ",
+    Finality.WITHDRAWN: "withdrawn: no longer valid; it was: ",
 }
 _WORDS_JA = {
     Finality.PROVISIONAL: "仮結果(相手方ノード未確認): ",

@@ -51,7 +51,7 @@ SECURITIES_MAX = 300
 
 def _known(name: str) -> str:
     if name not in DETAILS:
-        text: LiteralString = "no detail of a trade is called {name}: it is one of {names}"
+        text: LiteralString = "{name} is not a detail of a trade: use one of {names}"
         raise violation(Rule.NOT_ALLOWED, text, name=name, names=", ".join(DETAILS))
     return name
 
@@ -120,11 +120,11 @@ class Market(Canonical):
         )
         text: LiteralString
         if any(list(found) != sorted(set(found)) for found in rising):
-            text = "clock, short_days and cycles rise: sort them, each day once"
+            text = "clock, short_days and cycles must be sorted by date, with each day once"
             raise violation(Rule.STRUCTURE, text)
         first_cycle = min((cycle.since for cycle in self._cycles_of(None)), default=date.max)
         if self.clock[0].day > self.from_trade_date or first_cycle > self.from_trade_date:
-            text = "clock and cycles begin no later than from_trade_date: say what holds on that day"
+            text = "clock and cycles must begin no later than from_trade_date: add an entry for that day"
             raise violation(Rule.DATE_ORDER, text)
         return self
 

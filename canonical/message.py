@@ -138,7 +138,10 @@ class AllocationResponse(Said):
     @model_validator(mode="after")
     def _refuses_or_agrees(self) -> "AllocationResponse":
         if self.agreed and self.refused_accounts:
-            raise violation(Rule.NOT_ALLOWED, "agrees and refuses funds at once: say one of the two")
+            raise violation(
+                Rule.NOT_ALLOWED,
+                "the response both accepts the allocation and rejects funds: send one of the two",
+            )
         return self
 
 
@@ -240,9 +243,7 @@ class CalculationRequest(Said):
     @model_validator(mode="after")
     def _seen_before_adopted(self) -> "CalculationRequest":
         if self.net is not None and not self.adopts:
-            text: LiteralString = (
-                "a net amount is given where the calculation is taken over: else leave it out"
-            )
+            text: LiteralString = "a net amount is only allowed when adopting the calculation: leave it out"
             raise violation(Rule.NOT_ALLOWED, text)
         return self
 

@@ -75,7 +75,9 @@ class Coupon(Canonical):
         if self.dated is None:
             raise violation(Rule.REQUIRED, "a first coupon needs the dated date, from which it accrues")
         if not self.dated < self.first_coupon <= self.maturity:
-            text = "the first coupon is after the dated date, and no later than maturity: correct the dates"
+            text = (
+                "the first coupon must be after the dated date, and no later than maturity: correct the dates"
+            )
             raise violation(Rule.DATE_ORDER, text)
         if (self.first_coupon - self.dated).days > FIRST_PERIOD_DAYS_MAX:
             text = "the first coupon is more than two years after the dated date: correct one of the two"

@@ -321,6 +321,6 @@ def assert_distinct(parts: tuple[Allocation, ...] | tuple[FundFigures, ...]) -> 
         price = part.price.value if part.price else None
         key = (part.account.scheme, part.account.code, price)
         if key in seen:
-            text: LiteralString = "account {code} stands twice: give it once with its whole quantity"
+            text: LiteralString = "account {code} appears twice: give it once with its whole quantity"
             raise violation(Rule.DUPLICATE, text, code=part.account.code)
         seen.add(key)

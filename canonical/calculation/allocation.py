@@ -26,7 +26,7 @@ def allocate(
     """
     ordered = total(orders)
     if executed > ordered:
-        text = f"{plain(executed)} were done and {plain(ordered)} ordered: nothing says whose the rest is"
+        text = f"{plain(executed)} were executed but only {plain(ordered)} ordered: correct the orders"
         return Problem(field="quantity", value=plain(executed), rule=Rule.SUM, text=text)
     if executed == ordered:
         return tuple(orders)

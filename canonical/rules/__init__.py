@@ -92,7 +92,7 @@ class Agreeing(Clause):
     @model_validator(mode="after")
     def _has_figures_to_affirm(self) -> "Agreeing":
         if self.trust_bank_affirms and self.confirm_by_calculation:
-            text: LiteralString = "a trust bank affirms the broker's own figures: leave one of the two out"
+            text: LiteralString = "trust_bank_affirms and confirm_by_calculation conflict: remove one of them"
             raise violation(Rule.NOT_ALLOWED, text)
         return self
 

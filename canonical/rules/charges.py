@@ -81,10 +81,10 @@ class Tariff(ScopedClause):
     def _orderly(self) -> "Tariff":
         starts = [band.above for band in self.bands]
         if starts[0] != 0 or starts != sorted(set(starts)):
-            text: LiteralString = "bands begin above 0 and rise: sort them"
+            text: LiteralString = "bands must begin with above = 0, in ascending order: sort them"
             raise violation(Rule.STRUCTURE, text)
         if self.applied is Bands.MARGINAL and any(band.per_share or band.flat for band in self.bands):
-            text = "a marginal band has a rate alone: no part of a share lies in a band"
+            text = "a marginal band can only have a rate: remove its other charges"
             raise violation(Rule.NOT_ALLOWED, text)
         _assert_limits(self.minimum, self.maximum)
         if self.discount_percent > 100:  # noqa: PLR2004 - a hundred percent
@@ -145,7 +145,7 @@ class ConsumptionTax(ScopedClause):
     def _orderly(self) -> "ConsumptionTax":
         days = [rate.since for rate in self.rates]
         if days != sorted(set(days)):
-            raise violation(Rule.STRUCTURE, "tax rates follow one another by date: sort them")
+            raise violation(Rule.STRUCTURE, "tax rates must be in order of date: sort them")
         return self
 
 
@@ -215,7 +215,7 @@ class FeeRule(ScopedClause):
         text: LiteralString
         days = [rate.since for rate in self.rates or ()]
         if days != sorted(set(days)):
-            raise violation(Rule.STRUCTURE, "rates follow one another by date: sort them")
+            raise violation(Rule.STRUCTURE, "rates must be in order of date: sort them")
         if days and (self.rate or self.per_share or self.flat):
             raise violation(Rule.NOT_ALLOWED, "with `rates`, put rate, per_share and flat into each of them")
         if self.dated_by is not None and not days:

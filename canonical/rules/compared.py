@@ -61,12 +61,12 @@ class _Compared(Clause):
             tolerance: Tolerance = getattr(self, name)
             if tolerance.code is Code.TELL:
                 if name not in SETTLEMENT_FIELDS:
-                    text: LiteralString = "{name} decides the trade: TELL is for settlement details alone"
+                    text: LiteralString = "{name} must be matched: TELL is only for settlement details"
                     raise violation(Rule.NOT_ALLOWED, text, name=name)
             elif name == "quantity" and tolerance.by_currency:
                 raise violation(Rule.NOT_ALLOWED, "a quantity has no currency: leave by_currency out")
             elif tolerance.allows_deviation and name not in NUMBERS:
-                text = "{name} is no figure: it takes EXCT, CPOP or NUFM"
+                text = "{name} is not a number: use EXCT, CPOP or NUFM"
                 raise violation(Rule.NOT_ALLOWED, text, name=name)
         return self
 
@@ -129,7 +129,7 @@ class FundCompared(_Compared):
         money = (self.gross, self.commission, self.consumption_tax, self.accrued, self.net)
         holders = dict.fromkeys(tolerance.holds for tolerance in money if tolerance.allows_deviation)
         if len(holders) > 1:
-            text: LiteralString = "the amounts of a fund add up to its net: let the same side's hold for all"
+            text: LiteralString = "the amounts of a fund add up to its net: give them all the same `holds`"
             raise violation(Rule.NOT_ALLOWED, text)
         return self
 
@@ -172,7 +172,7 @@ class _ComparedIfStated(Clause):
             tolerance: Tolerance = getattr(self, name)
             codes = _AMOUNT_CODES if name == "settlement_amount" else (Code.EXCT, Code.TELL, Code.NUFM)
             if tolerance.code not in codes:
-                text: LiteralString = "{name} takes one of {codes}"
+                text: LiteralString = "{name} accepts only one of {codes}"
                 raise violation(Rule.NOT_ALLOWED, text, name=name, codes=", ".join(codes))
         return self
 
@@ -226,12 +226,10 @@ class Compare(Clause):
             return self
         text: LiteralString
         if amount.holds is Holder.CALCULATION:
-            text = (
-                "the rules have no exchange rate: let the broker's or the investor's settlement_amount hold"
-            )
+            text = "the rules have no exchange rate: set `holds` of settlement_amount to broker or investor"
             raise violation(Rule.NOT_ALLOWED, text)
         if self.fund.net.allows_deviation and self.fund.net.holds is not amount.holds:
-            text = "settlement_amount is converted from net: let the same side's hold for both"
+            text = "settlement_amount is converted from net: give both the same `holds`"
             raise violation(Rule.NOT_ALLOWED, text)
         return self
 

@@ -11,9 +11,7 @@ from canonical.problems import Rule, violation
 
 def _part_of_one(value: Decimal) -> Decimal:
     if value > 1:
-        raise violation(
-            Rule.OUT_OF_RANGE, "a rate is a part of one: 10 percent is 0.10, a basis point 0.0001"
-        )
+        raise violation(Rule.OUT_OF_RANGE, "a rate is a fraction: 10 percent is 0.10, a basis point 0.0001")
     return value
 
 

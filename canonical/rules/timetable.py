@@ -77,7 +77,7 @@ class Deadlines(Clause):
             text = "a deadline is a time such as 16:00:00, without a zone"
             raise violation(Rule.MALFORMED, text)
         if times != sorted(set(times)):
-            text = "times rise: sort them"
+            text = "times must be in ascending order: sort them"
             raise violation(Rule.STRUCTURE, text)
         return self
 

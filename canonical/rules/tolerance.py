@@ -89,7 +89,7 @@ class Tolerance(Clause):
     def _complete(self) -> "Tolerance":
         given = tuple(name for name in _BOUNDS if getattr(self, name) is not None)
         if given != _NEEDED[self.code]:
-            text: LiteralString = "{code} takes {needed}, and {given} is given"
+            text: LiteralString = "{code} needs {needed}, but has {given}"
             needed = " and ".join(_NEEDED[self.code]) or "no limits"
             raise violation(
                 Rule.NOT_ALLOWED, text, code=self.code.value, needed=needed, given=", ".join(given) or "none"
@@ -97,7 +97,7 @@ class Tolerance(Clause):
         listed = self.by_currency or ()
         if any(not self.limits or _get_limits(one).keys() != self.limits.keys() for one in listed):
             raise violation(
-                Rule.NOT_ALLOWED, "each of by_currency takes the same absolute limits as its code"
+                Rule.NOT_ALLOWED, "each entry of by_currency needs the same absolute limits as its code"
             )
         if len({one.currency for one in listed}) < len(listed):
             raise violation(Rule.DUPLICATE, "by_currency names a currency twice: give it once")

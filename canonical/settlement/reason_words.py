@@ -10,8 +10,8 @@ from canonical.settlement.markers import RELEASE_REJECTED, Marker
 
 REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
     {
-        "ADEA": ("it came after the custodian's deadline", "カストディアンの締切後に届きました"),
-        "LATE": ("it came after the market's deadline", "市場の締切後に届きました"),
+        "ADEA": ("the instruction came after the custodian's deadline", "カストディアンの締切後に届きました"),
+        "LATE": ("the instruction came after the market's deadline", "市場の締切後に届きました"),
         "SAFE": ("the custodian does not know the securities account", "証券口座が確認できません"),
         "DSEC": ("the counterparty's instruction has another security", "相手方の指図と銘柄が違います"),
         "DQUA": ("the counterparty's instruction has another quantity", "相手方の指図と数量が違います"),
@@ -47,9 +47,9 @@ REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
         "BOTH": ("both instructions are on hold", "双方の指図が保留中です"),
         "FUTU": ("it waits for the settlement date", "受渡日を待っています"),
         "CLAT": ("the counterparty instructed too late", "相手方の指図が遅れました"),
-        "DCAN": ("it was cancelled before", "すでに取り消されています"),
+        "DCAN": ("the instruction was already cancelled", "すでに取り消されています"),
         "DSET": ("it has settled already", "すでに決済されています"),
-        "NRGN": ("the custodian does not find the instruction", "カストディアンに該当する指図がありません"),
+        "NRGN": ("the custodian cannot find the instruction", "カストディアンに該当する指図がありません"),
         "DPRG": ("it is being settled", "決済処理中です"),
         "CANI": ("it is cancelled at our request", "当方の依頼により取り消されました"),
         "CANS": ("the settlement system has cancelled it", "決済システムが取り消しました"),
@@ -88,7 +88,7 @@ LACKING: Mapping[str, tuple[str, str]] = MappingProxyType(
             "運用会社の決済代理人が未指定です。運用会社が指定してください",
         ),
         "undisputed_details": (
-            "the counterparty states your settlement details differently: it corrects them, or you do yours",
+            "the counterparty states your settlement details differently: one of you must correct them",
             "貴社の決済先について相手方の通知が異なります。相手方が訂正するか、貴社の登録を訂正してください",
         ),
         "broker_settlement_amount": (
@@ -163,13 +163,13 @@ def is_padded_account(field: str, confirmed: str, instructed: str) -> bool:
 
 def cancellation_nak_in_words(nak: str) -> tuple[str, str]:
     """Describe the network's refusal of a cancellation, in English and Japanese."""
-    return f"SWIFT has refused the cancellation ({nak})", f"SWIFTが取消依頼を拒否しました({nak})"
+    return f"SWIFT has rejected the cancellation ({nak})", f"SWIFTが取消依頼を拒否しました({nak})"
 
 
 def in_words(code: str, text: str) -> tuple[str, str]:
     """Describe a reason code in English and Japanese; an unknown one by the custodian's own text."""
     if code == Marker.NAK:
-        return f"SWIFT has refused the message ({text})", f"SWIFTが電文を拒否しました({text})"
+        return f"SWIFT has rejected the message ({text})", f"SWIFTが電文を拒否しました({text})"
     if code == Marker.ABORTED:
         return (
             f"SWIFT has given up delivering the message ({text})",

@@ -18,6 +18,7 @@ from canonical.agreed.builder import build_agreed
 from canonical.agreed.record import AgreedTrade
 from canonical.agreed.revisions import is_locked
 from canonical.calendar import Calendar
+from canonical.contracts.matching.v6.calculation import reword
 from canonical.contracts.matching.v6.side import History
 from canonical.contracts.matching.v6.statement import Reason, list_funds
 from canonical.contracts.matching.v6.storage import StoredSide
@@ -125,8 +126,8 @@ class Pair:
 
 def normalize(outcome: AnyOutcome) -> AnyOutcome:
     """Leave out the record, the order of a change's addressees, and the bond mark of a cancelled trade."""
-    if isinstance(outcome, Rejection):
-        return replace(
+    if isinstance(outcome, Rejection | Result):
+        outcome = replace(
             outcome, problems=tuple(replace(one, text=unify_wording(one.text)) for one in outcome.problems)
         )
     if not isinstance(outcome, Result):
@@ -145,12 +146,47 @@ REWORDED = {
     "take or refuse that first": "accept or reject that first",
     "is said alone": "the only message of its entry",
     "take the calculated figures over": "adopt the calculation",
+    "side of this trade": "manager of the trade",
+    "done once: nothing to do": "processed: no action is needed",
+    "say it again, give it a new reference": "send it again, give it a new reference",
+    "each message its own": "message its own reference",
+    "them, then ask again": "then request the calculation",
+    "or confirms with its own figures": "too, or send its own figures",
+    "interest: the broker confirms with its own figures": "interest: the broker must send its own figures",
+    "rate: the broker confirms with its own figures": "rate: the broker must send its own figures",
+    "then take that over": "then adopt it again",
+    "change under this reference": "request with this reference",
+    "say: correct their quantities": "large: correct their quantities",
+    "one: split or shorten it": "long: split or shorten it",
+    "stated its own: send commission, tax and net amount first": (
+        "states its own: send commission, tax and net amount first"
+    ),
+    "by its own reference": "reference of its block",
+    "with the other side": "the counterparty must consent",
+    "block: replace or cancel that one": "account: replace or cancel that one",
+    "under a new reference": "with a new reference",
+    "message of yours with this reference and this fund is in force": (
+        "have no message in force with this reference and fund: check both"
+    ),
+    "all of the message": "replace the whole message",
+    "side with this reference is in force": "in force with this reference: check it",
+    "yours with this reference is in force": "no message in force with this reference",
+    "know no such deadline": "have no such deadline",
+    "deadline has not passed": "on the ledger's clock",
+    "trust bank: nothing to do": "trade: no action is needed",
+    "with this reference, or no such fund in it, is in force": (
+        "has no message in force with this reference and fund: check both"
+    ),
+    "as it has it": "code from that message",
+    "take back, not both": "one of the two",
+    "not from the broker": "the asset manager can send a message of this kind",
+    "not from the investor": "the broker can send a message of this kind",
 }
 """The endings of the rejections that version 6 words differently."""
 
 
 def unify_wording(text: str) -> str:
-    return next((new for old, new in REWORDED.items() if text.endswith((old, new))), text)
+    return next((new for old, new in REWORDED.items() if text.endswith((old, new))), reword(text))
 
 
 def get_status(outcomes: Sequence[AnyOutcome]) -> str:
@@ -378,7 +414,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
     ),
     "affirmation of one fund": affirms_one_fund,
     "affirmation at several prices": affirms_several_prices,
-    "withheld amounts": lambda p: p.is_rejected("these figures wait") and p.statuses[0] != "rejection",
+    "withheld amounts": lambda p: p.is_rejected("figures are withheld") and p.statuses[0] != "rejection",
     "essential fields": compares_waived_field,
     "adopted calculation": only_adds_calculation,
     "result of a cancellation": only_lists_all_parts,

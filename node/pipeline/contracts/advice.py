@@ -7,7 +7,7 @@ from functools import partial
 from adapters.messages import render_both
 from canonical.advice import with_corrected, with_partner
 from canonical.answer import Answer
-from canonical.answer_text import SEPARATOR, problem_text, shortened_text
+from canonical.answer_text import ROLE_NAMES, SEPARATOR, problem_text, shortened_text
 from canonical.contracts.facade import (
     Alone,
     Half,
@@ -107,7 +107,7 @@ def _giving_reasons(connection: sqlite3.Connection, result: Result) -> Adviser |
         return None
     assert result.change is not None, "as asked for"
     who = Role.INVESTOR if result.change.by is Role.BROKER else Role.BROKER
-    return partial(_with_words, f"{SEPARATOR}the {who} says: {reasons}")
+    return partial(_with_words, f"{SEPARATOR}the {ROLE_NAMES[who]} says: {reasons}")
 
 
 def _explain_request(connection: sqlite3.Connection, result: Result, role: Role) -> Adviser | None:
@@ -166,7 +166,9 @@ def _advising_late(
 ) -> Adviser | None:
     """Return an adviser for a response to a counterparty message no longer in force; else None."""
     if newer := _newer(connection, working, outcome, problem):
-        return partial(_answered_late, f"the other side has replaced this message by {newer}: answer that")
+        return partial(
+            _answered_late, f"the counterparty has replaced this message with {newer}: answer that"
+        )
     author = Role.BROKER if outcome.sources[0].author is Role.INVESTOR else Role.INVESTOR
     key = messages_key(
         relationship(outcome.broker, outcome.investor), author, whole_reference(problem.value)[0]
@@ -174,7 +176,7 @@ def _advising_late(
     named = working.get(key, Messages)
     if named is None or any(record.live for record in named.messages):
         return None
-    text = "this message is not in force any more: it was taken back, or what it asks for was refused"
+    text = "this message is no longer in force: it was cancelled, or its request was rejected"
     return partial(_answered_late, text)
 
 
@@ -203,9 +205,9 @@ def _instead(connection: sqlite3.Connection, working: Working, outcome: Rejectio
     author, sides = outcome.sources[0].author, (outcome.broker, outcome.investor)
     for stated in iter_messages_in_force(working, author, sides, problem.value):
         if newer := find_replacement(connection, stated, sides, problem.value):
-            return f": your {newer} has taken its place: name that"
+            return f": your {newer} has replaced it: use that reference"
         if any(source.kind in CONSENTS for source in stated):
-            text = ": you have consented to what the other side has in its place"
+            text = ": your consent to the counterparty's amendment has replaced it"
             return f"{text}: {ASK_OTHER}"
     is_correction = problem.field == "replaces"
     return ": if that was rejected or cancelled, send this as a new message" if is_correction else ""

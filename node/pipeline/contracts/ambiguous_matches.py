@@ -21,7 +21,7 @@ _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
 def add_ambiguity_advice(working: Working, result: Result, answer: Answer) -> Answer:
     """Name the competing messages, not trade ids, in an ambiguous-match answer if they share an order."""
     names = ", ".join(map(plain_id, result.candidates))
-    told = f"fits equally well: {names}{SEPARATOR}give a common reference"
+    told = f"possible matches: {names}{SEPARATOR}give a common reference"
     half = working.get(half_key(result.trade), Half)
     if half is None or told not in answer.text:
         return answer

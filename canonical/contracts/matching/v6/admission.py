@@ -27,6 +27,7 @@ from canonical.trade import TransactionType
 StatementMessage = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
 ResponseMessage = Affirmation | BlockResponse | AllocationResponse
 COUNTERPARTY: Final = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
+_ROLE_NAMES: Final = {Role.BROKER: "broker", Role.INVESTOR: "asset manager"}
 
 
 class RejectedError(Exception):
@@ -84,9 +85,14 @@ def find_role(message: Message, sender: str) -> Role | None:
 def check_author(message: Message, sender: str) -> Role:
     """Return the sender's role. Raises RejectedError if that role may not send the message."""
     if (role := find_role(message, sender)) is None:
-        raise reject("sender", sender, Rule.NOT_ALLOWED, "the sender is not one side of this trade")
+        raise reject(
+            "sender",
+            sender,
+            Rule.NOT_ALLOWED,
+            "the sender must be either the broker or the asset manager of the trade",
+        )
     if message.author not in (None, role):
-        text = f"{message.kind} comes from the {message.author}, not from the {role}"
+        text = f"only the {_ROLE_NAMES[COUNTERPARTY[role]]} can send a message of this kind"
         raise reject("kind", message.kind.value, Rule.NOT_ALLOWED, text)
     return role
 
@@ -133,11 +139,9 @@ class Register:
             return
         if earlier.digest != incoming.digest:
             raise _reject_reuse(source.reference)
-        text = "received before and done once: nothing to do"
+        text = "this message was already processed: no action is needed"
         if not earlier.live:
-            text = (
-                "received before, and replaced or cancelled since: to say it again, give it a new reference"
-            )
+            text = "this message was already replaced or cancelled: to send it again, give it a new reference"
         raise reject("reference", source.reference, Rule.DUPLICATE, text)
 
     def store(self, record: MessageRecord) -> None:
@@ -176,5 +180,5 @@ def merge_problems(problems: list[Problem], messages: int) -> RejectedError:
 
 
 def _reject_reuse(reference: str) -> RejectedError:
-    text = "this reference was used for other content: give each message its own"
+    text = "this reference was used for other content: give each message its own reference"
     return reject("reference", reference, Rule.REUSED_REFERENCE, text)

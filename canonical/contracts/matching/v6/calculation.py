@@ -38,21 +38,41 @@ from canonical.source import Source
 from canonical.trade import ExchangeRate, FundFigures, SettlementAmount
 
 _DEFAULT_CYCLE: Final = Rules().settlement
+_WORDING: Final = {
+    "the two sides have no commission in common: agree on a table, of rate 0 where none is charged": (
+        "the rules have no commission tariff: agree on one, with rate 0 if none is charged"
+    ),
+    "no tariff is for this bond: add one with its `kinds`, of rate 0 where none is charged": (
+        "no tariff covers this bond: add one with its `kinds`, with rate 0 if none is charged"
+    ),
+    "no tariff fits such an order": "no commission tariff covers this order",
+    "no consumption tax rate holds on this day": "the rules have no consumption tax rate for this day",
+    "the minor units of the currency are not known: nothing can be rounded to them": (
+        "the currency's decimals are unknown, so amounts cannot be rounded: state them yourself"
+    ),
+    "business days after it is not known": "business days after the trade date cannot be counted",
+}
+"""Plainer phrases for the calculation's problems, whose own texts are part of earlier versions' results."""
 
 
 def calculate_trade(trade: Trade, *, is_requested: bool = False) -> Calculation | tuple[Problem, ...]:
     """Calculate a trade's amounts, or return the problems that prevent it."""
     if (deal := _build_deal(trade, is_requested=is_requested)) is None:
-        text = "the block, or some of its funds, are not known yet: state them, then ask again"
+        text = "the block or some of its allocations are missing: send them, then request the calculation"
         return (Problem(field="funds", rule=Rule.REQUIRED, text=text),)
     found = calculate(deal, trade.rules, REMAINDER, find_calendar(trade), trade.context.entry.calendars)
     if not isinstance(found, Calculation):
-        return found
+        return tuple(one.model_copy(update={"text": reword(one.text)}) for one in found)
     if deal.settlement_date is not None and (deal.face_amount or found.settlement_date is not None):
         found = found.model_copy(update={"settlement_date": deal.settlement_date})  # the amounts rest on it
     if trade.states(PAID_CURRENCY):
         found = found.model_copy(update={"funds": tuple(_add_conversion(one, trade) for one in found.funds)})
     return found
+
+
+def reword(text: str) -> str:
+    """Return the text of a calculation's problem in this version's wording."""
+    return next((text.replace(old, new) for old, new in _WORDING.items() if old in text), text)
 
 
 def require_calculation(trade: Trade) -> Calculation:
@@ -198,20 +218,20 @@ def iter_unconfirmable(trade: Trade, calculation: Calculation) -> Iterator[Probl
     yield from iter_one_sided_terms(trade, calculation, trade.broker)
     bond, own = trade.terms.bond, get_stated_bond(trade.broker.side)
     if bond is not None and bond.factor not in (None, 1) and (own is None or own.factor is None):
-        text = "only the investor states a factor: the broker states it too, or confirms with its own figures"
+        text = "only the asset manager states a factor: the broker must state it too, or send its own figures"
         yield Problem(field="factor", value=str(bond.factor), rule=Rule.REQUIRED, text=text)
     interest = next(
         (one.accrued.amount for one in calculation.funds if one.accrued and one.accrued.amount), None
     )
     if interest is not None and calculation.days_accrued is None:
-        text = "only the investor states accrued interest: the broker confirms with its own figures"
+        text = "only the asset manager states accrued interest: the broker must send its own figures"
         yield Problem(field="accrued", value=str(interest), rule=Rule.REQUIRED, text=text)
     parts = flatten(trade.investor.parts) if trade.states(PAID_CURRENCY) else []
     currencies = (trade.read_part(part).get(PAID_CURRENCY) for part in parts)
     if second := next(
         (one for one in currencies if one not in (None, calculation.totals.net.currency)), None
     ):
-        text = "the rules have no exchange rate: the broker confirms with its own figures"
+        text = "the rules have no exchange rate: the broker must send its own figures"
         yield Problem(field=PAID_CURRENCY, value=second, rule=Rule.REQUIRED, text=text)
 
 
@@ -241,7 +261,7 @@ def build_adoption(
     assert side is not None, "only a party with a side adopts"
     seen, net = request.net, calculation.totals.net
     if seen is not None and seen != net:
-        text = f"the trade comes to {net.amount} {net.currency} by now: look at it, then take that over"
+        text = f"the calculated net amount is now {net.amount} {net.currency}: check it, then adopt it again"
         raise reject("net", f"{seen.amount} {seen.currency}", Rule.NOT_ALLOWED, text)
     bond = trade.terms.bond
     if bond is not None and calculation.days_accrued is not None:

@@ -158,7 +158,7 @@ class ChangeHandler:
             is_greater = change.cancels and not one.cancels
             if not is_greater and (waiting in withdrawn or is_rival or len(earlier) >= REQUESTS_MAX):
                 text = (
-                    f"your {waiting} waits for the other side's consent: send this again once it is answered"
+                    f"your {waiting} awaits the counterparty's consent: send this again once it is answered"
                 )
                 raise reject("reference", change.messages[0].reference, Rule.NOT_ALLOWED, text)
         if earlier:
@@ -252,7 +252,7 @@ class ChangeHandler:
             self._keeps_cancelled_fund(side, one, before) for one in (pending, change)
         ):
             text = (
-                "the other side has asked to change other funds, or these in another way: answer that first"
+                "the counterparty's pending request is for other funds or another change: answer that first"
             )
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         requests = {one.by: one for one in (pending, change)}
@@ -265,7 +265,7 @@ class ChangeHandler:
             fields = fields or ["account"]  # it does not answer all of the requests
         if fields:
             names = ", ".join(fields[:5])
-            text = f"the other side has asked for an amendment with another {names}: answer that first"
+            text = f"the counterparty's pending amendment differs in {names}: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
 
     def _read_funds(self, side: TradeSide, role: Role) -> Funds:
@@ -303,7 +303,7 @@ class ChangeHandler:
             if self._answer_suspended(incoming, message):
                 return True
             if isinstance(message, ChangeResponse):
-                text = "the other side asks for no change under this reference"
+                text = "the counterparty has no pending change request with this reference"
                 raise reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
             return False
         side, request = found
@@ -313,7 +313,7 @@ class ChangeHandler:
             self._decline(side, request.change)
             self._withdraw(side, request)
         elif is_misattributed(self.book, side, request):
-            text = "it amends one block but fits your open one: have the broker cancel and resend it"
+            text = "this amends one block but fits your open one: reject it, and have the broker resend it"
             raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
         elif request.change.cancels:
             self._accept(side, [request.change], source)

@@ -191,7 +191,7 @@ class _Comparer:
         )
 
     def _compare_lone(self, pair: PartPair) -> FundState:
-        """Judge a part of one side. It is a break once the other side has named all its funds."""
+        """Assess a part of one side. It is a break once the other side has named all its funds."""
         ours, code = pair[0], account_of(get_either(pair).account).code
         other, found = self.investor if ours else self.broker, tuple(_iter_rejections(pair))
         sources: tuple[Source, ...] = ()

@@ -40,13 +40,13 @@ from canonical.rules.versions import RulesOn
 _TOO_LARGE: Final = Problem(
     field="quantity",
     rule=Rule.OUT_OF_RANGE,
-    text="the parts of this trade add up to more than a message can say: correct their quantities",
+    text="the total of this trade's allocations is too large: correct their quantities",
     path="quantity",
 )
 _TOO_MANY: Final = Problem(
     field="funds",
     rule=Rule.TOO_LARGE,
-    text="this trade has too many funds, or too long details for one: split or shorten it",
+    text="this trade has too many funds, or a fund's details are too long: split or shorten it",
 )
 _LIMITS: Final[Mapping[str, Problem]] = {
     Rule.OUT_OF_RANGE: _TOO_LARGE,

@@ -32,7 +32,7 @@ def check_disclosed(book: Book, broker: TradeSide, affirmed: Iterable[Line], ref
     known = book.state.get(disclosed_key(broker.id), Disclosed)
     if known is not None and not {line.account for line in affirmed} <= set(known.accounts):
         text = (
-            "these figures wait until the asset manager has stated its own: send commission, tax and net "
-            "amount first"
+            "the broker's figures are withheld until the asset manager states its own: "
+            "send commission, tax and net amount first"
         )
         raise reject("answers", reference, Rule.NOT_ALLOWED, text)

@@ -156,7 +156,7 @@ def compare_fields(
     tolerances: Mapping[str, Tolerance], broker: Values, investor: Values, calculated: Values
 ) -> Iterator[Difference]:
     """Yield the differences in some fields. A value that one side omits is compared only under CPOP."""
-    if calculated and not _lies_between(tolerances, broker, investor, calculated):
+    if calculated and not _is_between(tolerances, broker, investor, calculated):
         calculated = {}
     for name, tolerance in tolerances.items():
         ours, theirs = (
@@ -168,7 +168,7 @@ def compare_fields(
             if tolerance.code is Code.CPOP:
                 yield Difference(field=name, broker=ours or "", investor=theirs or "")
         elif ours != theirs and tolerance.code not in (Code.NUFM, Code.CPOP):
-            yield _judge(name, tolerance, ours, theirs, calculated.get(name, theirs))
+            yield _build_difference(name, tolerance, ours, theirs, calculated.get(name, theirs))
 
 
 def _name_security(broker: Values, investor: Values) -> tuple[str | None, str | None]:
@@ -178,7 +178,7 @@ def _name_security(broker: Values, investor: Values) -> tuple[str | None, str | 
     return broker.get("isin") or broker.get("japan_code"), investor.get("isin") or investor.get("japan_code")
 
 
-def _lies_between(
+def _is_between(
     tolerances: Mapping[str, Tolerance], broker: Values, investor: Values, calculated: Values
 ) -> bool:
     """Return whether each calculated figure is within tolerance of both sides'. Only then may they apply."""
@@ -190,7 +190,9 @@ def _lies_between(
     )
 
 
-def _judge(name: str, tolerance: Tolerance, broker: str, investor: str, calculated: str) -> Difference:
+def _build_difference(
+    name: str, tolerance: Tolerance, broker: str, investor: str, calculated: str
+) -> Difference:
     if tolerance.code is Code.TELL:
         return build_note(name, broker, investor)
     if tolerance.code is Code.EXCT:

@@ -57,7 +57,7 @@ class SideSearch:
             found or self._keep_open(self._search_by_link()) or self._keep_open(self._search_by_economics())
         )
         if len(found) > 1:
-            text = "several of your trades fit: name the block by its own reference"
+            text = "this message fits several of your trades: add the reference of its block"
             raise reject("links", ", ".join(one.id for one in found), Rule.UNKNOWN_REFERENCE, text)
         return found[0] if found else self._find_equal_notice()
 

@@ -35,14 +35,14 @@ def _restore_figures(book: Book, investor: TradeSide, withdrawn: Iterable[Line])
     in_force = {one.source for one in broker.responses} if broker else set()
     parts = {key for line in withdrawn for key in (get_part_key(line), (line.account, None))}
     statements = tuple(
-        one.with_adjustments(tuple(_iter_standing(one, in_force, parts))) for one in investor.statements
+        one.with_adjustments(tuple(_iter_remaining(one, in_force, parts))) for one in investor.statements
     )
     if statements != investor.statements:
         book.restate(investor, statements)
         total_investor_block(book, investor)
 
 
-def _iter_standing(
+def _iter_remaining(
     statement: Statement, in_force: Collection[Source], withdrawn: Collection[tuple[str, str | None]]
 ) -> Iterator[Adjustment]:
     """Yield a statement's adjustments, with each affirmation cut down to the parts that it still answers."""
@@ -68,5 +68,5 @@ def _end_dispute(book: Book, own: TradeSide, other: TradeSide) -> None:
             one for one in other.responses if one.lines or one.source not in disputes
         )
     other.keep_responses(lambda one, line: one.source not in disputes or line.account not in accounts)
-    standing = {one.source for one in other.responses}
-    book.register.retire(*(one for one in disputes if one not in standing))
+    remaining = {one.source for one in other.responses}
+    book.register.retire(*(one for one in disputes if one not in remaining))

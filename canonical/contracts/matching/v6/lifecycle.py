@@ -57,4 +57,6 @@ TRANSITIONS: Final = {
 LOCKED: Final = (Phase.AGREED, Phase.CHANGE_REQUESTED, Phase.REVISED)
 """The phases in which the agreed record is in force."""
 
-NEEDS_CONSENT: Final = "the trade is agreed: it changes only with the other side"
+NEEDS_CONSENT: Final = (
+    "the trade is agreed: to change it, replace or cancel a message, and the counterparty must consent"
+)

@@ -159,9 +159,7 @@ class Processor:
                 new = carry_repetitions(book, side, self._singles, new)
             new = drop_confirmed(new, side)
         if (code := find_duplicate_account(side, new)) is not None:
-            text = (
-                "this account stands in another message of yours for this block: replace or cancel that one"
-            )
+            text = "another of your messages for this block has this account: replace or cancel that one"
             raise reject("account", code, Rule.DUPLICATE, text)
         if message.replaces is None and (added := select_added(side, new)):
             _check_unlocked(side, "reference", message.reference)
@@ -298,7 +296,7 @@ class Processor:
     def _cancel(self, message: Cancellation, by: Source) -> str:
         """Cancel the author's messages of every kind with a reference, or one fund of them."""
         if message.replaces is not None:
-            text = "a cancellation stays: to take it back, send what it cancelled under a new reference"
+            text = "a cancellation cannot be replaced: to undo it, resend the message with a new reference"
             raise reject("replaces", message.replaces, Rule.NOT_ALLOWED, text)
         in_force = self._list_in_force(by.author, message.cancels)
         if not in_force and (side := self._cancel_consented(message, by)):
@@ -309,7 +307,7 @@ class Processor:
             if one.source.kind is not Kind.CANCELLATION and self._cancel_one(one, message.account, by)
         ]
         if not records and message.account is not None:
-            text = "no message of yours with this reference and this fund is in force"
+            text = "you have no message in force with this reference and fund: check both"
             raise reject("account", message.account.code, Rule.UNKNOWN_ACCOUNT, text)
         if not records:
             raise _reject_not_in_force("cancels", message.cancels)
@@ -336,10 +334,7 @@ class Processor:
         else:
             _check_unlocked(side, "cancels", record.source.reference)
             if len(lines) > 1:
-                text = (
-                    "this fund stands several times in the message, at several prices: take back all of the "
-                    "message"
-                )
+                text = "the message has this fund at several prices: cancel or replace the whole message"
                 raise reject("account", account.code, Rule.NOT_ALLOWED, text)
             adjustment = Adjustment(reason=Reason.CANCELLED, by=by, dropped=tuple(lines))
             book.restate(
@@ -378,7 +373,7 @@ class Processor:
         book, authors = self._book, (source.author, COUNTERPARTY[source.author])
         records = (one for author in authors for one in book.register.list_in_force(author, message.about))
         if (side := next(filter(None, (book.find(one.half) for one in records)), None)) is None:
-            text = "no message of either side with this reference is in force"
+            text = "neither party has a message in force with this reference: check it"
             raise reject("about", message.about, Rule.UNKNOWN_REFERENCE, text)
         if not message.adopts:
             self._effects.requests.append((side.id, message, source))
@@ -415,5 +410,5 @@ def _check_unlocked(side: TradeSide, field: str, reference: str) -> None:
 
 def _reject_not_in_force(field: str, reference: str) -> RejectedError:
     return reject(
-        field, reference, Rule.UNKNOWN_REFERENCE, "no message of yours with this reference is in force"
+        field, reference, Rule.UNKNOWN_REFERENCE, "you have no message in force with this reference"
     )

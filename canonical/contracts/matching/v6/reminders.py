@@ -108,10 +108,13 @@ def _check_deadline(context: Context, reminder: Reminder) -> Deadline:
     check_author(reminder, context.entry.submission.sender)
     times = context.get_rules(reminder.trade_date).deadlines.remind_at
     if reminder.deadline not in times:
-        raise reject("deadline", str(reminder.deadline), Rule.NOT_ALLOWED, "the rules know no such deadline")
+        raise reject("deadline", str(reminder.deadline), Rule.NOT_ALLOWED, "the rules have no such deadline")
     if context.local_time < (due := datetime.combine(reminder.trade_date, reminder.deadline)):
         raise reject(
-            "deadline", due.isoformat(), Rule.NOT_ALLOWED, "by the ledger's time this deadline has not passed"
+            "deadline",
+            due.isoformat(),
+            Rule.NOT_ALLOWED,
+            "this deadline has not passed yet on the ledger's clock",
         )
     return Deadline(
         at=reminder.deadline, number=times.index(reminder.deadline) + 1, of=len(times), market=reminder.market

@@ -98,10 +98,10 @@ def _check_not_doubled(book: Book, side: TradeSide, reference: str) -> None:
 
 def _check_trust_bank(book: Book, context: Context, side: TradeSide, reference: str) -> None:
     if not needs_trust_bank(read_trade(book, context, side)):
-        text = "the agreed rules ask for no affirmation of this trade by a trust bank: nothing to do"
+        text = "the rules do not require a trust bank to affirm this trade: no action is needed"
         raise reject("answers", reference, Rule.NOT_ALLOWED, text)
     if side.phase is Phase.CHANGE_REQUESTED and is_awaiting_trust_bank(book, side):
-        text = "a further change of this trade waits for consent: answer again once it is decided"
+        text = "another change of this trade awaits consent: answer again once it is decided"
         raise reject("answers", reference, Rule.NOT_ALLOWED, text)
 
 
@@ -122,7 +122,7 @@ def _find_answered(
 
 
 def _reject_unknown(message: ResponseMessage) -> RejectedError:
-    text = "no message of the other side with this reference, or no such fund in it, is in force"
+    text = "the counterparty has no message in force with this reference and fund: check both"
     return reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
 
 
@@ -145,7 +145,7 @@ def _select_lines(
             if numbers := tuple(n for n in meant if number is None or get_part_key(one.lines[n]) in cited):
                 selected[one] = numbers
     if not selected and isinstance(message, Affirmation) and message.account is not None:
-        text = "the message that you answer has no such fund: name the account as it has it"
+        text = "the message that you answer has no such fund: use the account code from that message"
         raise reject("account", message.account.code, Rule.UNKNOWN_ACCOUNT, text)
     if not selected or not accounts <= {one.lines[n].account for one, own in selected.items() for n in own}:
         raise _reject_unknown(message)

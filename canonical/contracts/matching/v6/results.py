@@ -225,7 +225,7 @@ class Reporter:
         """Answer each request for the shared calculation. Raises RejectedError."""
         for name, request, source in self.effects.requests:
             if (side := self.book.find(name)) is None:
-                text = "what you ask about is taken back by the same submission: ask or take back, not both"
+                text = "this message cancels the trade and requests its calculation: send only one of the two"
                 raise reject("about", request.about, Rule.NOT_ALLOWED, text)
             trade = read_trade(self.book, self.context, side)
             calculation, found = require_calculation(trade), _assess(trade)

@@ -108,11 +108,11 @@ def _lapse_affirmations(trade: Trade, record: AgreedTrade, last: Revision) -> No
     changed = {account_key(one.account) for one in record.funds if _describe(one) not in known}
     earlier = {source for fund in last.funds for part in fund.parts for source in part.sources}
 
-    def stands(response: Response, line: Line) -> bool:
+    def still_applies(response: Response, line: Line) -> bool:
         is_new = response.answers.kind is Kind.CONFIRMATION and response.answers not in earlier
         return is_new or not (is_from_trust_bank(response) and response.agreed and line.account in changed)
 
-    broker.keep_responses(stands)
+    broker.keep_responses(still_applies)
     trade.book.touch(broker)
 
 

@@ -94,7 +94,7 @@ class History(Canonical):
 class Content:
     """A side's messages. summed_quantity: the total of its funds, where that stands for its block's.
 
-    contested: the references of the single confirmations that the investor has refused to have changed.
+    contested: the references of the single confirmations that the investor has declined to change.
     """
 
     statements: tuple[Statement, ...] = ()
