@@ -1522,12 +1522,16 @@ class Money(TypedDict):
 
 
 class OfferedAct(TypedDict):
-    """An available action. name: send it to take the action. block, funds: the resulting figures."""
+    """An available action. name: send it to take the action. block, funds: the resulting figures.
+
+    cancelled_funds: the agreed figures of the funds whose cancellation it accepts.
+    """
 
     name: str
     act: Act
     block: NotRequired[BlockFigures]
     funds: list[TradeFundFigures]
+    cancelled_funds: list[TradeFundFigures]
 
 
 class OpenCause(TypedDict):
