@@ -85,7 +85,7 @@ def _in_words(difference: Difference, *, japanese: bool) -> str:
     if is_told_alone(difference):
         return f"{text}, for information"
     if difference.within:
-        return f"{text}, within tolerance: {difference.holds} value applies"
+        return f"{text}, within tolerance: {difference.holds} applies"
     return f"{text} ({difference.explanation})" if difference.explanation else text
 
 

@@ -60,7 +60,7 @@ def test_both_sides_hear_of_a_fund_that_one_of_them_lacks(role: Role):
 def test_what_holds_within_tolerance_is_told_in_both_languages():
     """The figure that counts stands in the text."""
     fund = heard("net_within_100_yen", Role.INVESTOR).funds[0]
-    assert fund.text == "net: broker 56972601, investor 56972501, within tolerance: 56972501 holds"
+    assert fund.text == "net: broker 56972601, investor 56972501, within tolerance: 56972501 applies"
     words = "F1の受渡金額: ブローカー56,972,601、投資家56,972,501(許容内、56,972,501を採用)"
     assert fund.text_ja == f"net: broker 56972601, investor 56972501 ({words})"
 

@@ -133,15 +133,18 @@ LIMITS = {"code": "MNMX", "below": 1, "above": 1}
 @pytest.mark.parametrize(
     ("compare", "expected"),
     [
-        ({"bond": {"factor": LIMITS}}, "factor takes one of EXCT, TELL, NUFM"),
-        ({"second_currency": {"settlement_amount": "TELL"}}, "settlement_amount takes one of EXCT, PTOL"),
+        ({"bond": {"factor": LIMITS}}, "factor accepts only one of EXCT, TELL, NUFM"),
+        (
+            {"second_currency": {"settlement_amount": "TELL"}},
+            "settlement_amount accepts only one of EXCT, PTOL",
+        ),
         ({"second_currency": {"settlement_amount": {**LIMITS, "holds": "calculation"}}}, "no exchange rate"),
         (
             {
                 "fund": {"net": LIMITS},
                 "second_currency": {"settlement_amount": {**LIMITS, "holds": "broker"}},
             },
-            "the same side's hold for both",
+            "give both the same `holds`",
         ),
     ],
 )

@@ -172,7 +172,7 @@ def test_too_many_funds():
 
 def test_response_that_agrees_and_refuses():
     said = {"allocation_response": "P1", "answers": "A1", "agreed": True, "refused": ["F1"]}
-    with pytest.raises(ValidationError, match="say one of the two"):
+    with pytest.raises(ValidationError, match="send one of the two"):
         message(said)
 
 

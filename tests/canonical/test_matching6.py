@@ -143,7 +143,7 @@ def test_crossing_amendments_are_carried_out_only_if_they_match():
     desk.agree_singly(FUNDS, has_notice=True)
     desk.broker(confirmation="C2", replaces="C1", block=False, funds=["B 400 commission=0"])
     [problem] = desk.investor(calculation="K2", replaces="K", funds=["A 600", "B 400 commission=1"]).problems
-    assert "another commission, net" in problem.text
+    assert "differs in commission, net" in problem.text
     assert nets(desk.investor(calculation="K3", replaces="K", funds=["A 600", "B 400 commission=0"])) == [
         600_660,
         400_000,
@@ -418,7 +418,7 @@ def test_a_condition_lasts_while_a_party_states_it_itself(own: str):
 
 def test_a_second_request_about_one_message_is_advised_to_wait():
     steps = [*SINGLES, single("K2", "A 600 tax=0", replaces="K"), single("K3", "A 600 tax=1", replaces="K")]
-    assert "K2 waits for the other side's consent: send this again" in play(steps).problems[0].text
+    assert "K2 awaits the counterparty's consent: send this again" in play(steps).problems[0].text
 
 
 @pytest.mark.parametrize("party", ["broker", "manager"])

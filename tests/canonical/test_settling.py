@@ -103,5 +103,5 @@ def test_money_is_never_only_told():
     """A code that parts nobody is for settlement details alone."""
     for field in ("net", "quantity", "venue"):
         level = "block" if field == "venue" else "fund"
-        with pytest.raises(ValidationError, match="for settlement details alone"):
+        with pytest.raises(ValidationError, match="only for settlement details"):
             Rules.model_validate({"compare": {level: {field: "TELL"}}})

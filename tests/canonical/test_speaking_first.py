@@ -129,7 +129,7 @@ def test_nobody_affirms_what_it_has_not_seen():
             Role.INVESTOR, {"affirmation": f"{answered}?", "answers": answered, "affirmed": True}
         )
         assert isinstance(refused, Rejection)
-        assert "wait until the asset manager has stated its own" in refused.problems[0].text
+        assert "withheld until the asset manager states its own" in refused.problems[0].text
     market.say(Role.INVESTOR, {"calculation": "A1", "funds": ["F1 20000", "F2 10000"], **ORDER})
     _, result = market.say(Role.INVESTOR, {"affirmation": "A2", "answers": "B1", "affirmed": True})
     assert result.status == "MAGR"

@@ -40,7 +40,7 @@ def test_both_sides_wait_for_it_and_hear_until_when():
     for role in Role:
         [answer] = answers(result, role)
         assert answer.status == "pending"
-        assert "both sides agree; it waits for the trust bank's affirmation until 16:00" in answer.text
+        assert "both sides agree; awaiting the trust bank's affirmation until 16:00" in answer.text
     whole = told(replica, trust_bank="T1", answers="B1", affirmed=True)
     assert whole.status is TradeStatus.MATCH_AGREED
     assert whole.waiting is None
@@ -63,7 +63,7 @@ def test_its_refusal_reaches_both_with_the_reason():
     assert told(replica, trust_bank="T3", answers="B2", affirmed=True).status is TradeStatus.MATCH_AGREED
     late = told(replica, trust_bank="T4", answers="B2", affirmed=False)
     assert isinstance(late, Rejection)
-    assert "changes only with the other side" in late.problems[0].text
+    assert "the counterparty must consent" in late.problems[0].text
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_the_matching_model_says_whether_it_has_a_say(broker: str | None, invest
     assert result.status == status
     if status == "MAGR":
         late = told(replica, trust_bank="T1", answers="R1", affirmed=False)
-        assert "ask for no affirmation" in late.problems[0].text
+        assert "do not require a trust bank" in late.problems[0].text
 
 
 def test_what_the_model_says_outlives_an_agreed_change():

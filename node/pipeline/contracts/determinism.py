@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "e74fc84276abb4ca19d4a8aac49df21fd554c2dd6592332abbd594dbcdc1ebcb"
+JUDGED = "16a5bd10a65f03f5f490f72c1481b852f06a877b88cb9396627456a1852b4b99"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -139,8 +139,8 @@ def test_a_market_begins_in_a_week_unless_somebody_says_when(tmp_path: Path):
     ("old", "new", "reason"),
     [
         ("Asia/Tokyo", "Asia/Edo", "time_zone: Asia/Edo is not a known time zone"),
-        ('"investor_agent"', '"investors_agent"', "no detail of a trade is called investors_agent"),
-        ("16:00:00", "15:00:00", "times rise"),
+        ('"investor_agent"', '"investors_agent"', "investors_agent is not a detail of a trade"),
+        ("16:00:00", "15:00:00", "times must be in ascending order"),
         ("remind_at", "remind", "there is no remind here: do you mean remind_at"),
     ],
 )

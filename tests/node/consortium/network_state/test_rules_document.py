@@ -89,7 +89,7 @@ WRONG = {
     ),
     "[rules.commission]\ntariffs = [{ bands = [{ rate = 10 }] }]": (
         "rules.commission.tariffs[1].bands[1].rate",
-        "a rate is a part of one",
+        "a rate is a fraction",
     ),
     "[rules.commission]\ntariffs = [{ bands = [{ above = 5, rate = 0.1 }] }]": (
         "rules.commission.tariffs[1]",
@@ -108,7 +108,10 @@ WRONG = {
         "rules.compare.fund",
         "side is no figure",
     ),
-    "[rules.deadlines]\nremind_at = [16:00:00, 15:00:00]": ("rules.deadlines", "times rise"),
+    "[rules.deadlines]\nremind_at = [16:00:00, 15:00:00]": (
+        "rules.deadlines",
+        "times must be in ascending order",
+    ),
     '[rules.deadlines]\nremind_at = ["15:00:00", "16:00:00Z"]': ("rules.deadlines", "without a zone"),
     "[rules.settlement]\ndays = 2.5": ("rules.settlement.days", "number"),
     "[rules.agreeing]\nauto_affirm = 'yes please'": ("rules.agreeing.auto_affirm", "neither true nor false"),

@@ -78,7 +78,7 @@ async def test_a_correction_that_names_the_first_message_again(tmp_path: Path):
         await scene.settled()
         status, text = last(scene)
         assert status == "refused"
-        assert "your A-2 has taken its place: name that" in text
+        assert "your A-2 has replaced it: use that reference" in text
         assert "as a new message" not in text
         await scene.sp2.arrives("investor", corrected("A-3", "A-2"))
         await scene.settled()

@@ -84,7 +84,7 @@ async def test_iso20022_asks_to_cancel_with_a_message_of_its_own(scene: Scene):
         await scene.sp2.arrives("iso", cancellation("X-1", "K1-0"))
         await scene.settled()
         assert "WCAN" in heard(scene.sp2, "iso")[-1]
-        assert "the investor asks to cancel it by X-1" in heard(scene.sp1, "broker")[-1]
+        assert "the asset manager asks to cancel it by X-1" in heard(scene.sp1, "broker")[-1]
 
 
 async def test_iso20022_takes_back_what_stands_before_in_the_same_file(scene: Scene):

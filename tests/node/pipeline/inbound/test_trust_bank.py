@@ -87,15 +87,15 @@ async def test_a_trade_is_whole_once_it_affirms(tmp_path: Path):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
         agreed = await ears.wait_for_change()
-        assert {name: "waits for the trust bank" in told for name, told in agreed.items()} == dict.fromkeys(
+        assert {name: "awaiting the trust bank" in told for name, told in agreed.items()} == dict.fromkeys(
             agreed, True
         )
         assert all(word in agreed["bank"] for word in (">56972601<", ">28486300<", "<Cd>WAFF</Cd>"))
         assert "<Cd>WAFF</Cd>" in agreed["iso"]
         told = shown(scene.sp1, "B-1")
-        assert "it waits for the trust bank's affirmation" in told["trades"]
+        assert "awaiting the trust bank's affirmation" in told["trades"]
         assert "1 PEND; 1 wait for a trust bank's affirmation" in told["status"]
-        assert "both sides agree; it waits for the trust bank's affirmation" in told["trace"]
+        assert "both sides agree; awaiting the trust bank's affirmation" in told["trace"]
 
         refusal = response("T-1", "NAFI", ExctgPtyTxId="B-1/2")
         reason = b"</AffirmSts><AddtlRsnInf>no mandate</AddtlRsnInf>"

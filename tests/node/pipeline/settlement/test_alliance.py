@@ -100,7 +100,7 @@ async def test_a_lone_nak_reaches_the_instruction_and_raises_an_alarm_until_an_a
         await answered(scene, signed(ack(first, "T27")) + b"$" + signed(ack(second)))
         assert [fund.state for fund in settled(scene.sp2)] == ["refused_by_network", "delivered"]
         assert to_do(scene) == [
-            "Your custodian does not have the instruction: SWIFT has refused the message (NAK T27)."
+            "Your custodian does not have the instruction: SWIFT has rejected the message (NAK T27)."
         ]
         [text] = await alarms_become(scene.sp2, f"custodian/rejected/{reference}")
         assert f"rejected message {reference} to custodian (T27)" in text

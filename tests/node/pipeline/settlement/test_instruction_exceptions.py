@@ -74,7 +74,7 @@ async def test_a_replaced_instruction_that_comes_alive_is_cancelled(scene: Scene
     """The network had refused it, and somebody has sent it again at the gateway."""
     [(reference, _)] = scene.sp2.rows(F1)
     await answered(scene, receipt("{451:1}{405:T27}", reference).encode())
-    said = "Your custodian does not have the instruction: SWIFT has refused the message (NAK T27)."
+    said = "Your custodian does not have the instruction: SWIFT has rejected the message (NAK T27)."
     assert (to_do(scene), settled(scene.sp2)[0].state) == ([said], "refused_by_network")
     await consented(scene, amended("B-2", "B-1"), "B-2")
     assert (told(scene.sp2, "custodian")[2:], to_do(scene)) == (["NEWM"], [])
@@ -99,10 +99,10 @@ async def test_a_cancellation_that_the_network_refuses_is_not_blamed_on_the_cust
     cancellation = told(scene.sp2, "custodian", SEME)[-1]
     await answered(scene, receipt("{451:1}{405:T13}", cancellation).encode())
     assert to_do(scene) == [
-        "Your custodian still has the earlier instruction: SWIFT has refused the cancellation (NAK T13)."
+        "Your custodian still has the earlier instruction: SWIFT has rejected the cancellation (NAK T13)."
     ]
     assert settled(scene.sp2)[0].why == (
-        ("SWIFT has refused the cancellation (NAK T13)", "SWIFTが取消依頼を拒否しました(NAK T13)"),
+        ("SWIFT has rejected the cancellation (NAK T13)", "SWIFTが取消依頼を拒否しました(NAK T13)"),
     )
     await answered(scene, receipt("{451:0}", cancellation).encode())  # it is sent again
     [fund, _] = settled(scene.sp2)
