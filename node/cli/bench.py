@@ -1,21 +1,19 @@
 """`yakujo bench`: measure the performance of a node or of one component."""
 
-import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from enum import StrEnum
 from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
-from pydantic import BaseModel
 
 from node.cli.options import AsJson, make_console, print_json
 from node.consortium.setup.settings import SettingsError
 from node.core.base.exit_codes import FOUND
 from node.core.base.logs import LogLevel, configure_logging
+from node.trials.bench.options import BenchOptions
 
 MEMBERS = (1, 3)
-SOAK_TABLE = Path("yakujo-soak.csv")
 
 
 class BenchSubject(StrEnum):
@@ -48,7 +46,7 @@ Messages = Annotated[
     typer.Option(
         min=2,
         max=100_000,
-        help="Messages per node run, or for history per day, half of them from the broker. 500 by default.",
+        help="Messages per round, or for history per day, half of them from the broker. 500 by default.",
     ),
 ]
 Pairs = Annotated[
@@ -68,7 +66,7 @@ Runs = Annotated[
     typer.Option(
         min=1,
         max=100,
-        help="The number of runs, except for matching, diagnosis and soak. The median is reported.",
+        help="The number of rounds, except for matching, diagnosis and soak. The median is reported.",
     ),
 ]
 Members = Annotated[
@@ -184,6 +182,8 @@ def bench(
 ) -> None:
     """Benchmark a node from raw FIX message to native result, or one of its components.
 
+    Progress and the expected time go to standard error.
+
     "node" and "ledger" also measure this machine's baseline: plain NATS publishing of the same bytes and, for
     a node, plain QuickFIX parsing and SQLite commits (under a minute). With --beside, two releases alternate,
     so that they can be compared on a busy machine.
@@ -192,7 +192,7 @@ def bench(
     minutes and gigabytes). "diagnosis" reports how many planted conventions are found, and how many errors
     are mistaken for one (a few minutes).
 
-    FIX parsing is compared with QuickFIX (a few seconds). "swift" parses ISO 20022 and SWIFT MT messages, and
+    "fix" compares parsing with QuickFIX (a few seconds). "swift" parses ISO 20022 and SWIFT MT messages, and
     compares ISO 20022 with lxml. "files" parses CSV files of 10,000 to 1,000,000 rows (15 minutes).
 
     "api" measures one client, alone and while another keeps requesting statistics (a few minutes). "page"
@@ -202,103 +202,64 @@ def bench(
 
     With "soak", three nodes and clients of every kind trade for an hour, after a warm-up of seven minutes.
     Each minute it prints latency, processor time, memory, open files and disk. At the end it compares the
-    first ten minutes with the last ten. Exit code 1: they differ, or an answer was missing or wrong.
+    first ten minutes with the last ten. Exit code 1: a figure grew, or an answer was missing or wrong.
     """
     asked: dict[str, Any] = {"messages": messages, "pairs": pairs, "seed": seed, "members": members}
     asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades}
     asked |= {"table": table, "older": older, "funds": funds, "beside": beside, "processes": processes}
     given = {name: value for name, value in (asked | {"days": days}).items() if value is not None}
     _check(subject, given)
-    named = {_FIELDS.get(name, name): value for name, value in given.items()}
-    _measure(subject, runs, named | {"quick": quick}, as_json=as_json)
+    is_comparison = subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given)
+    _measure("beside" if is_comparison else subject, BenchOptions(runs, quick, **given), as_json=as_json)
 
 
 _IN_TURNS: Final = {"beside", "older", "processes"}  # these compare two nodes
-_FIELDS: Final = {"directory": "folder", "trades": "trades_per_second"}
-_NETWORK: Final = "a node and its ledger: for other subjects no network is started, or always the same"
-_WHOLE: Final = {BenchSubject.NODE, BenchSubject.PROCESSES}
-_TAKEN_BY: Final[dict[str, tuple[set[BenchSubject], str]]] = {
-    "days": ({BenchSubject.HISTORY}, "history"),
-    "messages": (_WHOLE | {BenchSubject.HISTORY}, "a whole node: its parts are measured with fixed sizes"),
-    "members": ({BenchSubject.NODE, BenchSubject.LEDGER}, _NETWORK),
-    "directory": (
-        {
-            BenchSubject.NODE,
-            BenchSubject.LEDGER,
-            BenchSubject.MATCHING,
-            BenchSubject.FILES,
-            BenchSubject.API,
-            BenchSubject.PAGE,
-            BenchSubject.PROCESSES,
-            BenchSubject.HISTORY,
-            BenchSubject.SOAK,
-        },
-        "what writes files: a node, its ledger, matching, files, API, page, history and a soak",
-    ),
-    "older": ({BenchSubject.NODE, BenchSubject.PAGE}, "a whole node and the page"),
-    "funds": (_WHOLE, "a whole node"),
-    "beside": ({BenchSubject.NODE}, "a whole node"),
-    "processes": (_WHOLE | {BenchSubject.PAGE}, "a whole node and the page"),
-    "pairs": ({BenchSubject.DIAGNOSIS}, "the diagnosis"),
-    "seed": ({BenchSubject.DIAGNOSIS, BenchSubject.SOAK}, "the diagnosis and a soak"),
-    "schemas": ({BenchSubject.SWIFT}, "SWIFT: nothing else is held against them"),
-    "minutes": ({BenchSubject.SOAK}, "a soak"),
-    "trades": ({BenchSubject.SOAK}, "a soak"),
-    "table": ({BenchSubject.SOAK}, "a soak"),
+_ACCEPTED_BY: Final = {
+    "days": ("history",),
+    "messages": ("node", "processes", "history"),
+    "members": ("node", "ledger"),
+    "directory": ("node", "ledger", "matching", "files", "api", "page", "processes", "history", "soak"),
+    "older": ("node", "page"),
+    "funds": ("node", "processes"),
+    "beside": ("node",),
+    "processes": ("node", "page", "processes"),
+    "pairs": ("diagnosis",),
+    "seed": ("diagnosis", "soak"),
+    "schemas": ("swift",),
+    "minutes": ("soak",),
+    "trades": ("soak",),
+    "table": ("soak",),
 }
-"""For each option, the subjects that accept it and their description in the error message."""
+"""For each option, the benchmarks that accept it."""
 
 
 def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
     """Raise SettingsError if an option does not apply to the benchmark's subject."""
     if given.get("members", MEMBERS[0]) not in MEMBERS:
-        raise SettingsError("--members is 1 or 3")
+        raise SettingsError("--members must be 1 or 3")
     for name in given:
-        subjects, words = _TAKEN_BY[name]
-        if subject not in subjects:
-            raise SettingsError(f"--{name} is for {words}")
-    if subject is BenchSubject.NODE and "members" in given and not _IN_TURNS.isdisjoint(given):
-        raise SettingsError(
-            "--members does not go with --beside, --older and --processes: each node has a network of its own"
-        )
+        if subject not in _ACCEPTED_BY[name]:
+            raise SettingsError(
+                f"--{name} does not apply to {subject}, only to: {', '.join(_ACCEPTED_BY[name])}"
+            )
+    if subject is BenchSubject.PROCESSES and given.get("processes") == 1:
+        raise SettingsError("--processes must be at least 2, to compare with a single process")
+    if "members" in given and not _IN_TURNS.isdisjoint(given):
+        raise SettingsError("--members cannot be combined with --beside, --older or --processes")
 
 
-def _measure(subject: BenchSubject, runs: int, asked: dict[str, Any], *, as_json: bool) -> None:
-    from node.trials.bench import runner as measurement  # noqa: PLC0415 - slow to import
+def _measure(name: str, options: BenchOptions, *, as_json: bool) -> None:
+    from node.trials.bench import report, runner, soak  # noqa: PLC0415 - slow to import
+    from node.trials.demo import DemoError  # noqa: PLC0415 - the same
 
     configure_logging(level=LogLevel.WARNING)  # to stderr: stdout is for the report only
-    kinds: dict[BenchSubject, tuple[type[BaseModel], Callable[..., Any], dict[str, Any]]] = {
-        BenchSubject.NODE: (measurement.BenchOptions, measurement.run_bench, {"runs": runs}),
-        BenchSubject.LEDGER: (measurement.LedgerOptions, measurement.run_ledger_bench, {"rounds": runs}),
-        BenchSubject.MATCHING: (measurement.MatchingOptions, measurement.run_matching_bench, {}),
-        BenchSubject.DIAGNOSIS: (measurement.DiagnosisOptions, measurement.run_diagnosis_bench, {}),
-        BenchSubject.FIX: (measurement.FixBenchOptions, measurement.run_fix_bench, {"rounds": runs}),
-        BenchSubject.SWIFT: (measurement.SwiftOptions, measurement.run_swift_bench, {"rounds": runs}),
-        BenchSubject.FILES: (measurement.FilesOptions, measurement.run_files_bench, {"runs": runs}),
-        BenchSubject.API: (measurement.ApiBenchOptions, measurement.run_api_bench, {"runs": runs}),
-        BenchSubject.PAGE: (measurement.PageBenchOptions, measurement.run_page_bench, {"runs": runs}),
-        BenchSubject.PROCESSES: (
-            measurement.ProcessesOptions,
-            measurement.run_processes_bench,
-            {"runs": runs},
-        ),
-        BenchSubject.HISTORY: (measurement.HistoryOptions, measurement.run_history_bench, {"runs": runs}),
-        BenchSubject.SOAK: (measurement.SoakOptions, measurement.run_soak, {"table": SOAK_TABLE}),
-    }
-    if subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(asked):
-        kinds[subject] = (measurement.BesideOptions, measurement.run_beside, {"runs": runs})
-    options, run, usual = kinds[subject]
     try:
-        found: measurement.AnyReport = run(options.model_validate({**usual, **asked}), _print_progress)
-    except measurement.DemoError as error:
+        found = runner.run_benchmark(name, options)
+    except DemoError as error:
         raise SettingsError(str(error)) from error
     if as_json:
         print_json(found)
     else:
-        measurement.print_any_report(found, make_console())
-    if isinstance(found, measurement.SoakReport) and not (found.has_passed or asked["quick"]):
+        report.print_report(found, make_console())
+    if isinstance(found, soak.SoakReport) and not (found.has_passed or options.quick):
         raise typer.Exit(FOUND)
-
-
-def _print_progress(step: str) -> None:
-    print(step, file=sys.stderr)

@@ -62,8 +62,7 @@ WRITE_ANY_TABLE = {
     "node/core/store/bundles.py": "moves the rows of closed trades out of the store and back, unchanged",
     "node/core/store/migrations.py": "upgrades the tables of an earlier release",
     "node/operations/recovery/salvage.py": "copies what is left of a damaged store into a new one",
-    "node/trials/bench/older_messages.py": "fills a benchmark's scratch store with copies of rows",
-    "node/trials/bench/older_trades.py": "the same",
+    "node/trials/bench/store_filler.py": "fills a benchmark's scratch store with copies of rows",
 }
 WRITE_BY_VARIABLE = {
     "node/pipeline/publishing/unconfirmed_blocks.py": "its own two tables, which are alike",

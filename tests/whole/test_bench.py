@@ -19,41 +19,33 @@ from canonical.contracts.state import Record
 from node.core.ledger.block import BLOCK_BYTES_MAX
 from node.core.store.store import Store, fetch_all, read_store
 from node.pipeline.publishing.publisher import Publisher
-from node.trials.bench.diagnosis_report import FUNDS_TIMED
-from node.trials.bench.files import MEMORY_MEGABYTES_MAX
+from node.trials.bench.api import ApiBenchReport
+from node.trials.bench.comparison import ALL, BesideReport, ProcessesReport
+from node.trials.bench.diagnosis import FUNDS_TIMED, DiagnosisReport
+from node.trials.bench.end_to_end import BenchReport
+from node.trials.bench.files import FilesReport
+from node.trials.bench.ledger import LedgerReport
 from node.trials.bench.market import TradeGenerator
-from node.trials.bench.matching_report import PARTS as MATCHING_PARTS
+from node.trials.bench.matching import MatchingReport
+from node.trials.bench.open_state import PARTS as MATCHING_PARTS
 from node.trials.bench.open_state import create_open_state
+from node.trials.bench.options import BenchOptions
+from node.trials.bench.page import PageBenchReport
+from node.trials.bench.parsers import FixBenchReport, SwiftReport
 from node.trials.bench.pure import PARTS, SUMS
-from node.trials.bench.report import ALL, STEPS
-from node.trials.bench.runner import (
-    ApiBenchReport,
-    BenchOptions,
-    BenchReport,
-    BesideReport,
-    DiagnosisReport,
-    FilesReport,
-    FixBenchReport,
-    LedgerReport,
-    MatchingReport,
-    PageBenchReport,
-    ProcessesReport,
-    SoakReport,
-    SwiftReport,
-    print_any_report,
-    run_bench,
-)
+from node.trials.bench.report import Report, print_report
+from node.trials.bench.runner import run_benchmark
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, Messages
-from node.trials.bench.soak_report import compare_windows
+from node.trials.bench.soak import SoakReport, compare_windows
 from node.trials.bench.soak_samples import LatencySummary, ProcessSample, SoakSample
-from node.trials.bench.steps import TIMED, StepProfiler, profile_steps
+from node.trials.bench.steps import STEPS, TIMED, StepProfiler, profile_steps
 
 UNITS = ("_per_second", "_percent", "_microseconds", "_milliseconds", "_ratio", "_per_block", "seconds")
 
 
 @pytest.fixture(scope="module")
 def report() -> BenchReport:
-    return run_bench(BenchOptions(quick=True))
+    return run_benchmark("node", BenchOptions(quick=True))
 
 
 @pytest.fixture(scope="module")
@@ -66,10 +58,14 @@ def matching_report() -> MatchingReport:
     return MatchingReport.model_validate(as_data("bench", "matching", "--quick"))
 
 
-def shown(report: BaseModel) -> str:
+def shown(report: Report) -> str:
+    """The printed report as one line. It fits 80 columns uncut, and states no development targets."""
     out = io.StringIO()
-    print_any_report(report, Console(file=out, width=200))
-    return out.getvalue()
+    print_report(report, Console(file=out, width=200))
+    text = out.getvalue()
+    assert max(map(len, text.splitlines())) <= 80
+    assert [word for word in ("…", "at least", "at most", "target") if word in text] == []
+    return " ".join(text.split())
 
 
 def rows(path: Path, record: type[Record]) -> list[Record]:
@@ -118,7 +114,7 @@ def test_the_report_as_tables(report: BenchReport):
     text = shown(report)
     assert report.not_measured in text
     assert [text_ for text_ in STEPS.values() if text_ not in text] == []
-    assert "plain quickfix parse messages per second" in text
+    assert "QuickFIX parses them" in text
 
 
 def test_pairs_differ_in_their_references_alone_where_they_should():
@@ -180,13 +176,12 @@ def test_the_report_on_the_ledger_as_data(ledger_report: LedgerReport):
 
 
 def test_the_report_on_the_ledger_as_tables(ledger_report: LedgerReport):
-    """A person sees each part, what is to hold, and how busy the machine was."""
+    """A person sees each part, and how busy the machine was."""
     text = shown(ledger_report)
     assert ledger_report.not_measured in text
     assert [part for part in PARTS.values() if part not in text] == []
-    assert "at least 60 %" in text
-    assert "at most 60" in text
-    assert f"load of the machine {ledger_report.load_average[0]} before" in text
+    assert "plain NATS ratio range" in text
+    assert f"Load average: {ledger_report.load_average[0]:.1f} to" in text
 
 
 def test_the_report_on_reading_fix():
@@ -212,7 +207,7 @@ def test_the_report_on_large_files(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("YAKUJO_TESTS_COLD", "1")  # a forked process has every module in its memory
     report = FilesReport.model_validate(as_data("bench", "files", "--quick"))
     assert [row.rows for row in report.files] == [10_000]
-    assert all(row.peak_memory_megabytes < MEMORY_MEGABYTES_MAX for row in report.files)
+    assert all(row.peak_memory_megabytes < 200 for row in report.files)
     assert "10,000" in shown(report)
 
 
@@ -278,8 +273,8 @@ def test_the_report_on_the_diagnosis():
     text = shown(report)
     families = [each.family.replace("_", " ") for each in report.families]
     assert [family for family in families if family not in text] == []
-    assert "at least 99 % are to be explained" in text
-    assert "median at most 5" in text
+    assert f"all {report.planted.pairs} {report.planted.recall_percent:.2f}" in text
+    assert "Seed: 5." in text
 
 
 def test_matching_in_each_state(matching_report: MatchingReport):
@@ -318,13 +313,12 @@ def test_the_report_on_the_matching_as_data(matching_report: MatchingReport):
 
 
 def test_the_report_on_the_matching_as_tables(matching_report: MatchingReport):
-    """A person sees each part, what is to hold, and how busy the machine was."""
+    """A person sees each part, and how busy the machine was."""
     text = shown(matching_report)
     assert matching_report.not_measured in text
     assert [part for part in MATCHING_PARTS.values() if part not in text] == []
-    assert text.count("at least 5,000") == 2 * len(matching_report.states)  # matching, and the whole way
-    assert "at most 1.5" in text
-    assert f"load of the machine {matching_report.load_average[0]} before" in text
+    assert text.count("matches/s") == 2  # matching, and the whole way
+    assert f"Load average: {matching_report.load_average[0]:.1f} to" in text
 
 
 def test_the_state_is_what_it_is_called(tmp_path: Path):
@@ -351,15 +345,16 @@ def test_the_same_market_says_the_same():
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [
-        (("--pairs", "10"), "--pairs is for the diagnosis"),
-        (("diagnosis", "--members", "3"), "--members is for a node and its ledger"),
-        (("files", "--minutes", "10"), "--minutes is for a soak"),
-        (("ledger", "--processes", "2"), "--processes is for a whole node"),
-        (("ledger", "--messages", "10"), "--messages is for a whole node"),
-        (("matching", "--messages", "10"), "--messages is for a whole node"),
-        (("matching", "--members", "3"), "--members is for a node and its ledger"),
-        (("--members", "2"), "--members is 1 or 3"),
-        (("--members", "3", "--beside", "."), "--members does not go with --beside"),
+        (("--pairs", "10"), "--pairs does not apply to node, only to: diagnosis"),
+        (("diagnosis", "--members", "3"), "--members does not apply to diagnosis, only to: node, ledger"),
+        (("files", "--minutes", "10"), "--minutes does not apply to files, only to: soak"),
+        (("ledger", "--processes", "2"), "--processes does not apply to ledger"),
+        (("ledger", "--messages", "10"), "--messages does not apply to ledger"),
+        (("matching", "--messages", "10"), "--messages does not apply to matching"),
+        (("matching", "--members", "3"), "--members does not apply to matching"),
+        (("--members", "2"), "--members must be 1 or 3"),
+        (("processes", "--processes", "1"), "--processes must be at least 2"),
+        (("--members", "3", "--beside", "."), "--members cannot be combined with --beside"),
         (("--beside", "tests"), "tests has no .venv/bin/python"),
     ],
 )
@@ -392,7 +387,7 @@ def test_nodes_with_several_processes(tmp_path: Path):
     for node in report.nodes:
         assert 0 < node.slowest_messages_per_second <= node.fastest_messages_per_second
         assert 0 < node.result_alone.median_milliseconds <= node.result_alone.p99_milliseconds
-    assert "µs of processor time a message: judge 1" in shown(report)
+    assert "match worker 1" in shown(report)
 
 
 @pytest.mark.timeout(400)  # four processes start one after the other
@@ -406,6 +401,4 @@ def test_the_page_beside_a_node(tmp_path: Path, processes: int):
     assert report.processor_ratio > 0
     assert report.page_share_percent > 0
     assert 0 < report.change_seen_milliseconds <= report.slowest_change_seen_milliseconds
-    text = io.StringIO()
-    print_any_report(report, Console(file=text, width=200))
-    assert "processor time for a message" in text.getvalue()
+    assert "processor time for a message" in shown(report)

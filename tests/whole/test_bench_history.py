@@ -1,9 +1,11 @@
 """`yakujo bench history` ages real nodes, and measures every figure on both."""
 
 import pytest
+from rich.console import Console
 from running_node import as_data
 
-from node.trials.bench.history_report import HistoryReport, compare_figure
+from node.trials.bench.history import HistoryReport, compare_figure
+from node.trials.bench.report import print_report
 
 
 @pytest.mark.timeout(900)
@@ -21,6 +23,9 @@ def test_a_tiny_history_has_every_figure(tmp_path):
     assert report.archived_messages >= 3 * report.messages_per_day
     assert report.archived_messages % report.messages_per_day == 0
     assert list(tmp_path.iterdir()) == []
+    console = Console(record=True, width=80)
+    print_report(report, console)
+    assert console.export_text().splitlines()[1].split() == ["day", "5", "day", "7", "ratio"]
 
 
 def test_a_missed_target_is_reported():

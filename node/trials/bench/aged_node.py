@@ -12,20 +12,19 @@ from datetime import date, datetime, timedelta
 from datetime import time as time_of_day
 from functools import partial
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 from unittest.mock import patch
 from zoneinfo import ZoneInfo
 
 from adapters.clock import SYSTEM_CLOCK, use_clock
 from node.consortium.network.loader import load_network
 from node.consortium.setup.data_folder import check_network, lock_data_folder, save_archive_folder
-from node.consortium.setup.node_folder import NODE_FILE, write_node, write_toml_data
+from node.consortium.setup.node_folder import NODE_FILE, write_node
 from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.settings import ArchivedDaysSettings, EmbeddedLedger, NodeSettings, load_settings
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import new_encryption_key
 from node.core.store.store import STORE_FILE, Store, fetch_all
-from node.daemon import compose
 from node.daemon.periodic_tasks import TaskIntervals
 from node.daemon.startup import attach_ledger
 from node.daemon.usage_records import update_counts
@@ -33,10 +32,10 @@ from node.operations.backup import background_work
 from node.operations.backup.create import take_backup
 from node.operations.backup.day_archiving import archive_next_day
 from node.operations.backup.locator_copies import LAG_SHARE
-from node.trials.bench.open_page import READER
-from node.trials.bench.page import fill_index
-from node.trials.bench.pipeline import RUN_SECONDS_MAX, BenchLink, pass_through
-from node.trials.bench.scene import SP, Messages, make_scene
+from node.trials.bench import pipeline
+from node.trials.bench.open_page import add_reader, fill_index
+from node.trials.bench.pipeline import RUN_SECONDS_MAX, RunningNode, pass_through
+from node.trials.bench.scene import SP, BenchNetwork, Messages, make_scene
 from node.trials.ports import claim_ports
 
 VAULT, ARCHIVE = "vault", "archive"  # beside the node's folder
@@ -46,14 +45,6 @@ SETTLEMENT_DAYS: Final = 2
 _FRIDAY: Final = 4
 _AFTER_THE_CLOSE: Final = time_of_day(15, 10)
 _HURRIED: Final = TaskIntervals(look=0.2, announce=0.1)  # a simulated day lasts seconds
-
-
-class RunningNode(NamedTuple):
-    """A running node's settings, store and link."""
-
-    settings: NodeSettings
-    store: Store
-    link: BenchLink
 
 
 def create_node(folder: Path, after_days: int) -> Path:
@@ -76,10 +67,9 @@ def create_node(folder: Path, after_days: int) -> Path:
     )
     node = folder / SP
     write_node(node, scene.network, settings, "only-for-a-trial-network")
-    for made in (node / "people", node / "data", folder / ARCHIVE):
+    for made in (node / "data", folder / ARCHIVE):
         made.mkdir(mode=0o700)
-    reader = {"full_name": "Reader", "institution": scene.clients[0].institution}
-    write_toml_data(node / "people" / f"{READER}.toml", reader)
+    add_reader(node, scene.clients[0].institution)
     return node
 
 
@@ -146,7 +136,7 @@ def add_weekdays(day: date, count: int) -> date:
 async def run_bench_node(settings: NodeSettings, pace: TaskIntervals) -> AsyncIterator[RunningNode]:
     """Start a node as the daemon does, with the benchmark's link; the caller does the nightly archiving."""
     network, ring = load_network(settings.network_file), KeyRing.load(settings.keys_folder, None)
-    path, link, ready = settings.data_folder / STORE_FILE, BenchLink(), asyncio.Event()
+    path, scene = settings.data_folder / STORE_FILE, BenchNetwork(network, ring, settings.clients)
     is_new = not path.exists()
     async with AsyncExitStack() as stack:
         stack.enter_context(lock_data_folder(settings.data_folder))
@@ -155,22 +145,8 @@ async def run_bench_node(settings: NodeSettings, pace: TaskIntervals) -> AsyncIt
         await store.write(partial(save_archive_folder, settings=settings))
         found = await stack.enter_async_context(attach_ledger(settings, network, ring, store, create=is_new))
         by_day = settings.model_copy(update={"old_days": None})
-        serving = compose.serve(
-            by_day,
-            network,
-            ring,
-            store,
-            found.ledger,
-            ready.set,
-            make_links=lambda *_: {"fix": link},
-            pace=pace,
-        )
-        async with asyncio.TaskGroup() as group:
-            task = group.create_task(serving, name="node")
-            await ready.wait()
-            await asyncio.shield(link.receive)
+        async with pipeline.running(scene, path.parent, store, found.ledger, by_day, pace) as link:
             yield RunningNode(settings, store, link)
-            task.cancel()
 
 
 async def wait_for_keys(store: Store, day: date) -> None:

@@ -8,50 +8,38 @@ import asyncio
 import http.client
 import multiprocessing
 import time
-from collections.abc import AsyncIterator, Callable
-from concurrent.futures import ProcessPoolExecutor
-from contextlib import AsyncExitStack, asynccontextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from multiprocessing.synchronize import Event
 from pathlib import Path
 from statistics import median
 from threading import Thread
-from typing import Annotated, Any
-
-from pydantic import Field
-from rich.console import Console
+from typing import Any
 
 from adapters.links.http.access import generate_token, token_digest
 from adapters.links.http.limits import CALLS_PER_CLIENT_MAX
 from adapters.links.http.settings import HttpLinkSettings
 from node.consortium.setup.settings import ApiSettings, ClientSettings, NodeSettings
+from node.core.base.output_model import OutputModel
 from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all
-from node.trials.bench.pipeline import pass_through, running
-from node.trials.bench.report import BenchFigures, build_table, format_figure
+from node.trials.bench.options import BenchOptions
+from node.trials.bench.pipeline import pass_through, start_node
+from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.rounds import divide, own_process, summarize, take_turns
 from node.trials.bench.scene import BenchNetwork, Messages, make_scene, settings_of
-from node.trials.bench.servers import ledger_and_store, servers
 from node.trials.ports import claim_ports
+from node.trials.progress import Progress
 
 TRADES, QUICK_TRADES = 200, 10
 REQUESTS, QUICK_REQUESTS = 50, 3
 PAUSE_SECONDS = 0.02  # a client may send 50 requests a second
 SLOW_PATH = "/v1/statistics"
-RATIO_MAX = 2
+PATHS = ("/v1/answers", "/v1/trades/{name}")
 
 
-class ApiBenchOptions(BenchFigures):
-    """Options of the API benchmark. runs: rounds, each with and without the slow client.
-
-    quick: a smoke test. folder: for temporary files; None for the system's temporary folder.
-    """
-
-    runs: Annotated[int, Field(ge=1, le=100)] = 5
-    folder: Path | None = None
-    quick: bool = False
-
-
-class PathFigures(BenchFigures):
+class PathFigures(OutputModel):
     """One API path's latency alone and beside the slow client: medians, and the range of the ratio."""
 
     path: str
@@ -62,7 +50,7 @@ class PathFigures(BenchFigures):
     highest_ratio: float
 
 
-class ApiBenchReport(BenchFigures):
+class ApiBenchReport(Report):
     """The API benchmark's report. slow_answers: the slow client's responses, with their median time."""
 
     measured: str
@@ -71,7 +59,16 @@ class ApiBenchReport(BenchFigures):
     paths: tuple[PathFigures, ...]
     slow_answers: int
     slow_answer_seconds: float
-    seconds: float
+
+    def sections(self) -> Iterator[Section]:
+        """Yield one row for each path."""
+        title = f"Response time with {self.trades} trades stored, ms"
+        table = Table(title, "path", "alone", "with the other client", "ratio", "range")
+        for row in self.paths:
+            times = row.alone_milliseconds, row.beside_milliseconds
+            table.add(row.path, *times, row.beside_to_alone_ratio, (row.lowest_ratio, row.highest_ratio))
+        yield table
+        yield f"The other client got {self.slow_answers:,} answers in {self.slow_answer_seconds:.2f} s each."
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,81 +92,45 @@ class _Client:
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
 
 
-async def measure_api(
-    folder: Path, options: ApiBenchOptions, progress: Callable[[str], None]
-) -> dict[str, Any]:
-    """Run the API benchmark, and return its report's fields except the total duration."""
-    trades, requests, runs = (
-        (QUICK_TRADES, QUICK_REQUESTS, 1) if options.quick else (TRADES, REQUESTS, options.runs)
-    )
-    progress(f"a node with {trades} trades")
-    async with _node(folder, trades) as (slow, quick, trade):
-        paths = ("/v1/answers", f"/v1/trades/{trade}")
-        found: dict[str, list[tuple[float, float]]] = {path: [] for path in paths}
-        waits: list[float] = []
-        with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
+async def measure_api(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+    """Run the API benchmark."""
+    trades, requests = (QUICK_TRADES, QUICK_REQUESTS) if options.quick else (TRADES, REQUESTS)
+    scene, (port,) = make_scene(folder, 1), claim_ports(1)
+    slow, quick = (_Client(port, generate_token()) for _ in scene.clients)
+    times: dict[str, list[tuple[float, float]]] = {path: [] for path in PATHS}
+    waits: list[float] = []
+    progress.step(f"starting a node and confirming {trades} trades")
+    async with start_node(scene, folder, _settings(scene, folder, [slow, quick])) as (_, store, link):
+        await pass_through(link, store, list(Messages().pairs(trades)))
+        with own_process() as process:
 
-            async def asked(path: str) -> float:
-                took = await asyncio.wrap_future(process.submit(_time_requests, quick, path, requests))
-                return median(took)
+            async def time_path(path: str) -> float:
+                timing = process.submit(_time_requests, quick, path.format(name=_trade(store)), requests)
+                return median(await asyncio.wrap_future(timing))
 
-            await asked(paths[0])  # wait for the API process to start
-            for number in range(runs):
-                progress(f"round {number + 1} of {runs}")
-                for path in paths:
-                    alone = await asked(path)
-                    async with _run_slow_client(slow, waits):
-                        found[path].append((alone, await asked(path)))
+            await time_path(PATHS[0])  # wait for the API process to start
+            for path in take_turns(PATHS, options.rounds, progress):
+                alone = await time_path(path)
+                async with _run_slow_client(slow, waits):
+                    times[path].append((alone, await time_path(path)))
     return {
-        "measured": f"a client that sends one request after the other to a node, alone and beside a client"
-        f" that has {CALLS_PER_CLIENT_MAX} requests for {SLOW_PATH} open all the time",
-        "runs": runs,
+        "measured": "a client that sends one request at a time, alone and while another client keeps"
+        f" {CALLS_PER_CLIENT_MAX} requests for {SLOW_PATH} open",
         "trades": trades,
-        "paths": tuple(_figures(path, times) for path, times in found.items()),
+        "paths": [_figures(path, rounds) for path, rounds in times.items()],
         "slow_answers": len(waits),
         "slow_answer_seconds": median(waits),
     }
 
 
-def print_api_report(report: ApiBenchReport, console: Console) -> None:
-    """Print the API benchmark's report, one row for each path."""
-    console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
-    title = f"Median of {report.runs} rounds, {report.trades} trades; the ratio is to be at most {RATIO_MAX}"
-    found = build_table(title, "path", "alone, ms", "beside the other, ms", "ratio", "range")
-    for row in report.paths:
-        times = format_figure(row.alone_milliseconds), format_figure(row.beside_milliseconds)
-        spread = f"{format_figure(row.lowest_ratio)} to {format_figure(row.highest_ratio)}"
-        found.add_row(row.path, *times, format_figure(row.beside_to_alone_ratio), spread)
-    console.print(found)
-    slow = f"{report.slow_answers} answers, {format_figure(report.slow_answer_seconds)} s each"
-    console.print(f"the other client: {slow}", soft_wrap=True)
-    console.print(f"{report.seconds:.0f} seconds in all", soft_wrap=True)
-
-
-def _figures(path: str, times: list[tuple[float, float]]) -> PathFigures:
-    ratios = [beside / alone for alone, beside in times]
+def _figures(path: str, rounds: list[tuple[float, float]]) -> PathFigures:
+    alone, beside = zip(*rounds, strict=True)
     return PathFigures(
-        path=path if path.count("/") <= 2 else f"{path.rpartition('/')[0]}/{{name}}",  # noqa: PLR2004 - /v1/answers
-        alone_milliseconds=1e3 * median(alone for alone, _ in times),
-        beside_milliseconds=1e3 * median(beside for _, beside in times),
-        beside_to_alone_ratio=median(ratios),
-        lowest_ratio=min(ratios),
-        highest_ratio=max(ratios),
+        path=path,
+        alone_milliseconds=1e3 * median(alone),
+        beside_milliseconds=1e3 * median(beside),
+        **summarize(divide(beside, alone), "beside_to_alone_ratio", "ratio"),
     )
-
-
-@asynccontextmanager
-async def _node(folder: Path, trades: int) -> AsyncIterator[tuple[_Client, _Client, str]]:
-    """Run a node with `trades` confirmed trades; yield two API clients and a trade of both."""
-    scene, (port,) = make_scene(folder, 1), claim_ports(1)
-    clients = [_Client(port, generate_token()) for _ in scene.clients]
-    async with AsyncExitStack() as stack:
-        server = await stack.enter_async_context(servers(folder, 1))
-        ledger, store = await stack.enter_async_context(ledger_and_store(folder, server, 1))
-        settings = _settings(scene, folder, clients)
-        link = await stack.enter_async_context(running(scene, folder, store, ledger, settings))
-        await pass_through(link, store, list(Messages().pairs(trades)))
-        yield clients[0], clients[1], _trade(store)
 
 
 def _settings(scene: BenchNetwork, folder: Path, clients: list[_Client]) -> NodeSettings:

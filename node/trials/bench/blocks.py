@@ -23,8 +23,7 @@ from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.publishing.outbox import BlockContents, Outbox
 from node.pipeline.publishing.publisher import Publisher
 from node.pipeline.replica.assembly import build_replica
-from node.trials.bench.pure import DAY
-from node.trials.bench.scene import SP, BenchNetwork, settings_of
+from node.trials.bench.scene import DAY, SP, BenchNetwork, settings_of
 
 BLOCKS_SECONDS_MAX = 120.0
 

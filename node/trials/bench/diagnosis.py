@@ -1,30 +1,92 @@
 """Benchmark of the mismatch diagnosis: recall of planted conventions, false explanations, and time."""
 
-import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from random import Random
 from statistics import median, quantiles
-from typing import Any
 
 from canonical.diagnosis import Diagnosis, diagnose
+from node.core.base.output_model import OutputModel
 from node.trials.bench.diagnosis_markets import MARKET_FAMILIES, draw_market_pair, score_market_diagnosis
 from node.trials.bench.diagnosis_pairs import FAMILIES, MismatchedPair, draw_convention_pair, draw_error_pair
-from node.trials.bench.diagnosis_report import (
-    FUNDS_TIMED,
-    QUICK_PAIRS,
-    DiagnosisOptions,
-    ErrorFigures,
-    FamilyFigures,
-    TimeFigures,
-)
 from node.trials.bench.diagnosis_verdict import DiagnosisScore, find_false_cause, score_diagnosis
+from node.trials.bench.options import BenchOptions
+from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.rounds import percentile_99
+from node.trials.progress import Progress
 
-Progress = Callable[[str], None]
-Found = dict[str, Any]
-
+QUICK_PAIRS = 200
+FUNDS_TIMED = (1, 10, 100)
 TIMED_MAX, QUICK_TIMED = 1_000, 10  # pairs timed per fund count
+
+
+class FamilyFigures(OutputModel):
+    """The diagnosis's recall for one family of conventions, counting arithmetically equal ones.
+
+    named_first: the planted convention itself was named first.
+    """
+
+    family: str
+    pairs: int
+    recall_percent: float
+    named_first_percent: float
+
+
+class ErrorFigures(OutputModel):
+    """How often errors in a field were mistaken for a convention. beyond_one: over one minor unit."""
+
+    field: str
+    pairs: int
+    believed_percent: float
+    pairs_beyond_one: int
+    believed_beyond_one_percent: float
+
+
+class TimeFigures(OutputModel):
+    """The CPU time to diagnose one mismatched trade. funds: its size; None for the random mix."""
+
+    funds: int | None
+    pairs: int
+    median_milliseconds: float
+    lower_quartile_milliseconds: float
+    upper_quartile_milliseconds: float
+    p99_milliseconds: float
+
+
+class DiagnosisReport(Report):
+    """The diagnosis benchmark's report."""
+
+    measured: str
+    seed: int
+    load_average: tuple[float, float]
+    planted: FamilyFigures
+    families: tuple[FamilyFigures, ...]
+    errors: ErrorFigures
+    errors_by_field: tuple[ErrorFigures, ...]
+    times: tuple[TimeFigures, ...]
+
+    def sections(self) -> Iterator[Section]:
+        """Yield the recall, the false explanations and the times."""
+        table = Table("Pairs that differ in a convention", "", "pairs", "explained, %", "named first, %")
+        for one in (self.planted, *self.families):
+            shares = f"{one.recall_percent:.2f}", f"{one.named_first_percent:.1f}"
+            table.add(one.family.replace("_", " "), one.pairs, *shares)
+        yield table
+        headings = ("pairs", "mistaken, %", "pairs off by over\none minor unit", "mistaken, %")
+        table = Table("Errors that were mistaken for a convention", "field", *headings)
+        for error in (self.errors, *self.errors_by_field):
+            beyond = error.pairs_beyond_one, error.believed_beyond_one_percent
+            table.add(error.field.replace("_", " "), error.pairs, error.believed_percent, *beyond)
+        yield table
+        table = Table("Processor time for a trade, ms", "funds", "pairs", "median", "quartiles", "p99")
+        for row in self.times:
+            quartiles = row.lower_quartile_milliseconds, row.upper_quartile_milliseconds
+            table.add(
+                row.funds or "random", row.pairs, row.median_milliseconds, quartiles, row.p99_milliseconds
+            )
+        yield table
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,31 +98,28 @@ class DiagnosisCase:
     seconds: float
 
 
-def measure_diagnosis(options: DiagnosisOptions, progress: Progress) -> Found:
-    """Run the diagnosis benchmark, and return its report's fields except the total duration."""
+def measure_diagnosis(_folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+    """Run the diagnosis benchmark."""
     random = Random(options.seed)  # noqa: S311 - reproducible test data
     count = QUICK_PAIRS if options.quick else options.pairs
-    load = os.getloadavg()[0]
-    progress(f"{count} pairs that part in one convention")
+    progress.step(f"diagnosing {count:,} pairs that differ in one convention")
     of_conventions = [_case(draw_convention_pair(random)) for _ in range(count)]
-    progress(f"{count} pairs that part by an error")
+    progress.step(f"diagnosing {count:,} pairs that differ by an error")
     of_errors = [_case(draw_error_pair(random)) for _ in range(count)]
     times = [_times(None, [*of_conventions, *of_errors])]
-    timed = QUICK_TIMED if options.quick else min(count, TIMED_MAX)
+    timed = QUICK_TIMED if options.quick else min(max(2, count), TIMED_MAX)  # quartiles need two
     for funds in FUNDS_TIMED:
-        progress(f"pairs of {funds} funds")
+        progress.step(f"timing {funds}-fund trades")
         times.append(_times(funds, [_case(draw_convention_pair(random, funds)) for _ in range(timed)]))
     verdicts = [(case.pair.family, score_diagnosis(case.pair, case.diagnosis)) for case in of_conventions]
-    progress(f"{count // 2} pairs that differ in a convention of bonds, market charges or conversion")
+    progress.step(f"diagnosing {count // 2:,} pairs with bonds, market charges or conversion")
     for _ in range(count // 2):
         pair = draw_market_pair(random, random.choice(MARKET_FAMILIES))
         verdicts.append((pair.family, score_market_diagnosis(pair, diagnose(pair.sides))))
     return {
-        "measured": "diagnoses of trades of which both sides' figures are computed, one side's"
-        " with one convention planted or one figure entered wrongly; rules, funds, prices and sides are"
-        " drawn at random",
+        "measured": "the diagnosis of generated breaks. In each pair of messages, one firm follows another"
+        " convention or has one wrong figure. Rules, funds, prices and sides are random",
         "seed": options.seed,
-        "load_average": (load, os.getloadavg()[0]),
         "planted": _family("all", [each for _, each in verdicts]),
         "families": [
             _family(family, [each for name, each in verdicts if name == family])
@@ -116,5 +175,5 @@ def _times(funds: int | None, cases: Sequence[DiagnosisCase]) -> TimeFigures:
         median_milliseconds=median(took),
         lower_quartile_milliseconds=lower,
         upper_quartile_milliseconds=upper,
-        p99_milliseconds=quantiles(took, n=100)[-1],
+        p99_milliseconds=percentile_99(took),
     )

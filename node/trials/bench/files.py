@@ -5,27 +5,21 @@ bench` measures the ledger's part.
 """
 
 import asyncio
-import multiprocessing
 import re
 import shutil
 import sqlite3
 import time
-from collections.abc import Callable
-from concurrent.futures import ProcessPoolExecutor
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
-from typing import Annotated
-
-from pydantic import Field
-from rich.console import Console
 
 from adapters.links.folder.link import build_folder_link
 from adapters.links.folder.settings import FolderLinkSettings
 from canonical.message import Role
 from node.consortium.setup.settings import ClientSettings
 from node.core.base.garbage_collection import rare_collections
-from node.core.base.logs import LogLevel, configure_logging
+from node.core.base.output_model import OutputModel
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, Store, fetch_all
 from node.pipeline.clients.client import Client
@@ -34,11 +28,13 @@ from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import remove_all
-from node.trials.bench.report import BenchFigures, build_table, format_figure
+from node.trials.bench.options import BenchOptions
+from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.rounds import own_process, take_turns
 from node.trials.bench.scene import FUNDS, SP, BenchNetwork, make_scene
+from node.trials.progress import Progress
 
 ROWS = (10_000, 100_000, 1_000_000)
-MEMORY_MEGABYTES_MAX = 200
 LOOK_SECONDS = 0.02
 CLIENT = "files"
 
@@ -48,18 +44,7 @@ _COLUMNS = (
 )
 
 
-class FilesOptions(BenchFigures):
-    """Options of the large-file benchmark. runs: per size. quick: one run of the smallest size.
-
-    folder: for temporary files; None for the system's temporary folder.
-    """
-
-    runs: Annotated[int, Field(ge=1, le=100)] = 5
-    folder: Path | None = None
-    quick: bool = False
-
-
-class FileFigures(BenchFigures):
+class FileFigures(OutputModel):
     """The results for files of one size: medians of the runs, range of speed, and peak memory.
 
     processor_microseconds: CPU time per row, which other programs affect less than elapsed time.
@@ -75,53 +60,35 @@ class FileFigures(BenchFigures):
     peak_memory_megabytes: float
 
 
-class FilesReport(BenchFigures):
+class FilesReport(Report):
     """The large-file benchmark's report, with one entry for each file size."""
 
     measured: str
     runs: int
     files: tuple[FileFigures, ...]
-    seconds: float
+
+    def sections(self) -> Iterator[Section]:
+        """Yield one row for each file size."""
+        headings = ("MB", "s", "rows/s", "range", "processor\nµs/row", "peak\nmemory\nMB")
+        table = Table("Reading a file", "rows", *headings)
+        for one in self.files:
+            rates = one.rows_per_second, (one.slowest_rows_per_second, one.fastest_rows_per_second)
+            costs = one.processor_microseconds, one.peak_memory_megabytes
+            table.add(one.rows, one.bytes / 1e6, one.seconds, *rates, *costs)
+        yield table
 
 
-def measure_files(folder: Path, options: FilesOptions, progress: Callable[[str], None]) -> dict[str, object]:
-    """Run the large-file benchmark, and return its report's fields except the total duration."""
-    runs, sizes = (1, ROWS[:1]) if options.quick else (options.runs, ROWS)
-    found: dict[int, list[_Run]] = {rows: [] for rows in sizes}
-    for number in range(runs):
-        for rows in sizes:
-            progress(f"run {number + 1} of {runs}: {rows:,} rows")
-            with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
-                found[rows].append(process.submit(_run, folder / f"{number}-{rows}", rows).result())
+def measure_files(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+    """Run the large-file benchmark."""
+    runs: dict[int, list[_Run]] = {rows: [] for rows in (ROWS[:1] if options.quick else ROWS)}
+    for rows in take_turns(runs, options.rounds, progress):
+        with own_process() as process:
+            runs[rows].append(process.submit(_run, folder / str(rows), rows).result())
     return {
-        "measured": f"CSV files of trades of {FUNDS} rows each, from the client's folder until every trade is"
-        " read, judged and queued for the ledger; each run in a process of its own",
-        "runs": runs,
-        "files": tuple(_figures(rows, of_size) for rows, of_size in found.items()),
+        "measured": f"CSV files with {FUNDS} rows per trade, from the client's folder until every trade is"
+        " parsed, validated and queued for the ledger. Each file is read by a new process",
+        "files": [_figures(rows, of_size) for rows, of_size in runs.items()],
     }
-
-
-def print_files_report(report: FilesReport, console: Console) -> None:
-    """Print the large-file benchmark's report, one row for each size."""
-    console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
-    title = f"Median of {report.runs} runs; at most {MEMORY_MEGABYTES_MAX} MB of memory"
-    found = build_table(
-        title, "rows", "MB", "seconds", "rows a second", "range", "processor, µs a row", "peak memory, MB"
-    )
-    for each_size in report.files:
-        spread = f"{each_size.slowest_rows_per_second:,.0f} to {each_size.fastest_rows_per_second:,.0f}"
-        figures = (
-            each_size.bytes / 1e6,
-            each_size.seconds,
-            each_size.rows_per_second,
-        )
-        others = (
-            format_figure(each_size.processor_microseconds),
-            format_figure(each_size.peak_memory_megabytes),
-        )
-        found.add_row(f"{each_size.rows:,}", *map(format_figure, figures), spread, *others)
-    console.print(found)
-    console.print(f"{report.seconds:.0f} seconds in all", soft_wrap=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,7 +116,6 @@ def _figures(rows: int, runs: list[_Run]) -> FileFigures:
 
 
 def _run(folder: Path, rows: int) -> _Run:
-    configure_logging(level=LogLevel.WARNING)
     with rare_collections():
         found = asyncio.run(_pass_through(folder, rows))
     shutil.rmtree(folder)
@@ -229,5 +195,5 @@ def _write(file: Path, rows: int) -> int:
 def _peak_memory() -> int:
     """Return this process's peak memory; getrusage would include that of its parent."""
     told = re.search(r"VmHWM:\s+(\d+) kB", Path("/proc/self/status").read_text())
-    assert told is not None, "Linux tells it"
+    assert told is not None, "Linux reports it"
     return 1024 * int(told[1])

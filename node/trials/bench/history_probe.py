@@ -40,10 +40,9 @@ from node.operations.recovery.backup_start import restore_node_store
 from node.reporting.inspection.heartbeat import delete_heartbeat, read_heartbeat
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.store_reader import open_reader
-from node.trials.bench.aged_node import ARCHIVE, VAULT, RunningNode, pass_day, run_bench_node, wait_for_keys
-from node.trials.bench.open_page import MEGABYTE, open_page
-from node.trials.bench.page import fill_index
-from node.trials.bench.pipeline import RUN_SECONDS_MAX
+from node.trials.bench.aged_node import ARCHIVE, VAULT, pass_day, run_bench_node, wait_for_keys
+from node.trials.bench.open_page import MEGABYTE, fill_index, open_page
+from node.trials.bench.pipeline import RUN_SECONDS_MAX, RunningNode
 
 REPEATS: Final = 7  # of the status and the notice, which take milliseconds
 WARM_UP: Final = 8  # messages that are not timed: they load the mappings and make the day's secrets

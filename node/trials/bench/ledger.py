@@ -3,33 +3,90 @@
 The order of the two alternates each round, so that a varying machine load affects both.
 """
 
-import math
-import os
 import secrets
-from collections import defaultdict
-from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import chain, cycle, islice
 from pathlib import Path
 from statistics import mean, median
-from typing import Any
 
 from node.consortium.encryption.cipher import SUITE
+from node.core.base.output_model import OutputModel
 from node.core.ledger.entry import ENTRY_ID_BYTES, SealedEntry, encode_entry
 from node.trials.bench import pure
 from node.trials.bench.blocks import BenchOutbox, run_publisher
-from node.trials.bench.ledger_report import BlockFigures, LedgerOptions, PartFigures
+from node.trials.bench.options import BenchOptions
 from node.trials.bench.plain_nats import BaselineStream, open_baseline_stream
+from node.trials.bench.pure import PARTS
+from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.rounds import PartFigures, divide, percentile_99, summarize, summarize_part, take_turns
 from node.trials.bench.scene import FUNDS, Messages, make_scene
 from node.trials.bench.servers import ledger_and_store, servers
+from node.trials.progress import Progress
 
 BLOCKS = {1: 60, 10: 30, 100: 20, 1_000: 6}  # blocks per round, by entry count
 SHORT_FROM = 1_000  # entries per block from which full-size ones no longer fit
 SHORT_BOX_BYTES = 840
+_NAMES = {
+    **PARTS,
+    "seal_and_open": "seal and open together",
+    "seal_sign_verify_open": "seal, sign, verify and open together",
+    "attest_and_check": "attest and verify together",
+}
 
-Progress = Callable[[str], None]
-Found = dict[str, Any]
+
+class BlockFigures(OutputModel):
+    """The ledger's throughput and latency for one block size, against plain NATS with as many in flight.
+
+    Rates and ratio: median, lowest and highest round. p50, p99: over all blocks. bytes_per_entry: the mean.
+    """
+
+    entries_per_block: int
+    bytes_per_entry: int
+    blocks: int
+    ledger_entries_per_second: float
+    block_p50_milliseconds: float
+    block_p99_milliseconds: float
+    plain_nats_entries_per_second: float
+    ledger_to_plain_nats_ratio: float
+    lowest_ledger_to_plain_nats_ratio: float
+    highest_ledger_to_plain_nats_ratio: float
+
+
+class LedgerReport(Report):
+    """The ledger benchmark's report.
+
+    parts: by the names in node.trials.bench.pure.PARTS and SUMS. batch: the entries that share the cost of a
+    block or an attestation.
+    """
+
+    measured: str
+    not_measured: str
+    members: int
+    rounds: int
+    processors: int
+    load_average: tuple[float, float]
+    sizes: tuple[BlockFigures, ...]
+    batch: int
+    parts: Mapping[str, PartFigures]
+
+    def sections(self) -> Iterator[Section]:
+        """Yield the figures by block size and by processing step."""
+        rates = Table("Entries a second", "entries in a block", "ledger", "plain NATS", "ratio", "range")
+        times = Table("Latency of a ledger block", "entries", "bytes each", "blocks", "median, ms", "p99, ms")
+        for size in self.sizes:
+            both = size.ledger_entries_per_second, size.plain_nats_entries_per_second
+            extremes = size.lowest_ledger_to_plain_nats_ratio, size.highest_ledger_to_plain_nats_ratio
+            rates.add(size.entries_per_block, *both, size.ledger_to_plain_nats_ratio, extremes)
+            latency = size.block_p50_milliseconds, size.block_p99_milliseconds
+            times.add(size.entries_per_block, size.bytes_per_entry, size.blocks, *latency)
+        parts = Table(f"Processor time for a ledger entry, in batches of {self.batch}", "step", "µs", "range")
+        for name, part in self.parts.items():
+            parts.add(
+                _NAMES[name], part.median_microseconds, (part.lowest_microseconds, part.highest_microseconds)
+            )
+        yield from (rates, times, parts)
 
 
 @dataclass(slots=True)
@@ -55,51 +112,54 @@ class BlockSizeSamples:
         bodies = list(islice(cycle(self.pool), self.entries * count))
         self.plain.append(await stream.publish(bodies, self.entries))
 
-    def figures(self) -> BlockFigures:
-        """Summarize all rounds for this block size."""
-        ratios = [ours / plain for ours, plain in zip(self.rates, self.plain, strict=True)]
-        times = sorted(self.seconds)
-        return BlockFigures(
-            entries_per_block=self.entries,
-            bytes_per_entry=round(mean(map(len, self.pool))),
-            blocks=len(times),
-            ledger_entries_per_second=median(self.rates),
-            block_p50_milliseconds=1e3 * median(times),
-            block_p99_milliseconds=1e3 * times[math.ceil(0.99 * len(times)) - 1],
-            plain_nats_entries_per_second=median(self.plain),
-            ledger_to_plain_nats_ratio=median(ratios),
-            lowest_ledger_to_plain_nats_ratio=min(ratios),
-            highest_ledger_to_plain_nats_ratio=max(ratios),
-        )
+    def figures(self) -> Figures:
+        """Summarize all rounds as the fields of BlockFigures."""
+        return {
+            "entries_per_block": self.entries,
+            "bytes_per_entry": round(mean(map(len, self.pool))),
+            "blocks": len(self.seconds),
+            "ledger_entries_per_second": median(self.rates),
+            "block_p50_milliseconds": 1e3 * median(self.seconds),
+            "block_p99_milliseconds": 1e3 * percentile_99(self.seconds),
+            "plain_nats_entries_per_second": median(self.plain),
+            **summarize(divide(self.rates, self.plain), "ledger_to_plain_nats_ratio"),
+        }
 
 
-async def measure_ledger(folder: Path, options: LedgerOptions, progress: Progress) -> Found:
-    """Run the ledger benchmark, and return its report's fields except the total duration."""
-    load, rounds = os.getloadavg()[0], 1 if options.quick else options.rounds
-    scene = make_scene(folder, options.members)
-    of = pure.build_sealing_sample(scene, list(chain.from_iterable(Messages().pairs(pure.BATCH // 2))))
-    sizes, parts = _sizes(of), defaultdict[str, list[float]](list)
-    progress("starting nats-server")
-    async with AsyncExitStack() as stack:
-        server = await stack.enter_async_context(servers(folder, options.members))
-        opened = ledger_and_store(folder, server, options.members)
-        ledger, store = await stack.enter_async_context(opened)
-        blocks = await stack.enter_async_context(run_publisher(scene, folder, store, ledger))
-        stream = await stack.enter_async_context(open_baseline_stream(server, options.members))
-        for size in _sizes(of):  # to warm up; not counted
-            await _both(size, blocks, stream, quick=True, ours_first=True)
-        for number in range(rounds):
-            progress(f"round {number + 1} of {rounds}")
-            for size in sizes:
-                await _both(size, blocks, stream, quick=options.quick, ours_first=number % 2 == 0)
-            for part, seconds in pure.time_parts(of).items():
-                parts[part].append(seconds)
+async def measure_ledger(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+    """Run the ledger benchmark."""
+    members = options.members or 3
+    scene, cluster = make_scene(folder, members), "one nats-server" if members == 1 else "three nats-servers"
+    sample = pure.build_sealing_sample(scene, list(chain(*Messages().pairs(pure.BATCH // 2))))
+    sizes = _sizes(sample)
+    progress.step(f"starting {cluster}")
+    async with (
+        servers(folder, members) as server,
+        ledger_and_store(folder, server, members) as (ledger, store),
+        run_publisher(scene, folder, store, ledger) as blocks,
+        open_baseline_stream(server, members) as stream,
+    ):
+        for measure in _measurements(_sizes(sample), blocks, stream, quick=True):  # to warm up; not counted
+            await measure()
+        measurements = _measurements(sizes, blocks, stream, quick=options.quick)
+        for measure in take_turns(measurements, options.rounds, progress):
+            await measure()
+    rounds = [pure.time_parts(sample) for _ in range(options.rounds)]
     return {
-        "rounds": rounds,
-        "load_average": (round(load, 2), round(os.getloadavg()[0], 2)),
+        "measured": f"ledger blocks with {cluster} on this machine, syncing every write. One at a time, each"
+        " block is filled, signed, stored, published, acknowledged, read back, verified, added to the Merkle"
+        f" tree and archived with an fsync. Entries are sealed messages of {FUNDS} funds, or shorter random"
+        " ones in the largest blocks. Plain NATS only publishes the same entries on the same servers, one"
+        " message each, with as many in flight as the block has entries",
+        "not_measured": "sealing and opening are not in the rates; see the processor time for a ledger entry",
+        "members": members,
+        "batch": pure.BATCH,
         "sizes": [size.figures() for size in sizes],
-        "parts": _parts(parts),
-    } | _described(options)
+        "parts": {
+            name: summarize_part(sum(one[part] for part in pure.SUMS.get(name, (name,))) for one in rounds)
+            for name in _NAMES
+        },
+    }
 
 
 def _sizes(of: pure.SealingSample) -> list[BlockSizeSamples]:
@@ -109,42 +169,10 @@ def _sizes(of: pure.SealingSample) -> list[BlockSizeSamples]:
     return [BlockSizeSamples(count, short if count >= SHORT_FROM else entries) for count in BLOCKS]
 
 
-async def _both(
-    size: BlockSizeSamples, blocks: BenchOutbox, stream: BaselineStream, *, quick: bool, ours_first: bool
-) -> None:
-    count = 1 if quick else BLOCKS[size.entries]
-    if ours_first:
-        await size.measure_yakujo(blocks, count)
-    await size.measure_plain_nats(stream, count)
-    if not ours_first:
-        await size.measure_yakujo(blocks, count)
-
-
-def _parts(seconds: dict[str, list[float]]) -> dict[str, PartFigures]:
-    """Summarize the timings of each part and of the sums in `pure.SUMS`."""
-    for name, summed in pure.SUMS.items():
-        seconds[name] = [sum(of_round) for of_round in zip(*(seconds[part] for part in summed), strict=True)]
-    return {
-        name: PartFigures(
-            median_microseconds=1e6 * median(found),
-            lowest_microseconds=1e6 * min(found),
-            highest_microseconds=1e6 * max(found),
-        )
-        for name, found in seconds.items()
-    }
-
-
-def _described(options: LedgerOptions) -> Found:
-    where = "one nats-server" if options.members == 1 else f"a cluster of {options.members} nats-servers"
-    return {
-        "measured": f"blocks on {where} that sync always, all on this machine: each filled, signed, kept on"
-        " disk, published, acknowledged, read back, verified, put into the tree and archived with an fsync,"
-        " which also keeps the next one, before that is published. Entries are sealed messages with"
-        f" {FUNDS} funds; where so many do not fit into a block, shorter ones of random bytes. Beside it,"
-        " plain nats: the same bytes on the same servers, one message for each entry, as many in flight as"
-        " the block has entries, nothing kept or read back",
-        "not_measured": "sealing and opening are not in the rates: see the processor time of an entry",
-        "members": options.members,
-        "processors": os.cpu_count() or 1,
-        "batch": pure.BATCH,
-    }
+def _measurements(
+    sizes: list[BlockSizeSamples], blocks: BenchOutbox, stream: BaselineStream, *, quick: bool
+) -> Iterator[Callable[[], Awaitable[None]]]:
+    for size in sizes:
+        count = 1 if quick else BLOCKS[size.entries]
+        yield partial(size.measure_yakujo, blocks, count)
+        yield partial(size.measure_plain_nats, stream, count)

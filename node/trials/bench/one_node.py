@@ -2,9 +2,10 @@
 
     python -P one_node.py FOLDER FUNDS OLDER PROCESSES [INVESTORS]
 
-Each input line is a number of messages to process; the response is a JSON line, `BatchTiming`. With "alone"
-after the number they are sent one at a time, and the response is `IdleLatencies`. The program also runs
-against other releases' code, so it uses only names that all of them have.
+Each input line is a number of messages to process. The response is a JSON line: a `BatchTiming`, and the CPU
+seconds in which QuickFIX parses a message. With "alone" after the number they are sent one at a time, and the
+response is that of `pipeline.pass_alone`. The program also runs against other releases' code, so it uses only
+names that all of them have.
 """
 
 import asyncio
@@ -13,14 +14,14 @@ import os
 import sys
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import suppress
 from importlib import import_module
 from importlib.util import find_spec
 from inspect import signature
 from itertools import chain
 from pathlib import Path
-from typing import Any, Final, TextIO, TypedDict
+from typing import Any, Final, NamedTuple, TextIO
 
 import psutil
 
@@ -29,23 +30,30 @@ SAMPLE_MESSAGES: Final = 100
 NODE: Final = "node"
 
 
-class BatchTiming(TypedDict):
-    """The time for a batch of messages. processor: CPU seconds by process. quickfix: to parse one."""
+class BatchTiming(NamedTuple):
+    """The time for a batch of messages. seconds: elapsed. processor: CPU seconds per message, by process."""
 
     messages: int
     seconds: float
     processor: dict[str, float]
-    quickfix: float
+
+    @property
+    def rate(self) -> float:
+        """The messages per second of elapsed time."""
+        return self.messages / self.seconds
 
 
-class IdleLatencies(TypedDict):
-    """The seconds until each first answer and each result, for messages sent singly to an idle node."""
+async def time_batch(work: Awaitable[None], messages: int) -> BatchTiming:
+    """Time `work`, in which this process's node handles that many messages."""
+    before, own, began = _processor_seconds(), time.process_time(), time.perf_counter()
+    await work
+    seconds, own = time.perf_counter() - began, time.process_time() - own
+    used = {name: now - before.get(name, 0.0) for name, now in _processor_seconds().items()}
+    used[NODE] = own  # more precise than the clock ticks that psutil counts
+    return BatchTiming(messages, seconds, {name: cpu / messages for name, cpu in used.items()})
 
-    answers: list[float]
-    results: list[float]
 
-
-def processor_seconds() -> dict[str, float]:
+def _processor_seconds() -> dict[str, float]:
     """Return the CPU seconds used so far by this process and each descendant, by name."""
     used, seen = {}, Counter[str]()
     for process in (psutil.Process(), *psutil.Process().children(recursive=True)):
@@ -65,18 +73,13 @@ def _name(process: psutil.Process) -> str:
     return modules[0] if modules else process.name()
 
 
-def cpu_seconds_since(before: dict[str, float]) -> dict[str, float]:
-    """Return each process's CPU seconds since the snapshot `before`."""
-    return {name: seconds - before.get(name, 0.0) for name, seconds in processor_seconds().items()}
-
-
 async def serve(
     answers: TextIO, folder: Path, funds: int, older: int, processes: int, investors: int = 1
 ) -> None:
     """Run a node, and time the messages that each input line requests until the input ends."""
     package, sizes = next(_imported()), {"funds": funds, "investors": investors}
-    scene, pipeline, servers = (
-        import_module(f"{package}.{name}") for name in ("scene", "pipeline", "servers")
+    scene, pipeline, servers, baseline = (
+        import_module(f"{package}.{name}") for name in ("scene", "pipeline", "servers", "plain_quickfix")
     )
     vars(scene)["FUNDS"] = funds
     network, messages = _of(sizes, scene.make_scene, folder, 1), _of(sizes, scene.Messages)
@@ -89,29 +92,17 @@ async def serve(
     ):
         if older:
             await pipeline.pass_through(link, store, list(messages.pairs(1)))
-            await import_module(f"{package}.older_messages").fill(store, older, f"{1:08}")
+            await import_module(f"{package}.store_filler").copy_messages(store, older)
         print(json.dumps({}), file=answers, flush=True)
         while line := await asyncio.to_thread(sys.stdin.readline):
             count, *alone = line.split()
             pairs = list(messages.pairs(int(count) // 2))
             if alone:
-                times = await pipeline.pass_alone(link, store, pairs)
-                found: IdleLatencies | BatchTiming = IdleLatencies(
-                    answers=[a for a, _ in times], results=[r for _, r in times]
-                )
+                found = await pipeline.pass_alone(link, store, pairs)
             else:
-                found = await _turn(package, pipeline.pass_through(link, store, pairs), pairs)
+                timing = await time_batch(pipeline.pass_through(link, store, pairs), 2 * len(pairs))
+                found = timing, baseline.quickfix_seconds(list(chain(*pairs))[:SAMPLE_MESSAGES])
             print(json.dumps(found), file=answers, flush=True)
-
-
-async def _turn(package: str, work: Awaitable[None], pairs: Sequence[Any]) -> BatchTiming:
-    """Time `work`, which processes `pairs`, and the QuickFIX baseline."""
-    before, began = processor_seconds(), time.perf_counter()
-    await work
-    seconds, processor = time.perf_counter() - began, cpu_seconds_since(before)
-    sample = list(chain.from_iterable(pairs))[:SAMPLE_MESSAGES]
-    plain = import_module(f"{package}.plain_quickfix").quickfix_seconds(sample)
-    return BatchTiming(messages=2 * len(pairs), seconds=seconds, processor=processor, quickfix=plain)
 
 
 def _settings(scene: Any, network: Any, folder: Path, processes: int) -> Iterator[Any]:

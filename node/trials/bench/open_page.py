@@ -26,6 +26,10 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.node_folder import NODE_FILE, write_node, write_toml_data
 from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.settings import NodeSettings, load_settings
+from node.core.store.archived_days import read_store
+from node.core.store.store import STORE_FILE
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
 from node.trials.bench.browser import HOST, SECONDS_MAX, fetch_page
 from node.trials.ports import claim_ports
 from node.web.users.sessions import PageSessions, Way
@@ -79,9 +83,26 @@ def with_page(settings: NodeSettings, network: Network, institution: str, folder
     paged = settings.model_copy(update={"page": PageSettings(port=port)})
     (folder / "keys").mkdir(parents=True)
     write_node(folder, network, paged, "")
-    (folder / "people").mkdir()
-    write_toml_data(folder / "people" / f"{READER}.toml", {"full_name": "Reader", "institution": institution})
+    add_reader(folder, institution)
     return load_settings(folder / NODE_FILE)
+
+
+def add_reader(folder: Path, institution: str) -> None:
+    """Add the user as whom the simulated browser signs in to a node folder."""
+    (folder / "people").mkdir(mode=0o700)
+    write_toml_data(folder / "people" / f"{READER}.toml", {"full_name": "Reader", "institution": institution})
+
+
+def fill_index(settings: NodeSettings, network: Network) -> float:
+    """Bring the index up to date, and return the CPU time used."""
+    began = time.thread_time()
+    with TradeIndex(settings.data_folder) as index:
+        is_whole = False
+        while not is_whole:
+            with closing(read_store(settings.data_folder / STORE_FILE)) as store:
+                store.execute("BEGIN")
+                is_whole = index.catch_up(StoreReader(settings, network, store), 1).is_whole
+    return time.thread_time() - began
 
 
 @asynccontextmanager
@@ -132,7 +153,7 @@ def _wait_for(port: int, process: subprocess.Popen[bytes]) -> None:
             connection.connect()
             return
         if process.poll() is not None or time.monotonic() > until:
-            raise TimeoutError("the page is not served")
+            raise TimeoutError("the web page's process did not start")
         time.sleep(0.05)
 
 

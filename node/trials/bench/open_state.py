@@ -3,10 +3,11 @@
 The contract itself fills it, from one side's submission of each trade.
 """
 
+import json
 import sqlite3
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from datetime import datetime
 from functools import partial
 from itertools import cycle
@@ -20,6 +21,8 @@ from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.submission import Submission, read_submission
+from node.core.base.garbage_collection import rare_collections
+from node.core.base.output_model import OutputModel
 from node.core.store.statements import declare
 from node.core.store.store import open_store
 from node.pipeline.contracts.attestation import decision_digest, serialize_decision
@@ -27,12 +30,32 @@ from node.pipeline.contracts.identity import contract_id
 from node.pipeline.contracts.records import MatchStateCache
 from node.pipeline.replica.replica import BATCH_BYTES_MIN
 from node.trials.bench.market import GeneratedTrade, TradeGenerator
-from node.trials.bench.matching_report import PARTS, StateFigures
 
 FUNDS_OF_BLOCKS = (1,) * 25 + (10,) * 12 + (100,)  # each size holds about a third of the open funds
 FILL_PER_COMMIT = 256  # submissions
 TIME = datetime(2026, 11, 20, 15, 40, tzinfo=ZoneInfo("Asia/Tokyo"))  # of the ledger
 RULES = Rules()  # everything compared exactly, nothing calculated
+
+# A submission's processing steps, in order.
+PARTS = {
+    "decode": "decode and validate",
+    "contract": "read records and match",
+    "digest": "hash the decision",
+    "records": "write and commit",
+}
+
+
+class StateFigures(OutputModel):
+    """The size of a prefilled matching state. open: submitted by one side only.
+
+    fill_seconds: the elapsed time that the contract took to build it.
+    """
+
+    open_funds: int
+    open_blocks: int
+    records: int
+    store_bytes: int
+    fill_seconds: float
 
 
 class BenchMatchingState:
@@ -132,6 +155,37 @@ def create_open_state(path: Path, funds: int) -> Iterator[tuple[BenchMatchingSta
                 fill_seconds=round(took, 1),
             ),
         )
+
+
+# The state of this process. Each has a process of its own, so that larger states do not affect it.
+_opened = ExitStack()
+_states: list[tuple[BenchMatchingState, TradeGenerator]] = []
+
+
+def open_process_state(path: Path, funds: int) -> StateFigures:
+    """Create this process's state with `funds` unmatched funds, and return its size."""
+    _opened.enter_context(rare_collections())
+    state, size = _opened.enter_context(create_open_state(path, funds))
+    _states.append((state, TradeGenerator(1)))
+    return size
+
+
+def match_new_trades(funds: int, trades: int) -> dict[str, float]:
+    """Match trades in this process's state; return the CPU seconds per submission of PARTS and "plain"."""
+    ((state, market),) = _states
+    plaintexts = build_plaintexts(market, [market.trade(funds) for _ in range(trades)])
+    matched, took = state.match(plaintexts)
+    assert matched == trades * funds, "both sides of each trade agree"
+    began = time.thread_time()
+    for plaintext in plaintexts:
+        json.loads(plaintext)
+    took["plain"] = time.thread_time() - began
+    return {part: seconds / len(plaintexts) for part, seconds in took.items()}
+
+
+def close_process_state() -> None:
+    """Close this process's store."""
+    _opened.close()
 
 
 def build_plaintexts(market: TradeGenerator, trades: Sequence[GeneratedTrade]) -> list[bytes]:

@@ -8,19 +8,14 @@ import asyncio
 import multiprocessing
 import time
 from bisect import bisect_left
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import AsyncExitStack, asynccontextmanager, closing
-from datetime import date
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import asynccontextmanager, closing
 from itertools import pairwise
 from multiprocessing.connection import Connection
 from multiprocessing.synchronize import Event
 from pathlib import Path
 from statistics import median
-from typing import Annotated, Any
 from urllib.parse import quote
-
-from pydantic import Field
-from rich.console import Console
 
 from canonical.result import TradeStatus
 from node.consortium.network.network_file import Network
@@ -31,32 +26,32 @@ from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all
 from node.pipeline.inbound import parse_worker
 from node.pipeline.match_workers import match_worker
-from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import INDEX_FILE
 from node.reporting.trade_index.index import TradeIndex
-from node.trials.bench.older_trades import copy_trades
-from node.trials.bench.one_node import processor_seconds
-from node.trials.bench.open_page import BenchPage, open_page, with_page
-from node.trials.bench.pipeline import pass_through, running
-from node.trials.bench.report import BenchFigures, build_table, format_figure
-from node.trials.bench.scene import Messages, make_scene, settings_of
-from node.trials.bench.servers import ledger_and_store, servers
-from node.trials.bench.sides import PROCESSES_MAX
+from node.trials.bench.one_node import NODE, time_batch
+from node.trials.bench.open_page import BenchPage, fill_index, open_page, with_page
+from node.trials.bench.options import BenchOptions
+from node.trials.bench.pipeline import pass_through, start_node
+from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.rounds import divide, summarize
+from node.trials.bench.scene import DAY, Messages, make_scene, settings_of
+from node.trials.bench.store_filler import copy_trades
+from node.trials.progress import Progress
 
 TODAY, QUICK_TODAY = 10_000, 50
 OLDER, QUICK_OLDER = 100_000, 200
 PAIRS, QUICK_PAIRS = 2_000, 5  # message pairs per round: the trade index is written every 10 to 20 seconds
 AGREED, DIFFERING = 48, 2  # of each 50 trades of today
 FUNDS = 1
-DAY = date(2026, 11, 20)
 ASKED = 9  # repetitions of each request
 SECONDS_MAX = 120.0
-_MEASURED = (
-    "a node that confirms trades of one fund as fast as it can, alone and with a page that somebody has open;"
-    " processor time is that of the node's processes and the page's, which also writes the index of"
-    " trades, without the nats-server and the browser"
-)
 _WORKERS = (match_worker.__name__, parse_worker.__name__)
+_PATHS = {
+    "today": "/",
+    "search": f"/trades?words={quote('7203 FUND00 >1,000,000')}",
+    "search_without_result": f"/trades?words={quote('7203 FUND01 <1')}",
+    "cash": "/cash",
+}
 _AGREED = """
     SELECT (
         SELECT time FROM main.archive
@@ -68,21 +63,7 @@ _AGREED = """
 """
 
 
-class PageBenchOptions(BenchFigures):
-    """Options of the web page benchmark. older: trades of earlier days. processes: of the node.
-
-    runs: rounds, each with and without the page. folder: for temporary files; None for the system's temporary
-    folder. quick: a smoke test.
-    """
-
-    older: Annotated[int, Field(ge=0, le=10_000_000)] = OLDER
-    runs: Annotated[int, Field(ge=1, le=100)] = 5
-    processes: Annotated[int, Field(ge=1, le=PROCESSES_MAX)] = 1
-    folder: Path | None = None
-    quick: bool = False
-
-
-class PageBenchReport(BenchFigures):
+class PageBenchReport(Report):
     """The web page benchmark's report; times are medians.
 
     processor_ratio: CPU time per message with the page open, to without. first_view: after a cold start.
@@ -114,51 +95,72 @@ class PageBenchReport(BenchFigures):
     highest_processor_ratio: float
     page_share_percent: float
     page_memory_megabytes: float
-    seconds: float
+
+    def sections(self) -> Iterator[Section]:
+        """Yield the page's response times and costs."""
+        today = f"{self.trades_of_today:,} trades today ({self.open_trades:,} open)"
+        table = Table(f"Response time with {today} and {self.older_trades:,} older ones, ms")
+        table.add("first view after a start", self.first_view_milliseconds)
+        table.add("today's view", self.today_milliseconds)
+        table.add("search with three conditions", self.search_milliseconds)
+        table.add("search without a result", self.search_without_result_milliseconds)
+        table.add("cash of a day", self.cash_milliseconds)
+        yield table
+        table = Table(
+            f"An open page while the node handles {self.messages_per_second:,.0f} messages a second"
+        )
+        table.add("delay until an agreed trade is shown, ms", self.change_seen_milliseconds)
+        table.add("longest delay, ms", self.slowest_change_seen_milliseconds)
+        table.add("trades shown within a second, %", self.changes_seen_within_a_second_percent)
+        table.add("processor time for a message, with the page / without", self.processor_ratio)
+        table.add("range of that ratio", (self.lowest_processor_ratio, self.highest_processor_ratio))
+        table.add("the page's processor time, % of the node's", self.page_share_percent)
+        table.add("the page's memory, MB", self.page_memory_megabytes)
+        yield table
+        table = Table("The trade index")
+        table.add("storing and indexing all trades, s", self.filling_seconds)
+        table.add("processor time to index a trade, µs", self.filling_processor_microseconds)
+        table.add("bytes for a trade", self.index_bytes_per_trade)
+        yield table
 
 
-async def measure_page(
-    folder: Path, options: PageBenchOptions, progress: Callable[[str], None]
-) -> dict[str, Any]:
-    """Run the web page benchmark, and return its report's fields except the total duration."""
-    today, older = (QUICK_TODAY, QUICK_OLDER) if options.quick else (TODAY, options.older)
-    pairs, runs = (QUICK_PAIRS, 1) if options.quick else (PAIRS, options.runs)
+async def measure_page(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+    """Run the web page benchmark."""
+    today, older, pairs = TODAY, OLDER if options.older is None else options.older, PAIRS
+    if options.quick:
+        today, older, pairs = QUICK_TODAY, QUICK_OLDER, QUICK_PAIRS
     scene, messages = make_scene(folder, 1), Messages(FUNDS)
-    settings = settings_of(scene, folder).model_copy(update={"processes": options.processes})
+    settings = settings_of(scene, folder).model_copy(update={"processes": options.processes or 1})
     institution = scene.clients[0].institution
     paged = with_page(settings, scene.network, institution, folder / "paged")
-    async with AsyncExitStack() as stack:
-        server = await stack.enter_async_context(servers(folder, 1))
-        ledger, store = await stack.enter_async_context(ledger_and_store(folder, server, 1))
-        link = await stack.enter_async_context(running(scene, folder, store, ledger, settings))
+    progress.step(f"storing and indexing {today + older:,} trades")
+    async with start_node(scene, folder, settings) as (_, store, link):
         originals = [*messages.pairs(AGREED), *messages.pairs(DIFFERING, differ=True)]
         await pass_through(link, store, originals)
-        progress(f"{today + older:,} trades are written, and read for the index")
         began = time.perf_counter()
         async with _filled(settings, scene.network) as filling:
             await copy_trades(store, older, today)
         filling_seconds = time.perf_counter() - began
 
         async def passed(count: int) -> NodeTimes:
-            made = list(messages.pairs(count))
-            clock, processor = time.perf_counter(), _node_seconds()
-            await pass_through(link, store, made)
-            return _node_seconds() - processor, time.perf_counter() - clock
+            timing = await time_batch(pass_through(link, store, list(messages.pairs(count))), 2 * count)
+            workers = sum(each for name, each in timing.processor.items() if name.startswith(_WORKERS))
+            return (timing.processor[NODE] + workers) * timing.messages, timing.seconds
 
         await passed(pairs)  # the first messages take longer
         await asyncio.to_thread(fill_index, settings, scene.network)
         turns = _TakingTurns(paged, scene.network, passed, _agreed(settings, institution))
-        for number in range(runs):
-            progress(f"round {number + 1} of {runs}")
-            await turns.round(pairs, is_last=number == runs - 1)
+        for number in progress.count("round", options.rounds):
+            await turns.round(pairs, is_last=number == options.rounds - 1)
     trades = today + len(originals)
     return {
-        "measured": _MEASURED,
+        "measured": "a node that confirms trades of one fund at full speed, with and without an open web"
+        " page. Processor time covers the node and the page's process, which also writes the trade index,"
+        " but not the nats-server or the browser",
         "trades_of_today": trades,
         "open_trades": trades * DIFFERING // len(originals),
         "older_trades": older,
-        "runs": runs,
-        "processes": options.processes,
+        "processes": settings.processes,
         "filling_seconds": filling_seconds,
         "filling_processor_microseconds": 1e6 * filling[0] / (trades + older),
         "index_bytes_per_trade": (settings.data_folder / INDEX_FILE).stat().st_size // (trades + older),
@@ -240,12 +242,6 @@ class _TakingTurns:
                 await asyncio.sleep(0.05)
 
 
-def _node_seconds() -> float:
-    """Return the CPU time of the writer (this process), its match workers and its reader."""
-    own = (seconds for name, seconds in processor_seconds().items() if name.startswith(_WORKERS))
-    return time.process_time() + sum(own)
-
-
 def _agreed(settings: NodeSettings, institution: str) -> int:
     """Count today's agreed trades in the index."""
     with TradeIndex(settings.data_folder) as index:
@@ -263,45 +259,15 @@ def _late(settings: NodeSettings, page: BenchPage, agreed: int, pairs: int) -> l
 def _costs(turns: _TakingTurns, pairs: int) -> dict[str, float]:
     """Return the page's extra CPU time, and how soon it shows changes."""
     alone = [sum(two) / 2 for two in pairwise(turns.alone)]
-    ratios = [one / other for one, other in zip(turns.beside, alone, strict=True)]
     return {
         "change_seen_milliseconds": 1e3 * median(turns.late),
         "slowest_change_seen_milliseconds": 1e3 * max(turns.late),
         "changes_seen_within_a_second_percent": 100 * sum(one <= 1 for one in turns.late) / len(turns.late),
         "messages_per_second": 2 * pairs / median(turns.seconds),
         "message_processor_microseconds": 1e6 * median(turns.alone) / (2 * pairs),
-        "processor_ratio": median(ratios),
-        "lowest_processor_ratio": min(ratios),
-        "highest_processor_ratio": max(ratios),
+        **summarize(divide(turns.beside, alone), "processor_ratio"),
         "page_share_percent": 100 * median(turns.shares),
     }
-
-
-def print_page_report(report: PageBenchReport, console: Console) -> None:
-    """Print the web page benchmark's response times and costs."""
-    console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
-    of_today = f"{report.trades_of_today:,} trades of today, {report.open_trades:,} of them open"
-    title = f"{of_today}, and {report.older_trades:,} older ones"
-    found = build_table(title, "median", "ms")
-    for name, words in _WORDS.items():
-        found.add_row(words, format_figure(getattr(report, f"{name}_milliseconds")))
-    console.print(found)
-    ratio = " to ".join(map(format_figure, (report.lowest_processor_ratio, report.highest_processor_ratio)))
-    filling = format_figure(report.filling_processor_microseconds)
-    for line in (
-        "processor time for a message, with the page open to without: "
-        f"{format_figure(report.processor_ratio)}"
-        f" ({ratio} in {report.runs} rounds)",
-        f"the page's own processor time: {format_figure(report.page_share_percent)} % of the node's",
-        f"seen within a second: {format_figure(report.changes_seen_within_a_second_percent)} "
-        "% of the changes, at"
-        f" {format_figure(report.messages_per_second)} messages a second",
-        f"memory of the page's process: {format_figure(report.page_memory_megabytes)} MB",
-        f"trades written and index filled in {report.filling_seconds:.0f} s: the index takes {filling} µs of"
-        f" processor time and {report.index_bytes_per_trade} bytes a trade",
-        f"{report.seconds:.0f} seconds in all",
-    ):
-        console.print(line, soft_wrap=True)
 
 
 @asynccontextmanager
@@ -332,34 +298,5 @@ def _follow(settings: NodeSettings, network: str, is_written: Event, told: Conne
     told.send(time.process_time() - began)
 
 
-def fill_index(settings: NodeSettings, network: Network) -> float:
-    """Bring the index up to date, and return the CPU time used."""
-    began = time.thread_time()
-    with TradeIndex(settings.data_folder) as index:
-        is_whole = False
-        while not is_whole:
-            with closing(read_store(settings.data_folder / STORE_FILE)) as store:
-                store.execute("BEGIN")
-                is_whole = index.catch_up(StoreReader(settings, network, store), 1).is_whole
-    return time.thread_time() - began
-
-
 def _median(page: BenchPage, path: str) -> float:
     return median(page.ask(path) for _ in range(ASKED))
-
-
-_PATHS = {
-    "today": "/",
-    "search": f"/trades?words={quote('7203 FUND00 >1,000,000')}",
-    "search_without_result": f"/trades?words={quote('7203 FUND01 <1')}",
-    "cash": "/cash",
-}
-_WORDS = {
-    "first_view": "the first view of a page that was just started",
-    "today": "today, once more",
-    "search": "a search by three conditions",
-    "search_without_result": "one that finds nothing",
-    "cash": "cash of a day",
-    "change_seen": "until an open page has a trade that was just agreed, while the node works",
-    "slowest_change_seen": "the slowest of these",
-}

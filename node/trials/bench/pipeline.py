@@ -9,16 +9,19 @@ import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
+from typing import NamedTuple
 
 from typing_extensions import override
 
 from adapters.link import Arrival, Delivery, Link, Receive
-from node.consortium.nats.jetstream import JetStreamLedger
 from node.consortium.setup.settings import NodeSettings
+from node.core.ledger.ledger import Ledger
 from node.core.store.statements import declare
 from node.core.store.store import Store
 from node.daemon import compose
+from node.daemon.periodic_tasks import TaskIntervals
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, BenchNetwork, settings_of
+from node.trials.bench.servers import ledger_and_store, servers
 
 UNDER_WAY = 128  # one client's messages not yet stored; a FIX engine allows up to 256
 RUN_SECONDS_MAX = 120.0
@@ -45,31 +48,59 @@ class BenchLink(Link):
         self.taken += 1
         self.more.set()
 
+    async def wait_for(self, deliveries: int) -> None:
+        """Wait until that many deliveries have been counted in all."""
+        while self.taken < deliveries:
+            self.more.clear()
+            await self.more.wait()
+
+
+class RunningNode(NamedTuple):
+    """A running node's settings, store and link."""
+
+    settings: NodeSettings
+    store: Store
+    link: BenchLink
+
+
+@asynccontextmanager
+async def start_node(scene: BenchNetwork, folder: Path, settings: NodeSettings) -> AsyncIterator[RunningNode]:
+    """Run a node with a new store and its own nats-server within the context."""
+    async with (
+        servers(folder, 1) as server,
+        ledger_and_store(folder, server, 1) as (ledger, store),
+        running(scene, folder, store, ledger, settings) as link,
+    ):
+        yield RunningNode(settings, store, link)
+
 
 @asynccontextmanager
 async def running(
     scene: BenchNetwork,
     folder: Path,
     store: Store,
-    ledger: JetStreamLedger,
+    ledger: Ledger,
     settings: NodeSettings | None = None,
+    pace: TaskIntervals = compose.DEFAULT_INTERVALS,
 ) -> AsyncIterator[BenchLink]:
     """Run a node on an open store and ledger within the context; yield its link once it is ready.
 
     settings: None for the benchmark's defaults.
     """
-    link = BenchLink()
+    link, ready = BenchLink(), asyncio.Event()
     node = compose.serve(
         settings or settings_of(scene, folder),
         scene.network,
         scene.ring,
         store,
         ledger,
-        lambda: None,
+        ready.set,
         make_links=lambda _, __: {"fix": link},
+        pace=pace,
     )
     async with asyncio.TaskGroup() as group:
         task = group.create_task(node, name="node")
+        await ready.wait()
         await asyncio.shield(link.receive)
         yield link
         task.cancel()
@@ -82,9 +113,7 @@ async def pass_through(link: BenchLink, store: Store, pairs: Sequence[tuple[Arri
     async with asyncio.timeout(RUN_SECONDS_MAX), asyncio.TaskGroup() as group:
         for side in zip(*pairs, strict=True):
             group.create_task(_hand_in(receive, side))
-        while link.taken < wanted:
-            link.more.clear()
-            await link.more.wait()
+        await link.wait_for(wanted)
         await _all_marked(store)
 
 
@@ -106,9 +135,7 @@ async def _alone(link: BenchLink, store: Store, arrival: Arrival, answers: int) 
     wanted, began = link.taken + answers, time.perf_counter()
     async with asyncio.timeout(RUN_SECONDS_MAX):
         await link.receive.result()(arrival)
-        while link.taken < wanted:
-            link.more.clear()
-            await link.more.wait()
+        await link.wait_for(wanted)
         seconds = time.perf_counter() - began
         await _all_marked(store)
     return seconds

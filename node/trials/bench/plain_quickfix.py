@@ -8,7 +8,7 @@ import quickfix  # type: ignore[import-untyped]  # it has no annotations
 
 from adapters.formats.fix.dictionary import get_installed_path
 from adapters.link import Arrival
-from node.trials.bench.limits import time_per_item
+from node.trials.bench.rounds import time_per_item
 
 _HEADER = (34, 49, 56, 52)
 _TRADE = (54, 48, 22, 207, 75, 64, 6, 15)

@@ -3,7 +3,6 @@
 Steps that handle many entries at once run on batches of `BATCH`, and are reported per entry.
 """
 
-import datetime
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
@@ -21,21 +20,20 @@ from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.contracts.attestation import build_attestation, read_attestation
 from node.pipeline.contracts.identity import contract_id
-from node.trials.bench.limits import time_per_item
-from node.trials.bench.scene import SP, BenchNetwork, build_clients
+from node.trials.bench.rounds import time_per_item
+from node.trials.bench.scene import DAY, SP, BenchNetwork, build_clients
 
 BATCH = 100
-DAY = datetime.date(2026, 11, 20)  # of the messages
 
 # An entry's processing steps, in order.
 PARTS = {
     "seal": "seal: message key, padding, AES-256-GCM, entry encoded",
-    "sign": "share of signing the block",
-    "verify": "share of verifying the block",
-    "open": "open: entry decoded, AES-256-GCM, padding off",
-    "tree": "share of leaf hash, tiles and root of the tree",
-    "attest": "share of an attestation for both sides, made",
-    "check": "share of that attestation, read and verified",
+    "sign": "share of signing the ledger block",
+    "verify": "share of verifying the ledger block",
+    "open": "open: entry decoded, AES-256-GCM, padding removed",
+    "tree": "share of updating the Merkle tree",
+    "attest": "share of attesting for both firms",
+    "check": "share of verifying that attestation",
 }
 SEAL_TO_OPEN = ("seal", "sign", "verify", "open")
 SUMS = {

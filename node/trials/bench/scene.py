@@ -34,7 +34,8 @@ FUNDS = 10
 INVESTORS_MAX = 10
 ANSWERS_PER_MESSAGE = 2  # its receipt, and the result of its trade
 
-_DATES = (date(2026, 11, 20), date(2026, 11, 25))
+DAY, SETTLEMENT_DAY = date(2026, 11, 20), date(2026, 11, 25)
+_DATES = (DAY, SETTLEMENT_DAY)
 _INVESTORS = (INVESTOR, *(f"{INVESTOR}{number}" for number in range(2, INVESTORS_MAX + 1)))
 _BICS = {
     BROKER: "NOMUJPJT",

@@ -3,7 +3,6 @@
 A fixed calibration loop shows the machine's load: when other programs slow it down, latency suffers too.
 """
 
-import math
 import os
 import sqlite3
 import time
@@ -16,10 +15,11 @@ from typing import Final
 
 import psutil
 
+from node.core.base.output_model import OutputModel
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_store
 from node.reporting.inspection.processes import classify_process
-from node.trials.bench.report import BenchFigures
+from node.trials.bench.rounds import percentile_99
 from node.trials.demo.providers import DemoProvider
 
 WORK_STEPS: Final = 200_000
@@ -27,7 +27,7 @@ MEGABYTE: Final = 1_000_000
 MICROSECONDS: Final = 1_000_000
 
 
-class ProcessSample(BenchFigures):
+class ProcessSample(OutputModel):
     """One node process in a soak sample. memory: unshared. processor_seconds: since the last sample."""
 
     name: str
@@ -36,7 +36,7 @@ class ProcessSample(BenchFigures):
     processor_seconds: float
 
 
-class LatencySummary(BenchFigures):
+class LatencySummary(OutputModel):
     """The count, median and 99th percentile of the answer latencies in a soak sample."""
 
     count: int
@@ -44,7 +44,7 @@ class LatencySummary(BenchFigures):
     p99_milliseconds: float
 
 
-class SoakSample(BenchFigures):
+class SoakSample(OutputModel):
     """The soak test's measurements for the interval since the previous sample.
 
     first_answer: from a message's arrival to its first answer. result: from the arrival that completes a
@@ -182,7 +182,7 @@ def _latency(microseconds: list[int]) -> LatencySummary:
     return LatencySummary(
         count=len(microseconds),
         median_milliseconds=round(median(ordered) / 1e3, 1),
-        p99_milliseconds=round(ordered[math.ceil(0.99 * len(ordered)) - 1] / 1e3, 1),
+        p99_milliseconds=round(percentile_99(ordered) / 1e3, 1),
     )
 
 

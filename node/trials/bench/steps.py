@@ -1,6 +1,6 @@
 """CPU profiling of each step of a message's path, by wrapping the functions that the node calls.
 
-The node is unchanged: within `timed`, the functions in `TIMED` are wrapped. A step's time is its thread's CPU
+The node is unchanged: `profile_steps` wraps the functions in `TIMED`. A step's time is its thread's CPU
 time less that of nested steps, so that neither waiting nor other threads count.
 """
 
@@ -8,9 +8,10 @@ import threading
 import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import Any, TypeVar
+from unittest.mock import patch
 
 from node.core.store import outcome_table
 from node.core.store.store import Job, Store
@@ -34,6 +35,33 @@ from node.pipeline.replica.entry_applier import EntryApplier
 from node.pipeline.replica.replica import Replica
 
 Result = TypeVar("Result")
+
+# A message's processing steps, in order, and what each includes.
+STEPS = {
+    "raw_store": "raw message stored and read back",
+    "decode": "FIX text to fields, checked",
+    "mapping": "fields to canonical messages, validated",
+    "canonical_bytes": "names looked up in master data; canonical bytes",
+    "outbox": "message and origin written to the store",
+    "seal": "sealed for both firms; entry encoded",
+    "block_sign": "ledger block filled from the outbox and signed",
+    "block_verify": "ledger block's signature and digest checked",
+    "archive": "ledger block archived",
+    "tree": "Merkle tree extended; its root computed",
+    "state_digest": "public network state hashed",
+    "open": "entry decoded and opened; its message stored",
+    "validate": "message validated again; byte form checked",
+    "contract": "pairing, comparison, results",
+    "state_store": "matching state, references and outcomes written",
+    "attest": "decision hashed, stored and attested",
+    "compare": "attestations checked and compared",
+    "release": "results read again and turned into answers",
+    "rendering": "answers mapped and written as FIX",
+    "delivery": "answers queued, sent and marked as delivered",
+    "checkpoint": "checkpoints signed and compared",
+    "commit": "transactions: begin, savepoints, commit",
+    "other": "event loop, NATS client, threads",
+}
 
 # The timed functions of each class or module, and the step that each counts towards.
 TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
@@ -110,18 +138,13 @@ class StepProfiler:
 @contextmanager
 def profile_steps(steps: StepProfiler) -> Iterator[None]:
     """Record the step times of all nodes in this process into `steps`, within the context."""
-    before = [(owner, name, getattr(owner, name)) for owner, names in TIMED for name in names]
-    before += [(Publisher, "_publish", Publisher._publish), (Store, "write", Store.write)]
-    try:
+    with ExitStack() as stack:
         for owner, names in TIMED:
             for name, step in names.items():
-                setattr(owner, name, steps.wrap(step, getattr(owner, name)))
-        setattr(Publisher, "_publish", _waits(steps))  # noqa: B010 - type checkers reject assigning a method
-        setattr(Store, "write", _jobs(steps))  # noqa: B010 - the same
+                stack.enter_context(patch.object(owner, name, steps.wrap(step, getattr(owner, name))))
+        stack.enter_context(patch.object(Publisher, "_publish", _waits(steps)))
+        stack.enter_context(patch.object(Store, "write", _jobs(steps)))
         yield
-    finally:
-        for owner, name, value in before:
-            setattr(owner, name, value)
 
 
 def _waits(

@@ -10,7 +10,6 @@ from random import Random
 from typing import Final
 
 from node.trials.bench.soak import SteadyLoad
-from node.trials.bench.soak_report import SoakOptions
 from node.trials.drill.incidents import INCIDENTS, IncidentContext
 from node.trials.drill.recovery_network import RecoveryNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
@@ -27,7 +26,7 @@ async def run_recoveries_drill(asked: DrillParameters, account: DrillLog) -> Non
     known: set[str] = set()
     clean, rounds = 0, 0
     async with RecoveryNetwork(asked, account) as market:
-        trading = SteadyLoad(market, SoakOptions(trades_per_second=1, seed=asked.seed))
+        trading = SteadyLoad(market, trades_per_second=1, seed=asked.seed)
         since, troubles = time.monotonic(), list[str]()
         while rounds < asked.count and time.monotonic() - since < asked.seconds:
             troubles = troubles or random.sample(sorted(INCIDENTS), len(INCIDENTS))

@@ -1,0 +1,149 @@
+"""Fill a benchmark's store with copies of the rows of trades that its node has matched.
+
+SQLite makes the copies. A recipe names the rows to copy and the columns that differ in copy number `n`.
+"""
+
+import sqlite3
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from canonical.result import result_id
+from node.core.store.statements import declare
+from node.core.store.store import Store, fetch_all
+from node.trials.bench.scene import DAY, SETTLEMENT_DAY
+
+COPIES_AT_ONCE: Final = 5_000
+TRADES_PER_DAY: Final = 10_000
+
+Recipe = Mapping[str, tuple[str, Mapping[str, str]]]
+"""By table: the condition for a trade's rows, and the SQL of the changed columns ({0}: the old value)."""
+
+_TRADES: Final = """
+    SELECT DISTINCT trade, json_extract(value, '$.other'),
+        substr(json_extract(value, '$.statements[0].source.reference'), -8), status = 'MAGR'
+    FROM outcome JOIN state ON key = 'half/' || trade WHERE status IN ('MAGR', 'MISM') ORDER BY outcome.rowid
+"""
+_NUMBERS: Final = """
+    WITH RECURSIVE copy (n) AS (SELECT :first UNION ALL SELECT n + :stride FROM copy WHERE n < :last)
+"""
+
+
+class _Original(NamedTuple):
+    """A trade to copy. half, other: the ids of its two sides. number: the eight digits in its references."""
+
+    half: str
+    other: str
+    number: str
+    is_agreed: bool
+
+
+async def copy_messages(store: Store, messages: int) -> None:
+    """Add `messages` messages to a store, as copies of all the rows of its first trade.
+
+    Positions are negative, since the ledger does not hold them. Texts are unchanged: nothing reads them.
+    """
+    originals = await store.write(_load_originals)
+    await _copy(store, _message_recipe(messages // 2), originals[:1], range(messages // 2))
+
+
+async def copy_trades(store: Store, older: int, today: int) -> None:
+    """Add `today` trades with their originals' day and status, and `older` agreed trades of earlier days.
+
+    Only state and results are copied, as messages would fill the disk. Copies keep their original's position.
+    """
+    originals = await store.write(_load_originals)
+    await _copy(store, _trade_recipe(f"'{DAY}'", f"'{SETTLEMENT_DAY}'"), originals, range(today))
+    traded = f"date('{DAY}', (-1 - (n - {today}) / {TRADES_PER_DAY}) || ' days')"
+    agreed = [one for one in originals if one.is_agreed]
+    await _copy(
+        store, _trade_recipe(traded, f"date({traded}, '2 days')"), agreed, range(today, today + older)
+    )
+
+
+def _load_originals(connection: sqlite3.Connection) -> list[_Original]:
+    connection.create_function("result_id", 3, result_id, deterministic=True)
+    return [_Original(*row) for row in fetch_all(connection, declare(_TRADES, "outcome state"))]
+
+
+def _message_recipe(copies: int) -> Recipe:
+    """Spread ids evenly like real ones, so that new rows fall between them.
+
+    Of every seven consecutive ids, early copies get five and late copies two. Index pages are then as full as
+    after long use.
+    """
+    sevens = copies // 7 + 1
+    place = f"iif(n < {5 * sevens}, n / 5 * 7 + n % 5, (n - {5 * sevens}) / 2 * 7 + 5 + n % 2)"
+    id_ = f"({place} - {7 * sevens // 2}) * {2**64 // (7 * sevens)}"
+    digest, number = f"printf('%016x', {id_}) || substr({{0}}, 17)", f"{{0}} % 4 + 4 * (n - {copies}) - 4"
+    name = _rename(id_, "printf('%010d', n)", f"'{SETTLEMENT_DAY}'")
+    by_position = "position IN (SELECT position FROM reference WHERE instr(reference, :number))"
+    by_source = f"source IN (SELECT source FROM said WHERE {by_position})"  # noqa: S608 - constants
+    by_id = f"id IN (SELECT raw FROM submission WHERE {by_source})"  # noqa: S608 - constants
+    return {
+        "raw": (by_id, {"id": number, "origin": "{0} || '/' || n"}),  # first: other rows refer to these
+        "submission": (by_source, {"source": digest, "raw": number}),
+        "said": (by_position, {"position": number, "source": digest}),
+        "decided": (by_position, {"position": number}),
+        "attested": (by_position, {"position": number}),
+        "reference": ("instr(reference, :number)", {"reference": name, "position": number}),
+        "outcome": (by_position, {"id": digest, "position": number, "trade": digest}),
+        "delivery": (by_source, {"number": number, "id": digest, "outcome": digest, "source": digest}),
+        "state": ("instr(key || value, :half) OR instr(key || value, :other)", {"key": name}),
+    }
+
+
+def _trade_recipe(traded: str, settled: str) -> Recipe:
+    name, trade = _rename("2 * n", traded, settled), "printf('%016x', 2 * n)"
+    id_ = f"result_id(json_extract(:_outcome, '$.contract'), :_position, {trade})"
+    state = "substr(key, 1, 21) IN ('half/' || :half, 'half/' || :other)"
+    return {
+        "state": (f"{state} OR class = 'Messages' AND instr(key, :number)", {"key": name, "value": name}),
+        "outcome": (
+            "trade = :half",
+            {"id": id_, "trade": trade, "outcome": f"replace({name}, :_id, {id_})", "agreed": "NULL"},
+        ),
+    }
+
+
+def _rename(id_: str, traded: str, settled: str) -> str:
+    """Return SQL that gives a text a copy's number, dates and lastly ids, which may look like numbers."""
+    changes = {
+        ":number": "printf('%08d', 10000000 + n)",
+        f"'{DAY}'": traded,
+        f"'{SETTLEMENT_DAY}'": settled,
+        ":half": f"printf('%016x', {id_})",
+        ":other": f"printf('%016x', {id_} + 1)",
+    }
+    return "replace(" * len(changes) + "{0}" + "".join(f", {old}, {new})" for old, new in changes.items())
+
+
+async def _copy(store: Store, recipe: Recipe, originals: Sequence[_Original], numbers: range) -> None:
+    """Make a copy for each number, of the originals in rotation."""
+    inserts = [await store.write(partial(_build_inserts, recipe, one)) for one in originals]
+
+    def insert(batch: range, connection: sqlite3.Connection) -> None:
+        for first in batch[: len(originals)]:
+            own = range(first, batch.stop, len(originals))
+            for statement, values in inserts[numbers.index(first) % len(originals)]:
+                connection.execute(statement, values | {"first": first, "last": own[-1], "stride": own.step})
+
+    for start in range(0, len(numbers), COPIES_AT_ONCE):
+        await store.write(partial(insert, numbers[start : start + COPIES_AT_ONCE]))
+
+
+def _build_inserts(
+    recipe: Recipe, original: _Original, connection: sqlite3.Connection
+) -> list[tuple[str, dict[str, Any]]]:
+    """Return a statement and its parameters for each row of a trade; :_x is the original's column x."""
+    inserts: list[tuple[str, dict[str, Any]]] = []
+    for table, (condition, changed) in recipe.items():
+        select = f"SELECT * FROM {table} WHERE {condition}"  # noqa: S608 - this module's constants
+        rows = connection.execute(declare(select, f"{table} reference said submission"), original._asdict())
+        names = [column[0] for column in rows.description]
+        columns = ", ".join(changed.get(name, "{0}").format(f":_{name}") for name in names)
+        insert = declare(f"{_NUMBERS} INSERT INTO {table} SELECT {columns} FROM copy", table)  # noqa: S608 - the same
+        for row in rows:
+            values = {f"_{name}": value for name, value in zip(names, row, strict=True)}
+            inserts.append((insert, original._asdict() | values))
+    return inserts
