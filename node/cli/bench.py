@@ -182,8 +182,6 @@ def bench(
 ) -> None:
     """Benchmark a node from raw FIX message to native result, or one of its components.
 
-    Progress and the expected time go to standard error.
-
     "node" and "ledger" also measure this machine's baseline: plain NATS publishing of the same bytes and, for
     a node, plain QuickFIX parsing and SQLite commits (under a minute). With --beside, two releases alternate,
     so that they can be compared on a busy machine.

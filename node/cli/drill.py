@@ -13,7 +13,7 @@ from node.cli.options import AsJson, make_console, print_json
 from node.cli.prose import print_prose, wrap_prose
 from node.consortium.setup.cards import SetupError
 from node.core.base.exit_codes import FOUND
-from node.trials.progress import COLUMNS, MINUTE, Progress
+from node.trials.progress import COLUMNS, MINUTE, RunProgress
 
 if TYPE_CHECKING:
     from node.trials.drill import Drill, DrillOptions, DrillReport
@@ -92,7 +92,7 @@ def _run(options: "DrillOptions", *, as_json: bool) -> "DrillReport":
 
     known = DRILLS.get(options.name)
     expected = known.estimate_seconds(options.seconds, options.count) if known else 0
-    with Progress(expected, quiet=expected < MINUTE) as progress:
+    with RunProgress(expected, quiet=expected < MINUTE) as progress:
 
         def show(line: str) -> None:
             if as_json:

@@ -1,6 +1,6 @@
 """Progress lines on standard error for benchmarks and drills that run for minutes.
 
-    with Progress(expected_seconds=180) as progress:
+    with RunProgress(expected_seconds=180) as progress:
         progress.step("starting three nodes")
         for number in progress.count("round", 5): ...
 
@@ -20,7 +20,7 @@ COUNT_SECONDS_MIN: Final = 10.0  # between two lines of `count`
 SILENCE_SECONDS_MAX: Final = 75.0  # over a minute, so that a line a minute needs no reminder
 
 
-class Progress:
+class RunProgress:
     """A printer of a long run's steps. As a context manager, it also repeats a step that takes long.
 
     expected_seconds: the usual duration, printed before the first line; None if unknown.

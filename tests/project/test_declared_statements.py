@@ -36,6 +36,7 @@ EXEMPT = {
 ASSEMBLED = {
     "node/core/store/slice_counts.py": "triggers, and counts of live rows",
     "node/pipeline/history/short_references.py": "`_stored` declares the whole statement",
+    "node/trials/bench/store_filler.py": "`_build_inserts` declares the whole statement",
 }
 """The modules that pass parts of statements between functions, where the check cannot follow them."""
 

@@ -26,11 +26,11 @@ from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.pipeline import pass_through, start_node
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import divide, own_process, summarize, take_turns
 from node.trials.bench.scene import BenchNetwork, Messages, make_scene, settings_of
 from node.trials.ports import claim_ports
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 TRADES, QUICK_TRADES = 200, 10
 REQUESTS, QUICK_REQUESTS = 50, 3
@@ -63,7 +63,7 @@ class ApiBenchReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield one row for each path."""
         title = f"Response time with {self.trades} trades stored, ms"
-        table = Table(title, "path", "alone", "with the other client", "ratio", "range")
+        table = BenchTable(title, "path", "alone", "with the other client", "ratio", "range")
         for row in self.paths:
             times = row.alone_milliseconds, row.beside_milliseconds
             table.add(row.path, *times, row.beside_to_alone_ratio, (row.lowest_ratio, row.highest_ratio))
@@ -92,7 +92,7 @@ class _Client:
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
 
 
-async def measure_api(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+async def measure_api(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the API benchmark."""
     trades, requests = (QUICK_TRADES, QUICK_REQUESTS) if options.quick else (TRADES, REQUESTS)
     scene, (port,) = make_scene(folder, 1), claim_ports(1)

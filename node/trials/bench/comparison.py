@@ -20,10 +20,10 @@ from node.reporting.inspection.processes import MATCH_WORKER, WRITER, classify_p
 from node.trials.bench import one_node
 from node.trials.bench.one_node import NODE, BatchTiming
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import divide, percentile_99, summarize, take_turns
 from node.trials.demo import DemoError
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 ALL = "all processes"
 INVESTORS = 8  # in multi-process runs: match workers divide the relationships
@@ -98,12 +98,12 @@ class BesideReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield both nodes' throughput and CPU times, and the ratios between them."""
         title = f"Rounds of {self.messages_per_run:,} messages; funds in each: {self.funds_per_message}"
-        table = Table(title, "node", "messages/s", "QuickFIX parses one, µs")
+        table = BenchTable(title, "node", "messages/s", "QuickFIX parses one, µs")
         for side in self.sides:
             table.add(side.name, side.messages_per_second, side.plain_quickfix_parse_microseconds)
             yield process_table(f"Processor time for a message: {side.name}", side.processes)
         yield table
-        table = Table("The first node relative to the second", "", "ratio", "range")
+        table = BenchTable("The first node relative to the second", "", "ratio", "range")
         table.add("processor time, all processes", *self.all_processes.cells())
         table.add("processor time, busiest process", *self.busiest_process.cells())
         table.add("messages a second", *self.messages_per_second.cells())
@@ -124,9 +124,11 @@ class ProcessesReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield each node's CPU times, throughput and latency."""
         title = f"Rounds of {self.messages_per_run:,} messages; funds in each: {self.funds_per_message}"
-        rates = Table(title, "", "messages/s", "range", "speed-up", "range")
-        busiest = Table("Processor time of the busiest process, relative to 1 process", "", "ratio", "range")
-        waits = Table("Latency of an idle node, ms", "", "first answer", "p99", "result", "p99")
+        rates = BenchTable(title, "", "messages/s", "range", "speed-up", "range")
+        busiest = BenchTable(
+            "Processor time of the busiest process, relative to 1 process", "", "ratio", "range"
+        )
+        waits = BenchTable("Latency of an idle node, ms", "", "first answer", "p99", "result", "p99")
         for node in self.nodes:
             yield process_table(f"Processor time for a message: {node.name}", node.processes)
             extremes = node.slowest_messages_per_second, node.fastest_messages_per_second
@@ -166,7 +168,7 @@ class ComparedNode:
         return summarize(divide(map(figure, self.rounds), map(figure, other.rounds)), "median_ratio", "ratio")
 
 
-def measure_beside(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_beside(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Compare two releases, a full and an empty store, or two process counts."""
     own, other = _choose_nodes(options)
     _run_rounds(folder, (own, other), options, progress)
@@ -194,7 +196,7 @@ def _choose_nodes(options: BenchOptions) -> tuple[ComparedNode, ComparedNode]:
     return node(f"{count} processes"), node("1 process", processes=1)
 
 
-def measure_processes(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_processes(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Compare nodes with one, two and more processes, also on single messages."""
     single, counts = ComparedNode("1 process", INVESTORS), range(2, (options.processes or PROCESSES) + 1)
     nodes = [single, *(ComparedNode(f"{count} processes", INVESTORS, count) for count in counts)]
@@ -223,7 +225,7 @@ def _node_figures(node: ComparedNode, single: ComparedNode) -> Figures:
 
 
 def _run_rounds(
-    folder: Path, nodes: Sequence[ComparedNode], options: BenchOptions, progress: Progress, alone: int = 0
+    folder: Path, nodes: Sequence[ComparedNode], options: BenchOptions, progress: RunProgress, alone: int = 0
 ) -> None:
     """Start the nodes and collect their samples. alone: further messages a round, sent one at a time."""
     with ExitStack() as stack:
@@ -297,9 +299,9 @@ def process_figures(rounds: Sequence[BatchTiming], plain: float) -> list[Process
     ]
 
 
-def process_table(title: str, processes: Sequence[ProcessFigures]) -> Table:
+def process_table(title: str, processes: Sequence[ProcessFigures]) -> BenchTable:
     """Tabulate the CPU time of a node's processes."""
-    table = Table(title, "process", "µs", "multiple of QuickFIX's parsing")
+    table = BenchTable(title, "process", "µs", "multiple of QuickFIX's parsing")
     for one in processes:
         name = one.name.replace(MATCH_WORKER, "match worker")
         table.add(name, one.processor_microseconds, one.to_plain_quickfix_ratio)

@@ -13,9 +13,9 @@ from node.trials.bench.diagnosis_markets import MARKET_FAMILIES, draw_market_pai
 from node.trials.bench.diagnosis_pairs import FAMILIES, MismatchedPair, draw_convention_pair, draw_error_pair
 from node.trials.bench.diagnosis_verdict import DiagnosisScore, find_false_cause, score_diagnosis
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import percentile_99
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 QUICK_PAIRS = 200
 FUNDS_TIMED = (1, 10, 100)
@@ -69,18 +69,18 @@ class DiagnosisReport(Report):
 
     def sections(self) -> Iterator[Section]:
         """Yield the recall, the false explanations and the times."""
-        table = Table("Pairs that differ in a convention", "", "pairs", "explained, %", "named first, %")
+        table = BenchTable("Pairs that differ in a convention", "", "pairs", "explained, %", "named first, %")
         for one in (self.planted, *self.families):
             shares = f"{one.recall_percent:.2f}", f"{one.named_first_percent:.1f}"
             table.add(one.family.replace("_", " "), one.pairs, *shares)
         yield table
         headings = ("pairs", "mistaken, %", "pairs off by over\none minor unit", "mistaken, %")
-        table = Table("Errors that were mistaken for a convention", "field", *headings)
+        table = BenchTable("Errors that were mistaken for a convention", "field", *headings)
         for error in (self.errors, *self.errors_by_field):
             beyond = error.pairs_beyond_one, error.believed_beyond_one_percent
             table.add(error.field.replace("_", " "), error.pairs, error.believed_percent, *beyond)
         yield table
-        table = Table("Processor time for a trade, ms", "funds", "pairs", "median", "quartiles", "p99")
+        table = BenchTable("Processor time for a trade, ms", "funds", "pairs", "median", "quartiles", "p99")
         for row in self.times:
             quartiles = row.lower_quartile_milliseconds, row.upper_quartile_milliseconds
             table.add(
@@ -98,7 +98,7 @@ class DiagnosisCase:
     seconds: float
 
 
-def measure_diagnosis(_folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_diagnosis(_folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the diagnosis benchmark."""
     random = Random(options.seed)  # noqa: S311 - reproducible test data
     count = QUICK_PAIRS if options.quick else options.pairs
@@ -168,7 +168,7 @@ def _percent(verdicts: Sequence[bool]) -> float:
 
 def _times(funds: int | None, cases: Sequence[DiagnosisCase]) -> TimeFigures:
     took = [1e3 * case.seconds for case in cases]
-    lower, _, upper = quantiles(took, n=4)
+    lower, _, upper = quantiles(took, n=4, method="inclusive")
     return TimeFigures(
         funds=funds,
         pairs=len(took),

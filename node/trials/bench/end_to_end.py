@@ -23,11 +23,11 @@ from node.trials.bench.one_node import NODE, BatchTiming, time_batch
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.pipeline import BenchLink, pass_through, running
 from node.trials.bench.plain_nats import open_baseline_stream
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.scene import SP, BenchNetwork, Messages, build_clients, make_scene
 from node.trials.bench.servers import ledger_and_store, servers
 from node.trials.bench.steps import STEPS, StepProfiler, profile_steps
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 SAMPLE_MESSAGES = 300
 RUNS_SECONDS_MAX = 20.0  # on a slow machine fewer runs are made
@@ -122,7 +122,7 @@ class BenchReport(BaselineRatios, BaselineFigures, StepShares, EndToEndFigures, 
 
     def sections(self) -> Iterator[Section]:
         """Yield the throughput, the CPU time by process and by step, and the baselines."""
-        table = Table(
+        table = BenchTable(
             f"Rounds of {self.messages_per_run:,} messages; funds in each: {self.funds_per_message}"
         )
         rates = self.end_to_end_slowest_messages_per_second, self.end_to_end_fastest_messages_per_second
@@ -137,16 +137,16 @@ class BenchReport(BaselineRatios, BaselineFigures, StepShares, EndToEndFigures, 
         table.add("time with a ledger block in flight, %", self.publish_and_read_back_of_time_percent)
         yield table
         yield process_table("Processor time for a message", self.processes)
-        table = Table("Processor time by step, measured in an extra round", "step", "%", "µs")
+        table = BenchTable("Processor time by step, measured in an extra round", "step", "%", "µs")
         for step, label in STEPS.items():
             share = getattr(self, f"share_of_{step}_percent")
             table.add(label, f"{share:.1f}", share / 100 * self.timed_processor_microseconds)
         yield table
-        table = Table("Baselines: the same messages without Yakujo", "", "messages/s", "node / baseline")
+        table = BenchTable("Baselines: the same messages without Yakujo", "", "messages/s", "node / baseline")
         for name, label in BASELINES.items():
             table.add(label, getattr(self, f"{name}_messages_per_second"), getattr(self, _ratio_field(name)))
         yield table
-        table = Table("Processor time for a message in isolated steps")
+        table = BenchTable("Processor time for a message in isolated steps")
         table.add("QuickFIX parses it, µs", self.plain_quickfix_parse_microseconds)
         table.add("Yakujo parses and maps it, µs", self.fix_to_canonical_microseconds)
         table.add("Yakujo / QuickFIX", self.fix_to_canonical_to_plain_quickfix_ratio)
@@ -154,7 +154,7 @@ class BenchReport(BaselineRatios, BaselineFigures, StepShares, EndToEndFigures, 
         yield table
 
 
-async def measure_node(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+async def measure_node(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the whole-node benchmark."""
     members, steps, rounds = options.members or 1, StepProfiler(), list[BatchTiming]()
     scene, messages = make_scene(folder, members, options.funds), Messages(options.funds)

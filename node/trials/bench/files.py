@@ -29,10 +29,10 @@ from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import remove_all
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import own_process, take_turns
 from node.trials.bench.scene import FUNDS, SP, BenchNetwork, make_scene
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 ROWS = (10_000, 100_000, 1_000_000)
 LOOK_SECONDS = 0.02
@@ -70,7 +70,7 @@ class FilesReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield one row for each file size."""
         headings = ("MB", "s", "rows/s", "range", "processor\nµs/row", "peak\nmemory\nMB")
-        table = Table("Reading a file", "rows", *headings)
+        table = BenchTable("Reading a file", "rows", *headings)
         for one in self.files:
             rates = one.rows_per_second, (one.slowest_rows_per_second, one.fastest_rows_per_second)
             costs = one.processor_microseconds, one.peak_memory_megabytes
@@ -78,7 +78,7 @@ class FilesReport(Report):
         yield table
 
 
-def measure_files(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_files(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the large-file benchmark."""
     runs: dict[int, list[_Run]] = {rows: [] for rows in (ROWS[:1] if options.quick else ROWS)}
     for rows in take_turns(runs, options.rounds, progress):

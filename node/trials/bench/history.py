@@ -25,9 +25,9 @@ from node.trials.bench.aged_node import ARCHIVE, age_node, create_node
 from node.trials.bench.history_probe import WARM_UP, probe_node
 from node.trials.bench.open_page import MEGABYTE
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import own_process, take_turns
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 EARLY_DAY, AFTER_DAYS = 10, OLD_DAYS.after_days  # as `yakujo init` sets it
 QUICK_DAYS, QUICK_AFTER_DAYS, QUICK_MESSAGES = (5, 7), 3, 8
@@ -90,7 +90,7 @@ class HistoryReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield each figure of both days."""
         title = f"A node with {self.messages_per_day:,} messages a day; times are processor time"
-        table = Table(title, "", f"day {self.early_day}", f"day {self.late_day}", "ratio")
+        table = BenchTable(title, "", f"day {self.early_day}", f"day {self.late_day}", "ratio")
         for name, one in self.figures.items():
             table.add(f"{MEASURES[name].label}, {one.unit}", one.early, one.late, f"{one.ratio:.2f}")
         yield table
@@ -100,7 +100,7 @@ class HistoryReport(Report):
         )
 
 
-def measure_history(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_history(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Age two nodes below `folder`, and compare them."""
     days = QUICK_DAYS if options.quick else (EARLY_DAY, options.days)
     messages = QUICK_MESSAGES if options.quick else options.messages

@@ -19,11 +19,11 @@ from node.trials.bench.blocks import BenchOutbox, run_publisher
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.plain_nats import BaselineStream, open_baseline_stream
 from node.trials.bench.pure import PARTS
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import PartFigures, divide, percentile_99, summarize, summarize_part, take_turns
 from node.trials.bench.scene import FUNDS, Messages, make_scene
 from node.trials.bench.servers import ledger_and_store, servers
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 BLOCKS = {1: 60, 10: 30, 100: 20, 1_000: 6}  # blocks per round, by entry count
 SHORT_FROM = 1_000  # entries per block from which full-size ones no longer fit
@@ -73,15 +73,19 @@ class LedgerReport(Report):
 
     def sections(self) -> Iterator[Section]:
         """Yield the figures by block size and by processing step."""
-        rates = Table("Entries a second", "entries in a block", "ledger", "plain NATS", "ratio", "range")
-        times = Table("Latency of a ledger block", "entries", "bytes each", "blocks", "median, ms", "p99, ms")
+        rates = BenchTable("Entries a second", "entries in a block", "ledger", "plain NATS", "ratio", "range")
+        times = BenchTable(
+            "Latency of a ledger block", "entries", "bytes each", "blocks", "median, ms", "p99, ms"
+        )
         for size in self.sizes:
             both = size.ledger_entries_per_second, size.plain_nats_entries_per_second
             extremes = size.lowest_ledger_to_plain_nats_ratio, size.highest_ledger_to_plain_nats_ratio
             rates.add(size.entries_per_block, *both, size.ledger_to_plain_nats_ratio, extremes)
             latency = size.block_p50_milliseconds, size.block_p99_milliseconds
             times.add(size.entries_per_block, size.bytes_per_entry, size.blocks, *latency)
-        parts = Table(f"Processor time for a ledger entry, in batches of {self.batch}", "step", "µs", "range")
+        parts = BenchTable(
+            f"Processor time for a ledger entry, in batches of {self.batch}", "step", "µs", "range"
+        )
         for name, part in self.parts.items():
             parts.add(
                 _NAMES[name], part.median_microseconds, (part.lowest_microseconds, part.highest_microseconds)
@@ -126,7 +130,7 @@ class BlockSizeSamples:
         }
 
 
-async def measure_ledger(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+async def measure_ledger(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the ledger benchmark."""
     members = options.members or 3
     scene, cluster = make_scene(folder, members), "one nats-server" if members == 1 else "three nats-servers"

@@ -20,9 +20,9 @@ from node.trials.bench.open_state import (
     open_process_state,
 )
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.report import Figures, Report, Section, Table, format_figure
+from node.trials.bench.report import BenchTable, Figures, Report, Section, format_figure
 from node.trials.bench.rounds import PartFigures, divide, own_process, summarize, summarize_part, take_turns
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 OPEN_FUNDS = (1_000, 10_000, 100_000, 1_000_000)
 QUICK_OPEN_FUNDS = (100, 1_000)
@@ -84,7 +84,7 @@ class MatchingReport(Report):
 
     def sections(self) -> Iterator[Section]:
         """Yield the states, the rates and the times by step."""
-        table = Table("Stores", "open funds", "open blocks", "records", "MB", "time to fill, s")
+        table = BenchTable("Stores", "open funds", "open blocks", "records", "MB", "time to fill, s")
         for one in self.states:
             table.add(one.open_funds, one.open_blocks, one.records, one.store_bytes / 1e6, one.fill_seconds)
         yield table
@@ -92,16 +92,16 @@ class MatchingReport(Report):
         yield self._rates("All steps", lambda size: size.whole_way)
         shown = [size for size in self.sizes if size.funds_per_block == ITEMIZED_FUNDS]
         title = f"Processor time for a submission of {ITEMIZED_FUNDS} funds, µs"
-        table = Table(title, "open funds", *(f"{size.open_funds:,}" for size in shown))
+        table = BenchTable(title, "open funds", *(f"{size.open_funds:,}" for size in shown))
         for name, label in PARTS.items():
             table.add(label, *(_format_share(size, name) for size in shown))
         table.add("baseline: json.loads", *(size.plain.median_microseconds for size in shown))
         table.add("all steps / baseline", *(size.cost_to_plain_ratio for size in shown))
         yield table
 
-    def _rates(self, title: str, select: Callable[[MatchFigures], RateFigures]) -> Table:
+    def _rates(self, title: str, select: Callable[[MatchFigures], RateFigures]) -> BenchTable:
         headings = ("open funds", "funds in\na block", "fund\nmatches/s", "range", "cost", "range")
-        table = Table(f"{title}, on one core; the cost is relative to the smallest store", *headings)
+        table = BenchTable(f"{title}, on one core; the cost is relative to the smallest store", *headings)
         for size in self.sizes:
             one = select(size)
             extremes = one.lowest_fund_matches_per_second, one.highest_fund_matches_per_second
@@ -116,7 +116,7 @@ def _format_share(size: MatchFigures, name: str) -> str:
     return f"{format_figure(took)} ({100 * took / whole:.0f}%)"
 
 
-def measure_matching(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_matching(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the matching benchmark."""
     sizes, rounds = (QUICK_OPEN_FUNDS, 1) if options.quick else (OPEN_FUNDS, ROUNDS)
     trades = dict.fromkeys(TRADES, QUICK_TRADES) if options.quick else TRADES

@@ -32,11 +32,11 @@ from node.trials.bench.one_node import NODE, time_batch
 from node.trials.bench.open_page import BenchPage, fill_index, open_page, with_page
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.pipeline import pass_through, start_node
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import divide, summarize
 from node.trials.bench.scene import DAY, Messages, make_scene, settings_of
 from node.trials.bench.store_filler import copy_trades
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 TODAY, QUICK_TODAY = 10_000, 50
 OLDER, QUICK_OLDER = 100_000, 200
@@ -99,14 +99,14 @@ class PageBenchReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield the page's response times and costs."""
         today = f"{self.trades_of_today:,} trades today ({self.open_trades:,} open)"
-        table = Table(f"Response time with {today} and {self.older_trades:,} older ones, ms")
+        table = BenchTable(f"Response time with {today} and {self.older_trades:,} older ones, ms")
         table.add("first view after a start", self.first_view_milliseconds)
         table.add("today's view", self.today_milliseconds)
         table.add("search with three conditions", self.search_milliseconds)
         table.add("search without a result", self.search_without_result_milliseconds)
         table.add("cash of a day", self.cash_milliseconds)
         yield table
-        table = Table(
+        table = BenchTable(
             f"An open page while the node handles {self.messages_per_second:,.0f} messages a second"
         )
         table.add("delay until an agreed trade is shown, ms", self.change_seen_milliseconds)
@@ -117,14 +117,14 @@ class PageBenchReport(Report):
         table.add("the page's processor time, % of the node's", self.page_share_percent)
         table.add("the page's memory, MB", self.page_memory_megabytes)
         yield table
-        table = Table("The trade index")
+        table = BenchTable("The trade index")
         table.add("storing and indexing all trades, s", self.filling_seconds)
         table.add("processor time to index a trade, µs", self.filling_processor_microseconds)
         table.add("bytes for a trade", self.index_bytes_per_trade)
         yield table
 
 
-async def measure_page(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+async def measure_page(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the web page benchmark."""
     today, older, pairs = TODAY, OLDER if options.older is None else options.older, PAIRS
     if options.quick:

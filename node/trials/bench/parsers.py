@@ -22,10 +22,10 @@ from node.core.base.output_model import OutputModel
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.plain_lxml import lxml_reader
 from node.trials.bench.plain_quickfix import quickfix_reader
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import cpu_seconds, divide, summarize, take_turns
 from node.trials.bench.scene import FUNDS, Messages
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 FIX_FUNDS = 20
 SLICES = 8  # turns of each parser in one round
@@ -73,7 +73,7 @@ class FixBenchReport(Report):
 
     def sections(self) -> Iterator[Section]:
         """Yield one row for each message type."""
-        table = Table(
+        table = BenchTable(
             "Processor time for a message", "", "bytes", "Yakujo, µs", "QuickFIX, µs", "ratio", "range"
         )
         for row in self.messages:
@@ -105,7 +105,9 @@ class SwiftReport(Report):
 
     def sections(self) -> Iterator[Section]:
         """Yield one row for each message type."""
-        table = Table("Processor time for a trade", "", "bytes", "Yakujo, µs", "lxml, µs", "ratio", "range")
+        table = BenchTable(
+            "Processor time for a trade", "", "bytes", "Yakujo, µs", "lxml, µs", "ratio", "range"
+        )
         for row in self.messages:
             times = row.swift_to_canonical_microseconds, row.plain_lxml_microseconds
             extremes = row.lowest_ratio, row.highest_ratio
@@ -113,7 +115,7 @@ class SwiftReport(Report):
         yield table
 
 
-def measure_fix(_folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_fix(_folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the FIX parsing benchmark."""
     messages = _fix_messages()
     parsers = {
@@ -131,7 +133,7 @@ def measure_fix(_folder: Path, options: BenchOptions, progress: Progress) -> Fig
     }
 
 
-def measure_swift(_folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_swift(_folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the ISO 20022 and MT benchmark."""
     files = {kind: _file(writers, _trade()) for kind, (_, writers) in _MAPPINGS.items()}
     plain = lxml_reader(files["setr.027"][0], options.schemas)
@@ -164,7 +166,7 @@ def _our_parser(name: str, raw: bytes, sender: str) -> Parser:
 
 
 def _time_parsers(
-    parsers: Mapping[str, tuple[Parser, Parser]], calls: int, options: BenchOptions, progress: Progress
+    parsers: Mapping[str, tuple[Parser, Parser]], calls: int, options: BenchOptions, progress: RunProgress
 ) -> dict[str, Samples]:
     """Time Yakujo and the library alternately on each message type."""
     times: dict[str, Samples] = {kind: [] for kind in parsers}

@@ -19,7 +19,7 @@ Cell: TypeAlias = str | float | tuple[float, float]
 """A text, a figure, or a range of figures."""
 
 
-class Table:
+class BenchTable:
     """A table of a report, with labels in the first column and figures in the others."""
 
     def __init__(self, title: str, label: str = "", *headings: str) -> None:
@@ -36,7 +36,7 @@ class Table:
         self.grid.add_row(*map(format_figure, cells))
 
 
-Section: TypeAlias = Table | str
+Section: TypeAlias = BenchTable | str
 
 
 class Report(OutputModel):

@@ -10,14 +10,14 @@ from typing import Final, TypeVar
 
 from node.core.base.logs import LogLevel, configure_logging
 from node.core.base.output_model import OutputModel
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 REPEATS: Final = 3
 
 Subject = TypeVar("Subject")
 
 
-def take_turns(subjects: Iterable[Subject], rounds: int, progress: Progress) -> Iterator[Subject]:
+def take_turns(subjects: Iterable[Subject], rounds: int, progress: RunProgress) -> Iterator[Subject]:
     """Yield every subject once a round, backwards in every other one, so that all meet the same load."""
     order = list(subjects)
     for _ in progress.count("round", rounds):

@@ -28,7 +28,7 @@ from node.trials.bench.page import OLDER, PageBenchReport, measure_page
 from node.trials.bench.parsers import FixBenchReport, SwiftReport, measure_fix, measure_swift
 from node.trials.bench.report import Figures
 from node.trials.bench.soak import SoakReport, measure_soak
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 AnyReport = (
     BenchReport
@@ -51,7 +51,7 @@ def run_benchmark(name: str, options: BenchOptions) -> AnyReport:
     """Run a benchmark in a temporary folder, with progress on standard error. Raises DemoError on failure."""
     benchmark, began, load = BENCHMARKS[name], time.perf_counter(), os.getloadavg()[0]
     with (
-        Progress(None if options.quick else benchmark.expected_seconds(options)) as progress,
+        RunProgress(None if options.quick else benchmark.expected_seconds(options)) as progress,
         rare_collections(),  # as in a daemon
         TemporaryDirectory(prefix="yakujo-bench-", dir=options.directory) as folder,
     ):
@@ -76,7 +76,7 @@ class Benchmark(NamedTuple):
     measure: works in a folder, and returns the report's fields; `run_benchmark` adds the run's conditions.
     """
 
-    measure: Callable[[Path, BenchOptions, Progress], Figures | Coroutine[None, None, Figures]]
+    measure: Callable[[Path, BenchOptions, RunProgress], Figures | Coroutine[None, None, Figures]]
     report: type[AnyReport]
     expected_seconds: Callable[[BenchOptions], float]
 

@@ -13,7 +13,7 @@ from typing import Final
 
 from node.core.base.output_model import OutputModel
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.report import Figures, Report, Section, Table
+from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.soak_samples import SoakSample, SoakSampler
 from node.trials.demo import DemoError, cancel_on_signals, quiet_logs
 from node.trials.demo.market import ALL_EXTRA_MANAGERS, build_network_plan
@@ -21,7 +21,7 @@ from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import Scenario
 from node.trials.demo.scenario_builder import generate_blocks
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 WARM_UP_TRADES: Final = 800
 """The trades before measuring starts, while the nodes' store caches fill, up to 64 MiB each."""
@@ -77,7 +77,7 @@ class SoakReport(Report):
     def sections(self) -> Iterator[Section]:
         """Yield the first and last minutes side by side, and any unexpected answers."""
         title = f"Medians of the first and the last {self.window_minutes:g} minutes"
-        table = Table(title, "", "first", "last", "stable")
+        table = BenchTable(title, "", "first", "last", "stable")
         for one in self.compared:
             table.add(one.name, one.first, one.last, "yes" if one.is_alike else "NO")
         yield table
@@ -89,7 +89,7 @@ class SoakReport(Report):
         yield f"{self.trades:,} trades: {'not all' if self.deviations else 'all'} answers were as expected."
 
 
-def measure_soak(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+def measure_soak(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the soak test. Raises DemoError on a failed start or a signal."""
     with quiet_logs():
         try:
@@ -98,7 +98,7 @@ def measure_soak(folder: Path, options: BenchOptions, progress: Progress) -> Fig
             raise DemoError("the soak test was interrupted, and its nodes have stopped") from None
 
 
-async def _soak(folder: Path, options: BenchOptions, progress: Progress) -> Figures:
+async def _soak(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     cancel_on_signals()
     minutes, warm_up = options.minutes, WARM_UP_TRADES
     if options.quick:
@@ -162,7 +162,7 @@ class SteadyLoad:
 
 
 async def _samples(
-    trading: SteadyLoad, minutes: float, file: Path, progress: Progress
+    trading: SteadyLoad, minutes: float, file: Path, progress: RunProgress
 ) -> AsyncIterator[SoakSample]:
     """Yield a sample every minute, or more often in a short run."""
     demo, loop = trading.demo, asyncio.get_running_loop()

@@ -2,12 +2,12 @@
 
 from threading import Event
 
-from node.trials.progress import Progress
+from node.trials.progress import RunProgress
 
 
 def test_fast_rounds_are_printed_sparingly_with_the_time_left(capsys):
     now = [0.0]
-    progress = Progress(170, clock=lambda: now[0])
+    progress = RunProgress(170, clock=lambda: now[0])
     progress.step("starting a node")
     now[0] += 55
     for _ in progress.count("round", 6):
@@ -26,7 +26,7 @@ def test_fast_rounds_are_printed_sparingly_with_the_time_left(capsys):
 def test_a_long_step_is_repeated(capsys):
     now, written = [0.0], Event()
 
-    class Watched(Progress):
+    class Watched(RunProgress):
         def write(self, line: str) -> None:
             super().write(line)
             written.set()
