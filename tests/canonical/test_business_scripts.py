@@ -10,6 +10,7 @@ from amended_trades import Step, answer, cancel, figures, mt515, notice, report,
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts.facade import find_cancelled_funds
 from canonical.result import Result
 
 
@@ -64,6 +65,7 @@ class Script:
         assert outcomes[0].kind == "receipt", outcomes[0].problems[0].text
         for one in iter_agreements(self.replica, self.accepted, entry, outcomes):
             assert not one.check(), one.check()
+            self.record = one.record
             self.nets = {part.figures.account.code[-1]: part.figures.net.amount for part in one.record.parts}
         for one in (each for each in outcomes if isinstance(each, Result) and self.nets):
             self.status = one.status
@@ -278,6 +280,14 @@ def test_a_cancellation_and_its_new_confirmation_are_answered_in_any_order(
     for request, agreed in [(cancellation, cancels), (new, amends)][::step]:
         script.send(answer("manager", request, agreed=agreed))
     assert (script.status, script.nets.get("A"), script.nets["B"]) == ("MAGR", net, 500_550)
+
+
+def test_a_pending_cancellation_names_the_funds_that_consent_removes():
+    script = Script("AS late AK", "replace")
+    script.state("B", {})
+    assert [one[-1] for one in find_cancelled_funds(script.replica.view, script.record)] == ["B"]
+    script.state("B", {"B": Fund(500, commission=900)})
+    assert not find_cancelled_funds(script.replica.view, script.record)
 
 
 def test_an_equal_block_of_another_order_is_affirmed_beside_a_cancellation():

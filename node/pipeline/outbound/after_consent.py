@@ -14,7 +14,7 @@ from canonical.result import Source
 from node.core.store import outcome_table
 
 CONSENTS = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE, Kind.AFFIRMATION, Kind.CHANGE_RESPONSE)
-ASK_OTHER = "ask the other side to change or cancel it"  # a consenting side has no own figures
+ASK_OTHER = "ask the counterparty to change or cancel it"  # a consenting side has no own figures
 _NAME_CHARACTERS = 8  # of a message's digest, which tell answers of one outcome apart
 
 

@@ -19,9 +19,9 @@ from node.pipeline.history.by_reference import find_ledger_submissions
 from node.pipeline.history.earlier_fund_messages import find_earlier_fund_message
 
 _ANSWERS = "answers"  # the canonical field that names a message of the other side
-_UNDECIDED = "or no such fund in it"
+_UNDECIDED = ("or no such fund in it", "this reference and fund")  # before matching/6, and since
 _ACCOUNT = "account"  # the field that names one of several funds
-_ELSEWHERE = "stands in another message of yours"
+_ELSEWHERE = ("stands in another message of yours", "another of your messages")
 _REPLACES = "replaces"  # the field that names the corrected message
 _OF_TRADES = frozenset(
     (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION, Kind.EXECUTION_NOTICE, Kind.CONFIRMATION)
@@ -62,7 +62,7 @@ def _naming_the_other(
     connection: sqlite3.Connection, mapping: MappingFile, source: str, problem: Problem
 ) -> Problem:
     """Add to a duplicate-fund problem the reference of the earlier message with that fund."""
-    if problem.path != _ACCOUNT or _ELSEWHERE not in problem.text:
+    if problem.path != _ACCOUNT or not any(one in problem.text for one in _ELSEWHERE):
         return problem
     for said in islice(decrypted_table.submissions_of(connection, source), 1):
         earlier = find_earlier_fund_message(connection, said, problem.value)
@@ -96,7 +96,7 @@ def _precise(connection: sqlite3.Connection, source: str, problems: tuple[Proble
     """Refine problems to say whether the answered message or one of its funds is unknown."""
     for problem in problems:
         told: dict[str, str] = {}
-        if problem.path == _ANSWERS and _UNDECIDED in problem.text:
+        if problem.path == _ANSWERS and any(one in problem.text for one in _UNDECIDED):
             told["text"] = "no message of the counterparty with this reference is in force: check it"
         elif problem.path == _ACCOUNT:
             told["path"] = _place_of(connection, source, problem)

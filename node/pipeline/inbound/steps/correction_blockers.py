@@ -63,4 +63,4 @@ def _consents(connection: sqlite3.Connection, record: MessageRecord) -> str:
     own = load_side(connection, theirs.other) if theirs is not None else None
     if own is None or all(one.source != record.source for one in own.statements):
         return ""
-    return f"you have consented to what the other side says of this trade: {ASK_OTHER}"
+    return f"you have consented to the counterparty's version of this trade: {ASK_OTHER}"
