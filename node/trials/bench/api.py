@@ -106,7 +106,8 @@ async def measure_api(folder: Path, options: BenchOptions, progress: RunProgress
 
             async def time_path(path: str) -> float:
                 timing = process.submit(_time_requests, quick, path.format(name=_trade(store)), requests)
-                return median(await asyncio.wrap_future(timing))
+                seconds = await asyncio.wrap_future(timing)
+                return median(seconds)
 
             await time_path(PATHS[0])  # wait for the API process to start
             for path in take_turns(PATHS, options.rounds, progress):
