@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "16a5bd10a65f03f5f490f72c1481b852f06a877b88cb9396627456a1852b4b99"
+JUDGED = "644174c946f98493d7a038484823c5cf766d184ae9ec25501ed66112d8374367"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -120,8 +120,9 @@ class ChangeHandler:
             if cancels or account or not change.cancels:
                 self._cross(side, earlier, change, cancels=cancels)
                 return
-            for rejected in (each for one in pending for each in (*one.suspended, one)):
-                self._decline(side, rejected.change)  # to cancel the trade is to reject its amendment
+            for request in pending:  # to cancel the trade is to reject its amendment
+                for rejected in (*(one.change for one in request.suspended), request.change):
+                    self._decline(side, rejected)
             pending.clear()
         is_final = change.cancels and not is_outdated(side, change)
         suspended = (

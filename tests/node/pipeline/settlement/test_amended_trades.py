@@ -61,6 +61,12 @@ async def test_a_rebooked_trade_waits_for_the_cancellation(
     books = CustodianBooks(scene)
     asking, asked = ("manager", "broker") if cancelled == "J" else ("broker", "manager")
 
+    def book(number: str, price: str) -> list[Step]:
+        singles = [single(f"K{number}", "A 600", price=price), single(f"L{number}", "B 400", price=price)]
+        # matching/5 rejects the single confirmations of an order's second block
+        confirmations = [report(f"S{number}", price=price)] if version == 5 else singles
+        return [figures(f"J{number}", price=price), *confirmations]
+
     async def expect(steps: list[Step], *nets: int) -> None:
         for step in steps:
             await play(scene, step)
@@ -71,12 +77,8 @@ async def test_a_rebooked_trade_waits_for_the_cancellation(
         assert sorted(one.amount for one in books.live.values()) == sorted(nets * len(FIRMS))
 
     async with running(scene):
-        await expect([figures("J"), single("K", "A 600"), single("L", "B 400")], *USUAL)
-        rebooked = [
-            figures("J2", price="2000"),
-            single("K2", "A 600", price="2000"),
-            single("L2", "B 400", price="2000"),
-        ]
+        await expect(book("", "1000"), *USUAL)
+        rebooked = book("2", "2000")
         await expect([*(cancel(asking, one) for one in cancelled), *rebooked], *USUAL)
         other_order = [one("O", FREE_A, links={"client_order": "O2"}) for one in (figures, report)]
         other_block = [
