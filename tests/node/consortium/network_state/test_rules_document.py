@@ -93,7 +93,7 @@ WRONG = {
     ),
     "[rules.commission]\ntariffs = [{ bands = [{ above = 5, rate = 0.1 }] }]": (
         "rules.commission.tariffs[1]",
-        "bands begin above 0",
+        "bands must begin with above = 0",
     ),
     "[rules.commission]\ntariffs = [{ minimum = 5, maximum = 4, bands = [{}] }]": (
         "rules.commission.tariffs[1]",
@@ -103,10 +103,10 @@ WRONG = {
         "rules.commission.tariffs[1].bands[1].rat",
         "do you mean rate?",
     ),
-    "[rules.compare.fund]\nnet = 'MNMX'": ("rules.compare.fund.net", "MNMX takes below and above"),
+    "[rules.compare.fund]\nnet = 'MNMX'": ("rules.compare.fund.net", "MNMX needs below and above"),
     "[rules.compare.fund]\nside = { code = 'PTOL', percent = 1 }": (
         "rules.compare.fund",
-        "side is no figure",
+        "side is not a number",
     ),
     "[rules.deadlines]\nremind_at = [16:00:00, 15:00:00]": (
         "rules.deadlines",

@@ -145,5 +145,5 @@ async def test_what_the_rules_cannot_calculate_is_refused_with_the_reason(tmp_pa
         await scene.sp2.arrives("iso", response("X-1", "CALC", InstgPtyTxId="A-1"))
         await scene.settled()
         refused = heard(scene.sp2, "fix")[-1]
-        assert all(part in refused for part in ("|35=P|", "|70=Q-1|", "|87=1|", "no commission in common"))
-        assert "no commission in common" in heard(scene.sp2, "iso")[-1]
+        assert all(part in refused for part in ("|35=P|", "|70=Q-1|", "|87=1|", "no commission tariff"))
+        assert "no commission tariff" in heard(scene.sp2, "iso")[-1]
