@@ -86,7 +86,7 @@ LISTED = {
         "downgrade": "Convert the store for an earlier release",
     },
     "Demos and benchmarks": {
-        "demo": "Confirm a day's trades through three providers on this machine",
+        "demo": "Confirm a day's trades through three local providers",
         "drill": "Inject a fault and check that the guarantees hold",
         "bench": "Benchmark a node from raw message to native result",
     },
