@@ -47,7 +47,7 @@ class ApiOperation:
     summary: str
     responses: Mapping[int, type[Model]]
     query: type[BaseModel] | None = None
-    body: type[BaseModel] | None = None
+    body: type[Model] | None = None
     handler: OperationHandler | None = None
     right: Permission | None = Permission.INSTITUTION
     name_help: str = "A reference of the trade, or its id."
@@ -70,6 +70,7 @@ class ApiOperation:
             raise http_error(404, "a third party can only read trades: ask the firm for other data")
         arguments: list[BaseModel] = [parse_query(request, self.query)] if self.query else []
         if self.body is not None:
+            assert issubclass(self.body, BaseModel), "only the HTTP link reads canonical messages"
             arguments.append(parse_body(request, self.body))
         result = await self.handler(call, *arguments)
         return (
