@@ -139,6 +139,7 @@ class FormatSettings(BaseModel):
     - name_length: length of a message type without its version; None if types have no version.
     - names_blocks_alike: both sides use the same reference for a block, whoever assigned it.
     - says_less: it cannot carry everything in answers and copies; traces show what was lost.
+    - transport_fields: a tree of the fields in which a resend may differ; None marks a whole field.
     - unmapped: the one message type of a format that is canonical already and needs no mappings.
     """
 
@@ -151,6 +152,7 @@ class FormatSettings(BaseModel):
     name_length: ClassVar[int | None] = None
     names_blocks_alike: ClassVar[bool] = False
     says_less: ClassVar[bool] = False
+    transport_fields: ClassVar[Mapping[str, Any]] = {}
     unmapped: ClassVar[str] = ""
 
     kind: str

@@ -31,6 +31,9 @@ class FixSettings(FormatSettings):
     carried_alone: ClassVar[bool] = True
     last_refusal: ClassVar[str] = "reject"
     objects: ClassVar[bool] = True
+    transport_fields: ClassVar[Mapping[str, Any]] = dict.fromkeys(
+        ("9", "10", "34", "43", "52", "97", "122", "369")
+    )
 
     kind: Literal["fix"] = "fix"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
     begin_string: Literal["FIX.4.2", "FIX.4.4", "FIXT.1.1"] = "FIX.4.4"

@@ -1,7 +1,7 @@
 """Client settings of the fixed-width format. Each mapping describes its files under [layout]."""
 
 from collections.abc import Mapping
-from typing import Any, Literal
+from typing import Any, ClassVar, Literal
 
 from typing_extensions import override
 
@@ -12,6 +12,8 @@ from adapters.formats.fixed_width.sections import SectionedFixedWidth
 
 class FixedWidthSettings(FormatSettings):
     """The settings of a client that uses files of fixed-width records."""
+
+    transport_fields: ClassVar[Mapping[str, Any]] = {"trailer": None}
 
     kind: Literal["fixed_width"] = "fixed_width"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
 

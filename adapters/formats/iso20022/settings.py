@@ -49,6 +49,9 @@ class Iso20022Settings(FormatSettings):
     """
 
     objects: ClassVar[bool] = True
+    transport_fields: ClassVar[Mapping[str, Any]] = {
+        "AppHdr": dict.fromkeys(("BizMsgIdr", "CreDt", "CpyDplct", "PssblDplct", "Sgntr", "Rltd"))
+    }
     names_bics: ClassVar[bool] = True
     name_length: ClassVar[int | None] = NAME_LENGTH
 

@@ -26,6 +26,10 @@ class SwiftMtSettings(FormatSettings):
     """
 
     objects: ClassVar[bool] = True
+    transport_fields: ClassVar[Mapping[str, Any]] = {
+        "header": {"reference": None},
+        "GENL": {"98PREP": None, "23": {"subfunction": None}},
+    }
     names_bics: ClassVar[bool] = True
     names_blocks_alike: ClassVar[bool] = True
     says_less: ClassVar[bool] = True

@@ -48,6 +48,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
+from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.instruction_address import address_instruction, describe_recipient, select_mappings
 from node.pipeline.clients.instruction_values import prepare_values
 from node.pipeline.clients.native_copies import adjust_written, prepare_copy
@@ -269,7 +270,7 @@ class Client:
                 told = mapping.read_echo(part.fields)
                 news = [at for at in told if part is head or told[at] != texts.get(at)]
                 texts |= {f"{get_first(part.fields, own)}/{at}": told[at] for at in news}
-        return {**texts, "@message": head.message}
+        return {**texts, "@message": head.message, CONTENT: fingerprint(self.format, parts)}
 
     def foreign_echo(
         self, submission: Submission, cancelled: Submission | None = None

@@ -85,6 +85,7 @@ class ParsedSubmission:
     submission: Submission
     plaintext: bytes
     digests: tuple[str, ...]
+    is_resend: bool = False  # it repeats a recorded submission, and must not be rewritten
 
     @property
     def parties(self) -> tuple[str, str]:
@@ -157,7 +158,7 @@ class MessageParser:
     ) -> None:
         self._directory = directory
         self._contract = contract
-        self._speaks_for = speaks_for
+        self.speaks_for = speaks_for
 
     @property
     def directory(self) -> MasterDataIndex:
@@ -350,7 +351,7 @@ class MessageParser:
         echo: dict[str, str],
         messages: tuple[Message, ...],
     ) -> Item:
-        if not self._speaks_for(client.institution.lei):
+        if not self.speaks_for(client.institution.lei):
             problem = Problem(field="message", rule=Rule.NOT_ALLOWED, text=_NO_DELEGATION)
             return build_rejection(client, name, said, source, echo, (problem,))
         messages, problems = fit_to_version(messages, self._contract())

@@ -45,7 +45,12 @@ _HOLDING: Final = """
 def find_pending_by_name(
     connection: sqlite3.Connection, sender: str, *names: str
 ) -> Iterator[tuple[Message, ...]]:
-    """Yield the messages of each pending submission that contains one of `names`, newest first.
+    """Yield the messages of each submission that `find_pending` finds."""
+    return (one.messages for one in find_pending(connection, sender, *names))
+
+
+def find_pending(connection: sqlite3.Connection, sender: str, *names: str) -> Iterator[Submission]:
+    """Yield each pending submission that contains one of `names`, newest first.
 
     A name is a message's or fund's own reference, a reference that it cites, or the value of a link.
     """
@@ -56,7 +61,7 @@ def find_pending_by_name(
         texts = [json.dumps(name.partition("\n")[0], ensure_ascii=False) for name in names]
         rows = fetch_all(connection, _HOLDING, sender, json.dumps(texts))
     found = (SUBMISSION.validate_json(body) for (body,) in rows)
-    return (one.messages for one in found if not _names_in(one).isdisjoint(names))
+    return (one for one in found if not _names_in(one).isdisjoint(names))
 
 
 def iter_pending_submissions(connection: sqlite3.Connection, sender: str) -> Iterator[tuple[Message, ...]]:

@@ -45,6 +45,8 @@ class MessageOutline(BaseModel, frozen=True):
     number: int | None = None
     has_head: bool = False
     is_fragment: bool = False
+    total: int = 0  # the last part's number
+    content: str = ""  # its fingerprint, and those of the fragments before it
 
     @property
     def is_cancellation(self) -> bool:
@@ -75,6 +77,7 @@ class WaitingMessage(BaseModel, frozen=True):
     outline: MessageOutline
     original: str = ""
     codes: tuple[UnknownCode, ...] = ()
+    is_request: bool = False  # the original may have been agreed when this correction arrived
 
     @property
     def group(self) -> PartGroup:
@@ -86,12 +89,15 @@ class SupersededMessage(BaseModel, frozen=True):
     """A message that was replaced or cancelled while it waited, or after its deadline.
 
     by: the reference of the message that did; empty while it has only expired, and may be sent again.
+    is_overwritten: that message took its reference or its place in a set, without naming it.
+    A cancellation that ended such messages is recorded too, as cancelled by itself.
     """
 
     source: str
     outline: MessageOutline
     by: str = ""
     is_cancelled: bool = False
+    is_overwritten: bool = False
 
 
 def save(connection: sqlite3.Connection, one: WaitingMessage) -> None:

@@ -2,9 +2,11 @@
 
 intake           takes stored bytes to the outbox or to a rejection
 processor        stores parsed messages; failed_messages sets aside those that raise an exception
-parse_worker     parses in a separate process; parse_worker_proxy calls it; plain is its fast path
+parse_worker     parses in a separate process; parse_worker_proxy calls it; see also fast_path
 large_files      files with very many rows, a section at a time
+resends          recognises and answers resent messages, before all other steps
 part_assembly    assembles trades that arrive as several messages; multipart tracks their parts
+single_funds     parts that replace or add one fund; part_records and part_replies serve the assembly
 unknown_codes    messages that wait for an unknown fund or security
 steps            rewrites that interpret a message in the light of earlier ones
 client_changes   adds, changes and removes clients while the node runs

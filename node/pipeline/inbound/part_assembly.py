@@ -11,21 +11,21 @@ answered as one message once complete.
 
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import chain
 
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import attribute_to_part, own_problems, own_reference
+from adapters.mapping.multipart import own_problems, own_reference
 from adapters.mapping.parts_rule import PartsRule
-from canonical.answer import Answer, AnswerStatus
-from canonical.message import Cancellation, Kind, Message, Role
-from canonical.problems import Problem, Rule
-from canonical.result import Source
+from canonical.answer import AnswerStatus
+from canonical.message import Cancellation, Kind, Message
+from canonical.problems import Problem
 from canonical.submission import Submission
 from node.core.store import part_table
-from node.core.store.part_table import HeldPart, PartGroup
+from node.core.store.part_table import HeldPart, PartGroup, PartPosition
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.direct_replies import DirectReply, build_answer_source
+from node.pipeline.clients.fingerprints import fingerprint
 from node.pipeline.clients.message_parser import (
     CheckedMessage,
     Item,
@@ -36,8 +36,10 @@ from node.pipeline.clients.message_parser import (
 from node.pipeline.history.by_reference import find_submissions, has_block, has_funds, with_unused_reference
 from node.pipeline.history.earlier_fund_messages import find_corrected_fund
 from node.pipeline.history.message_state import link_parts
+from node.pipeline.history.pending_submissions import has_pending_cancellation
 from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.inbound.multipart import (
+    RESENT,
     DecodedPartCache,
     describe_missing_parts,
     digest_parts,
@@ -46,36 +48,33 @@ from node.pipeline.inbound.multipart import (
     locate_numbered_part,
     locate_uncounted_part,
 )
+from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
+from node.pipeline.inbound.part_replies import (
+    assign_problems,
+    build_status_answer,
+    build_status_reply,
+    reject_part,
+    reject_repeated_fund,
+)
+from node.pipeline.inbound.single_funds import are_separate, locate_replacement, stands_alone, with_total
 from node.pipeline.inbound.steps.block_names import adds_missing_funds
-from node.pipeline.inbound.steps.block_totals import with_summed_block
 from node.pipeline.publishing.outbox import serialize_submission
 
 HEAD_SECONDS = 2.0  # how long funds wait for their block message, which most clients send with them
 
 
-@dataclass(frozen=True, slots=True)
-class PartOutcome:
-    """The submission or reply that results from message `number` of the raw message `raw`."""
-
-    raw: int
-    number: int
-    item: Item
-
-
-@dataclass(frozen=True, slots=True)
-class CancellationRequest:
-    """A client's cancellation: its own `source`, the reference it `cancels`, and data for the reply."""
-
-    mapping: str
-    echo: dict[str, str]
-    source: Source
-    cancels: str
+_Step = Callable[[sqlite3.Connection, Client, PartGroup], Iterator[PartOutcome]]
 
 
 class PartAssembler:
     """Assembles multi-message trades. parser: gives the current parser. Writer thread only."""
 
-    def __init__(self, parser: Callable[[], MessageParser]) -> None:
+    def __init__(
+        self,
+        parser: Callable[[], MessageParser],
+        record: Callable[[sqlite3.Connection, Client, DroppedPart], None],
+    ) -> None:
+        self._record = record
         self._parser = parser
         self.decoded = DecodedPartCache()
         # Per-batch caches. _alone: each part parsed by itself, by client and source. _joined: for parts that
@@ -95,6 +94,7 @@ class PartAssembler:
         else:
             place = locate_numbered_part(client.name, item.name, rule, item.decoded)
             place = place or locate_uncounted_part(connection, client.name, item.name, rule, item.decoded)
+            place = place or locate_replacement(connection, client, item, self.read_alone(client, item).said)
         if place is None:
             return self._take_alone(connection, client, raw, number, item)
         if rule.head_lacks and place.number and not part_table.list_held(connection, place.group):
@@ -108,25 +108,79 @@ class PartAssembler:
                 return list(self._repeated_trade(connection, client, place.group))
             corrected = (find_corrected_fund(connection, one.submission) for one in alone)
             if found := next(filter(None, corrected), None):
-                return [PartOutcome(raw, number, _reply_to_repeated_part(client, item, said, *found))]
-        if not rule.last and part_table.list_held(connection, place.group, place.number):
-            said, problems = self.own_faults(connection, client, place.group, place.number, item)
+                return [PartOutcome(raw, number, reject_repeated_fund(client, item, said, *found))]
+        return self._hold(connection, client, place, (raw, number), item)
+
+    def _hold(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        place: PartPosition,
+        at: tuple[int, int],
+        item: UnresolvedMessage,
+    ) -> list[PartOutcome]:
+        """Put a part in its place, and process the set if it is complete. at: its arrival and number."""
+        group, released = place.group, list[PartOutcome]()
+        if not _parts_rule(client, item.name).last and (
+            held := part_table.list_held(connection, group, place.number)
+        ):
+            said, problems = self.own_faults(connection, client, group, place.number, item)
             if problems:  # the part that it was to correct stays
-                return [PartOutcome(raw, number, _refusal_of_part(client, item, said, problems))]
-        part_table.hold(
-            connection, place, raw, number, own_reference(client.mapping(item.name), item.decoded)
+                return [PartOutcome(*at, reject_part(client, item, said, problems))]
+            is_new = held[0].reference != said.reference
+            if not (is_new and (released := list(self.release_singles(connection, client, group)))):
+                old, target = (
+                    self.decoded.open(connection, client, item.name, held[0]),
+                    said.document.get("replaces", ""),
+                )
+                if is_new or len(set(fingerprint(client.format, (old.decoded, item.decoded)).split())) > 1:
+                    self._record(connection, client, DroppedPart(held[0].raw, old, said.reference, target))
+        part_table.hold(connection, place, *at, own_reference(client.mapping(item.name), item.decoded))
+        self.decoded.add(connection, client, *at, item)
+        if not part_table.is_complete(connection, group):
+            return released
+        singles = (
+            list(self.release_singles(connection, client, group))
+            if client.sends_funds_alone(item.name)
+            else []
         )
-        self.decoded.add(connection, client, raw, number, item)
-        if not part_table.is_complete(connection, place.group):
-            return []
-        return list(self._whole_trade(connection, client, place.group, PartOutcome(raw, number, item)))
+        return singles or list(self._whole_trade(connection, client, group, PartOutcome(*at, item)))
+
+    def release_singles(
+        self, connection: sqlite3.Connection, client: Client, group: PartGroup
+    ) -> Iterator[PartOutcome]:
+        """Submit held parts one by one, if each only replaces or adds a fund of a submitted trade."""
+        held, found = part_table.list_held(connection, group), list[ParsedSubmission]()
+        for part in held if not _parts_rule(client, group[1]).last else ():
+            one = next(self._items_alone(client, self.decoded.open(connection, client, group[1], part)), None)
+            if not isinstance(one, ParsedSubmission) or not stands_alone(
+                connection, client, one, part.total + 1
+            ):
+                return
+            found.append(one)
+        if found and (not part_table.is_complete(connection, group) or are_separate(connection, found)):
+            part_table.drop(connection, group, [part.number for part in held])
+            for part, one in sorted(zip(held, found, strict=True), key=lambda pair: pair[0].raw):
+                yield PartOutcome(
+                    part.raw, part.item, with_total(connection, client, one, self._parser().contract)
+                )
+
+    def release_named(
+        self, connection: sqlite3.Connection, client: Client, ready: ParsedSubmission
+    ) -> Iterator[PartOutcome]:
+        """Release a block's held single funds, so that a cancellation does not overtake them."""
+        first = ready.submission.messages[0]
+        if isinstance(first, Cancellation) and client.sends_funds_alone(ready.name):
+            for name in (first.cancels, *(link.value for link in first.links)):
+                for group in part_table.find_groups(connection, client.name, name):
+                    yield from self.release_singles(connection, client, group)
 
     def _take_alone(
         self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: UnresolvedMessage
     ) -> list[PartOutcome]:
         """Process a part that waits for no others."""
         alone, contract = self._items_alone(client, item), self._parser().contract
-        return [PartOutcome(raw, number, _with_total(connection, client, one, contract)) for one in alone]
+        return [PartOutcome(raw, number, with_total(connection, client, one, contract)) for one in alone]
 
     def review(
         self, connection: sqlite3.Connection, client: Client, arrived: Sequence[PartOutcome]
@@ -143,23 +197,27 @@ class PartAssembler:
             if (joined := self._joined.get((one.raw, one.number))) is not None:
                 key, said = joined
                 said = said if said.reference else self.read_alone(client, item).said
-                yield replace(one, item=_status_reply(client, item, said, f"received; {key} is complete"))
+                yield replace(
+                    one, item=build_status_reply(client, item, said, f"received; {key} is complete")
+                )
             elif (place := part_table.find_held(connection, one.raw, one.number)) and not _parts_rule(
                 client, item.name
             ).last:
                 group, number = place
+                if group[2].startswith(RESENT):
+                    continue
                 said, problems = self.own_faults(connection, client, group, number, item)
                 if problems:
                     self._drop_wrong_parts(connection, group, [number])
-                    yield replace(one, item=_refusal_of_part(client, item, said, problems))
+                    yield replace(one, item=reject_part(client, item, said, problems))
                 elif self._standing_trade(connection, client, item, said):  # process_overdue answers it
                     yield replace(
-                        one, item=_status_reply(client, item, said, f"received; {group[2]} is complete")
+                        one, item=build_status_reply(client, item, said, f"received; {group[2]} is complete")
                     )
                 elif not number and self._is_late(connection, client, group[2], said):
                     part_table.drop(connection, group, [number])
                     text = f"received; {group[2]} is complete, and goes by that name"
-                    yield replace(one, item=_status_reply(client, item, said, text))
+                    yield replace(one, item=build_status_reply(client, item, said, text))
                 else:
                     waiting.append((one, item, said, group))
         left = {
@@ -168,22 +226,27 @@ class PartAssembler:
         }
         for one, item, said, group in waiting:
             text = f"received; {group[2]} waits for {left[group]}"
-            yield replace(one, item=_status_reply(client, item, said, text))
+            yield replace(one, item=build_status_reply(client, item, said, text))
 
     def process_overdue(
-        self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int
+        self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int, repeat: _Step
     ) -> Iterator[tuple[Client, Iterator[PartOutcome]]]:
-        """Yield the outcomes of waiting message parts, trade by trade. now: in microseconds since 1970."""
+        """Yield the outcomes of waiting message parts, trade by trade. repeat: for resent parts."""
         waiting = part_table.list_incomplete(connection)
         self._seen = {key: since for key, since in self._seen.items() if (key[0], since) in waiting}
         for group, since in waiting:
             client, seconds = clients.get(group[0]), (now - since) / 1_000_000
             if client is None:
                 continue
+            is_resent = group[2].startswith(RESENT)
             if self._is_due((group, False), since, seconds, HEAD_SECONDS):
-                steps = (self._repeated_trade, self._trade_of_what_is_there)
+                steps: Sequence[_Step] = (
+                    [repeat] if is_resent else [self._repeated_trade, self._trade_of_what_is_there]
+                )
                 yield client, chain.from_iterable([step(connection, client, group) for step in steps])
-            if self._is_due((group, True), since, seconds, client.settings.missing_after_seconds):
+            if not is_resent and self._is_due(
+                (group, True), since, seconds, client.settings.missing_after_seconds
+            ):
                 yield client, self._reminder(connection, client, group)
 
     def reset_overdue(self) -> None:
@@ -211,12 +274,16 @@ class PartAssembler:
             part_table.drop(connection, group, [part.number for part in named])
             left = describe_missing_parts(connection, group, rule) if len(named) < len(held) else ""
             text = f"{asked.cancels} is taken back" + (f"; {group[2]} waits for {left}" if left else "")
-            answer = _status_answer(asked.source, AnswerStatus.CANCELLED, text)
+            answer = build_status_answer(asked.source, AnswerStatus.CANCELLED, text)
             yield PartOutcome(raw, number, DirectReply(asked.mapping, asked.echo, answer))
             for place, part in zip(named, parts, strict=True):
                 said = self.read_alone(client, part).said
-                text = f"taken back by {asked.source.reference}"
-                told = _status_reply(client, part, said, text, AnswerStatus.CANCELLED)
+                by = asked.source.reference
+                self._record(
+                    connection, client, DroppedPart(place.raw, part, by, asked.cancels, is_cancelled=True)
+                )
+                text = f"taken back by {by}"
+                told = build_status_reply(client, part, said, text, AnswerStatus.CANCELLED)
                 yield PartOutcome(place.raw, place.item, told)
 
     def unaddressed_cancellation(self, client: Client, item: UnresolvedMessage) -> CancellationRequest | None:
@@ -300,10 +367,15 @@ class PartAssembler:
 
         They must be all funds without a block message, or the block and its funds, whatever their count.
         """
+        if has_waiting_part(connection, client.institution.lei, group):
+            return
+        if has_pending_cancellation(connection, client.institution.lei):  # it may leave a gap for these parts
+            self._seen.pop((group, False), None)
+            return
+        yield from self.release_singles(connection, client, group)
         held = part_table.list_held(connection, group)
         is_headless = bool(held and held[0].number)
-        is_waiting = has_waiting_part(connection, client.institution.lei, group)
-        if not held or not _parts_rule(client, group[1]).head_lacks or is_waiting:
+        if not held or not _parts_rule(client, group[1]).head_lacks:
             return
         if is_headless and (list_missing_parts(held) != (0,) or part_table.awaits_head(connection, group)):
             return
@@ -340,7 +412,7 @@ class PartAssembler:
         said = self.read_alone(client, part).said
         missing = describe_missing_parts(connection, group, _parts_rule(client, group[1]))
         text = f"{group[2]} still waits for {missing}"
-        told = _status_reply(client, part, said, text, AnswerStatus.PENDING)
+        told = build_status_reply(client, part, said, text, AnswerStatus.PENDING)
         answer = told.answer.model_copy(update={"id": f"{digest_parts(held)[:40]}-missing"})
         yield PartOutcome(held[0].raw, held[0].item, replace(told, answer=answer))
 
@@ -371,9 +443,7 @@ class PartAssembler:
         self._drop_wrong_parts(connection, group, [held[at].number for at in wrong])
         for at, problems in wrong.items():
             said = self.read_alone(client, parts[at]).said
-            yield PartOutcome(
-                held[at].raw, held[at].item, _refusal_of_part(client, parts[at], said, problems)
-            )
+            yield PartOutcome(held[at].raw, held[at].item, reject_part(client, parts[at], said, problems))
 
     def _wrong_parts(
         self,
@@ -389,14 +459,7 @@ class PartAssembler:
         alone = {at: self.own_faults(connection, client, group, at, part)[1] for at, part in enumerate(parts)}
         if wrong := {at: found for at, found in alone.items() if found}:
             return wrong
-        found: dict[int, tuple[Problem, ...]] = {}
-        for problem in problems:
-            number, own = attribute_to_part(problem)
-            found[number - 1] = (*found.get(number - 1, ()), own)
-        disagree = {at for at, told in found.items() if at and all(p.rule is Rule.STRUCTURE for p in told)}
-        if 1 < len(disagree) == len(parts) - 1:  # all differ from the first part
-            return {0: tuple(_disagreement_with_all(problem) for problem in found[1])}
-        return found
+        return assign_problems(problems, len(parts))
 
     def _drop_wrong_parts(
         self, connection: sqlite3.Connection, group: PartGroup, numbers: Sequence[int]
@@ -427,65 +490,7 @@ class PartAssembler:
         return checked.said, problems
 
 
-def _with_total(connection: sqlite3.Connection, client: Client, item: Item, contract: str | None) -> Item:
-    """Give an uncounted part the block total of the funds received so far."""
-    if not isinstance(item, ParsedSubmission) or not _parts_rule(client, item.name).head_lacks:
-        return item
-    return item.saying(with_summed_block(connection, item.submission, contract))
-
-
-def extract_cancellation(ready: ParsedSubmission, role: Role) -> CancellationRequest | None:
-    """Return the cancellation in a submission by `role`; None if it is not a cancellation."""
-    first = ready.submission.messages[0]
-    if not isinstance(first, Cancellation):
-        return None
-    source = Source(author=role, kind=first.kind, reference=first.reference, raw=ready.source)
-    return CancellationRequest(ready.name, ready.echo, source, first.cancels)
-
-
 def _parts_rule(client: Client, name: str) -> PartsRule:
     rule = client.mapping(name).parts
     assert rule is not None
     return rule
-
-
-def _refusal_of_part(
-    client: Client, item: UnresolvedMessage, said: MappingResult, problems: tuple[Problem, ...]
-) -> DirectReply:
-    echo = client.echo(item.name, item.decoded)
-    return build_rejection(client, item.name, said, item.source, echo, problems)
-
-
-def _reply_to_repeated_part(
-    client: Client, item: UnresolvedMessage, said: MappingResult, account: str, earlier: str
-) -> DirectReply:
-    """Reject a lone part whose fund is already in the submitted trade."""
-    text = f"this fund stands in {earlier} already: to correct that, cancel it first, and send this again"
-    place = "allocations" if client.institution.role is Role.INVESTOR else "funds"
-    path = f"{place}.0.account.code"
-    problem = Problem(field=path, value=account, rule=Rule.NOT_ALLOWED, text=text, path=path)
-    problems = client.locate_problems(item.name, (item.decoded,), client.given(None, item.source), (problem,))
-    return _refusal_of_part(client, item, said, problems)
-
-
-def _status_reply(
-    client: Client,
-    item: UnresolvedMessage,
-    said: MappingResult,
-    text: str,
-    status: AnswerStatus = AnswerStatus.RECEIVED,
-) -> DirectReply:
-    answer = _status_answer(build_answer_source(client, said, item.source), status, text)
-    answer = answer.model_copy(update={"trade_date": said.trade_date})
-    return DirectReply(item.name, client.echo(item.name, item.decoded), answer)
-
-
-def _status_answer(to: Source, status: AnswerStatus, text: str) -> Answer:
-    name = f"{to.raw[:40]}-{status.value}"
-    return Answer(id=name, outcome="", to=(to,), status=status, text=text, summary=text)
-
-
-def _disagreement_with_all(problem: Problem) -> Problem:
-    """Reword a mismatch as the first part's fault, for when all other parts agree."""
-    text = f"all others have {problem.value or 'nothing'}: all parts of a trade must have the same value"
-    return problem.model_copy(update={"value": "", "text": text})

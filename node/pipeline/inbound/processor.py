@@ -47,7 +47,9 @@ from node.pipeline.inbound.failed_messages import (
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED, HELD
-from node.pipeline.inbound.part_assembly import CancellationRequest, PartAssembler, PartOutcome
+from node.pipeline.inbound.part_assembly import PartAssembler
+from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
+from node.pipeline.inbound.resends import ResendDetector, SentItem
 from node.pipeline.inbound.steps.correction import cancel_recorded
 from node.pipeline.inbound.steps.counterparty import (
     blame_unknown_reference,
@@ -57,6 +59,8 @@ from node.pipeline.inbound.steps.counterparty import (
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
+from node.pipeline.inbound.unknown_codes.replies import mention_wait
+from node.pipeline.inbound.unknown_codes.supersession import retarget_assembled
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
@@ -90,10 +94,12 @@ class MessageProcessor:
         self._deliveries = deliveries
         self._accepts = accepts
         self._own = own
-        self._gathering = PartAssembler(parser)
+        self._gathering = PartAssembler(parser, self._record_part)
+        self._resends = ResendDetector(parser, self._gathering)
         self.gate = WaitingGate(parser, clients, deliveries, self._gathering)
         self._retried: dict[int, set[str] | None] = {}  # of the batch: see take_retries
         self._known: dict[int, set[str]] = {}  # of the batch: see find_processed_sources
+        self._resumed = set[int]()  # the arrivals of the last batch of waiting messages
 
     def process_batch(
         self,
@@ -124,8 +130,11 @@ class MessageProcessor:
             self._known, self._retried = {}, {}
 
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
-        """Process a new message, unless it has to wait for a code."""
+        """Process a new message, unless it is a resend or has to wait for a code."""
         client = self._clients[raw.client]
+        if isinstance(item, SentItem) and raw.id not in self._retried:
+            if (outcomes := self._resends.answer(connection, client, raw.id, number, item)) is not None:
+                return self._keep_taken(connection, raw, outcomes)
         if self.gate.is_concerned(connection, client, item) and self._accepts():
             item = item.parse() if isinstance(item, UnchangedSubmission) else item
             if isinstance(item, TradeItem):
@@ -133,6 +142,9 @@ class MessageProcessor:
                     return HELD
                 item = screened
         return self.process_item(connection, raw, number, item)
+
+    def _record_part(self, connection: sqlite3.Connection, client: Client, part: DroppedPart) -> None:
+        self.gate.record_part(connection, client, part)
 
     def resume_batch(
         self,
@@ -144,6 +156,7 @@ class MessageProcessor:
         """Process those waiting messages of some arrivals that can go on now, or are overdue."""
         with closing(self._gathering):
             self._known, self._retried = {}, {}
+            self._resumed = {raw.id for raw, _ in read}
             self.gate.begin_batch(connection)
             for raw, items in read:
                 found = {_source(item): (number, item) for number, item in enumerate(items)}
@@ -161,7 +174,6 @@ class MessageProcessor:
                 if ended or not waiting_messages.list_in_arrival(connection, raw.id):
                     _save_state(connection, raw.id, states)
                     self._review(connection, raw, list(ended.items()), isolate=isolate)
-                    self._gathering.reset_overdue()
             raw_table.release_held(connection, ANSWERED)
 
     def _resume(
@@ -183,7 +195,9 @@ class MessageProcessor:
         """Assemble or send reminders for overdue parts; return whether anything was queued."""
         found, now = False, epoch_microseconds()
         with closing(self._gathering):
-            for client, outcomes in self._gathering.process_overdue(connection, self._clients, now):
+            for client, outcomes in self._gathering.process_overdue(
+                connection, self._clients, now, self._resends.repeat_held
+            ):
                 try:
                     with savepoint(connection):
                         for taken in list(outcomes):
@@ -273,6 +287,7 @@ class MessageProcessor:
             case ParsedSubmission():
                 return self._submit(connection, raw, client, item)
             case DirectReply():
+                item = mention_wait(item) if raw.id in self._resumed else item
                 record_item(connection, raw, item, item.fate, get_reference(item))
                 # The same bytes sent again are another arrival, and are answered again.
                 answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
@@ -307,6 +322,9 @@ class MessageProcessor:
         """Queue a submission in the outbox unless it is redundant; return the arrival's state."""
         if self._is_superseded(connection, client, raw, ready):
             return self.process_item(connection, raw, 0, reject_valid_message(client, ready, SUPERSEDED))
+        ready = retarget_assembled(connection, client, ready)
+        if released := list(self._gathering.release_named(connection, client, ready)):
+            self._keep_taken(connection, raw, released)
         take_back = partial(self._take_back, connection, client, raw, 0)
         meant = apply_rewrites(
             RewriteContext(
@@ -395,6 +413,8 @@ class MessageProcessor:
         """Cancel the held parts that a cancellation names; return whether there were any."""
         taken = list(self._gathering.cancel_parts(connection, client, raw.id, number, asked))
         self._keep_taken(connection, raw, taken)
+        if taken:
+            self.gate.record_cancellation(connection, client, raw.id, asked)
         return bool(taken)
 
     def _keep_taken(

@@ -33,7 +33,7 @@ from node.pipeline.history.message_state import (
     withdraw_consent,
 )
 from node.pipeline.history.sides import find_message_records, load_side
-from node.pipeline.inbound.part_assembly import CancellationRequest
+from node.pipeline.inbound.part_records import CancellationRequest
 
 
 def without_rejected_references(

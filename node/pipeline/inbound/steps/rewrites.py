@@ -14,7 +14,7 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.history.short_references import expand_aliases
-from node.pipeline.inbound.part_assembly import CancellationRequest, extract_cancellation
+from node.pipeline.inbound.part_records import CancellationRequest, extract_cancellation
 from node.pipeline.inbound.steps.affirmable import (
     check_consent,
     with_agreed_parts,
@@ -202,7 +202,7 @@ REWRITES: Final[tuple[Step, ...]] = (
 def apply_rewrites(sent: RewriteContext) -> RewriteResult:
     """Apply all rewrites in order, stopping at the first result that is not a submission."""
     said = sent.ready.submission
-    for rewrite in REWRITES:
+    for rewrite in () if sent.ready.is_resend else REWRITES:
         meant = rewrite(sent, said)
         if not isinstance(meant, Submission):
             return meant

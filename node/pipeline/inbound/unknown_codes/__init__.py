@@ -3,6 +3,7 @@
 gate         decides whether a message goes on, waits, or supersedes one that waits
 inspection   finds a message's references and unknown codes
 relations    tells from their references how two messages relate
-superseded   looks up what became of messages that waited
+supersession looks up what became of messages that waited
+replies      builds the answers
 journal      records waiting messages on the ledger, for a restore
 """

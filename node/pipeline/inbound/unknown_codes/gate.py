@@ -11,18 +11,16 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC
 from typing import Final
 
-from adapters.bounded_problem import build_problem
 from adapters.clock import epoch_microseconds
-from adapters.mapping.mapping import MappingResult
-from adapters.messages import CodedText, code_of, translate
+from adapters.messages import CodedText
 from canonical.answer import Answer, AnswerStatus
 from canonical.message import Cancellation
 from canonical.problems import Rule
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import part_table, raw_table
-from node.core.store.part_table import PartGroup
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.fingerprints import CONTENT
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.history import waiting_messages
 from node.pipeline.history.message_state import (
@@ -32,24 +30,29 @@ from node.pipeline.history.message_state import (
     mark_superseded,
     record_message,
 )
-from node.pipeline.history.waiting_messages import SupersededMessage, WaitingMessage
+from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
+from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart
 from node.pipeline.inbound.unknown_codes.inspection import Inspection, MessageInspector, TradeItem
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, drop_parts
 from node.pipeline.inbound.unknown_codes.relations import (
     is_resend,
-    is_withdrawn_by,
-    may_share_counterparty,
     must_follow,
 )
+from node.pipeline.inbound.unknown_codes.replies import answer_waiting, reject_waiting
 from node.pipeline.inbound.unknown_codes.supersession import (
+    find_original,
     find_repeated,
     find_successor,
+    is_agreed,
     is_submitted,
     list_early_corrections,
+    list_ended,
     list_former,
+    list_withdrawn_groups,
+    retarget,
 )
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
@@ -118,7 +121,7 @@ class WaitingGate:
         seconds, outline = client.settings.unknown_code_wait_seconds or 0, found.outline
         if not (found.is_sound or outline.is_fragment) or (found.codes and not seconds):
             return found.item
-        repeated = find_repeated(connection, client.name, source, outline)
+        repeated = find_repeated(connection, client.name, outline)
         former = list_former(connection, client.name, outline, outline.target)
         if not (found.codes or related or repeated or former) or is_processed(
             connection, source, client.name
@@ -137,8 +140,12 @@ class WaitingGate:
             outline=outline,
             original=outline.target,
         )
-        if repeated and (reply := _answer_repeat(connection, client, new, repeated)):
-            return reply
+        if (
+            repeated
+            and not client.restates(item.name)
+            and not is_submitted(connection, new, outline.reference)
+        ):
+            return reject_waiting(client, new, CodedText("waiting_reused", by=repeated.by), Rule.NOT_ALLOWED)
         if reply := self._screen_late(connection, new, related, former):
             if outline.is_fragment and all(one.group != new.group for one in related):
                 drop_parts(connection, new)
@@ -161,7 +168,7 @@ class WaitingGate:
             self.end(connection, one)
             raw_table.release_held(connection, ANSWERED, one.raw)
             text = CodedText("waiting_too_early", reference=new.outline.reference)
-            self._queue(connection, one, _reject(client, one, text, Rule.UNKNOWN_REFERENCE).answer)
+            self._queue(connection, one, reject_waiting(client, one, text, Rule.UNKNOWN_REFERENCE).answer)
         return [one for one in related if one not in early]
 
     def _screen_late(
@@ -176,19 +183,22 @@ class WaitingGate:
         if not outline.target and (early := list_early_corrections(connection, new, related)):
             old = SupersededMessage(source=new.source, outline=outline, by=early[0].outline.reference)
             self._remember(connection, new, old)
-            return _answer_repeat(connection, client, new, old)
+            text = CodedText("waiting_superseded", by=old.by)
+            return DirectReply(
+                new.mapping, new.echo, answer_waiting(client, new, AnswerStatus.RECEIVED, text)
+            )
         if not former or is_submitted(connection, new, outline.target):
             return None
         is_exempt = (
             outline.is_cancellation
             or client.restates(new.mapping)
             or client.is_cumulative(new.mapping)
-            or _list_ended(connection, new, related)
+            or list_ended(connection, new, related)
         )
         if not is_exempt and (last := find_successor(connection, new)):
             code = "waiting_target_cancelled" if last.is_cancelled else "waiting_target_replaced"
             text = CodedText(code, reference=outline.target, by=last.by)
-            return _reject(client, new, text, Rule.UNKNOWN_REFERENCE)
+            return reject_waiting(client, new, text, Rule.UNKNOWN_REFERENCE)
         for old in former:
             if not old.by and not is_resend(outline, old.outline):
                 update = {"by": outline.reference, "is_cancelled": outline.is_cancellation}
@@ -205,19 +215,22 @@ class WaitingGate:
     ) -> TradeItem | None:
         """End the messages that a new one supersedes; return what to process, or None if it waits."""
         client = self._clients[new.client]
-        if ended := _list_ended(connection, new, related):
-            new = self._supersede(connection, new, ended)
+        if ended := list_ended(connection, new, related):
+            new = self._supersede(connection, new, ended, is_whole=found.is_sound and not found.is_partial)
             if new.outline.is_fragment:  # it was inspected with the superseded message's fragments
                 found = self._inspector.inspect(connection, client, item)
-        new = new.model_copy(update={"codes": found.codes})
+        is_request = (
+            ended[0].is_request
+            if ended
+            else is_agreed(connection, client.institution.role, new, or_queued=True)
+        )
+        new = new.model_copy(update={"codes": found.codes, "is_request": is_request})
         ahead = self._find_ahead(new, [one for one in related if one not in ended])
         self._note_parts(connection, new, related)
-        if new.outline.is_cancellation:
-            self._remember_cancelled_parts(connection, new, related)
         if not found.is_sound or not (found.codes or ahead or _cancels_waiting(new)):
             return _retarget(found.item, new)
         if waiting_messages.count_waiting(connection, new.institution)[0] >= WAITING_MAX:
-            return found.item if found.codes else _reject(client, new, CodedText("waiting_too_many"))
+            return found.item if found.codes else reject_waiting(client, new, CodedText("waiting_too_many"))
         self._unrecorded[new.raw] = new.institution
         waiting_messages.save(connection, new)
         self._institutions.add(new.institution)
@@ -232,17 +245,23 @@ class WaitingGate:
         """
         client = self._clients[one.client]
         if _cancels_waiting(one):
+            old = SupersededMessage(
+                source=one.source, outline=one.outline, by=one.outline.reference, is_cancelled=True
+            )
+            self._remember(connection, one, old)
             text = CodedText("waiting_cancelled", reference=one.outline.target)
-            return DirectReply(one.mapping, one.echo, _answer(client, one, AnswerStatus.CANCELLED, text))
+            return DirectReply(
+                one.mapping, one.echo, answer_waiting(client, one, AnswerStatus.CANCELLED, text)
+            )
         if item is None:
-            return _reject(client, one, CodedText("waiting_unreadable"))
+            return reject_waiting(client, one, CodedText("waiting_unreadable"))
         found = self._inspector.inspect(connection, client, item, one.outline.counterparty)
         if not found.is_sound or (found.codes and one.deadline <= self._now):
             return found.item
         if one.codes and one.deadline <= self._now:  # a lost host may have rejected it already
             if one.outline.is_fragment:
                 drop_parts(connection, one)
-            return _reject(client, one, CodedText("waiting_too_late"))
+            return reject_waiting(client, one, CodedText("waiting_too_late"))
         ahead = self._find_ahead(one, self._list_related(connection, client, one.outline.names))
         if not found.codes and ahead is None:
             return _retarget(found.item, one)
@@ -254,6 +273,8 @@ class WaitingGate:
     def end(self, connection: sqlite3.Connection, one: WaitingMessage) -> None:
         """End a message's wait, and have the messages behind it checked again."""
         waiting_messages.delete(connection, one)
+        if one.outline.group:
+            self._parts.reset_overdue()
         for raw in self._behind.pop(one.source, ()):
             self.checked[raw] = None
         is_late = bool(one.codes) and one.deadline <= self._now
@@ -294,31 +315,37 @@ class WaitingGate:
         return next((one for one in reversed(list(earlier)) if must_follow(new.outline, one)), None)
 
     def _supersede(
-        self, connection: sqlite3.Connection, new: WaitingMessage, ended: Sequence[WaitingMessage]
+        self,
+        connection: sqlite3.Connection,
+        new: WaitingMessage,
+        ended: Sequence[WaitingMessage],
+        *,
+        is_whole: bool,
     ) -> WaitingMessage:
-        """End waiting messages, and return the new one with the turn and the target that it inherits."""
-        outline, original = new.outline, new.original
-        named = [
-            one
-            for one in ended
-            if outline.target in (one.outline.target, one.outline.reference)
-            or not is_resend(outline, one.outline)
-        ]
-        if named and outline.target and not is_submitted(connection, new, outline.target):
-            original = named[0].original
-            former = list_former(connection, new.client, outline, original)
-            if former and not is_submitted(connection, new, original):
-                original = ""  # its correction overtook it, so matching never saw it
-        whole = _list_withdrawn_groups(connection, new, ended)
+        """End waiting messages, and return the new one with the turn and the target that it inherits.
+
+        is_whole: it is valid, together with the fragments that are held under its reference.
+        """
+        outline, role = new.outline, self._clients[new.client].institution.role
+        original = find_original(connection, role, new, ended)
+        whole = list_withdrawn_groups(connection, new, ended)
         is_cancelled = outline.is_cancellation and not original
         for one in ended:
-            if one.source != new.source and (one.outline.is_fragment or one.group in whole):
-                drop_parts(connection, one)
+            if one.outline.is_fragment:
+                if not (is_whole and outline.is_fragment and one.group == new.group):
+                    drop_parts(connection, one)
+            elif one.group in whole:
+                self._drop_set(connection, one, outline.reference, is_cancelled=is_cancelled)
             self.end(connection, one)
             raw_table.release_held(connection, ANSWERED, one.raw)
-            if outline.target and not is_resend(outline, one.outline):
+            if (one.outline.content or one.source) != (outline.content or new.source):
+                is_named = outline.target == one.outline.reference != outline.reference
                 old = SupersededMessage(
-                    source=one.source, outline=one.outline, by=outline.reference, is_cancelled=is_cancelled
+                    source=one.source,
+                    outline=one.outline,
+                    by=outline.reference,
+                    is_cancelled=is_cancelled,
+                    is_overwritten=is_resend(outline, one.outline) and not is_named,
                 )
                 self._remember(connection, one, old)
             if (one.client, one.outline.reference) != (new.client, outline.reference):
@@ -326,35 +353,67 @@ class WaitingGate:
                 self._reply(connection, one, status, CodedText("waiting_superseded", by=outline.reference))
         return new.model_copy(update={"turn": ended[0].turn, "original": original})
 
-    def _remember(self, connection: sqlite3.Connection, one: WaitingMessage, old: SupersededMessage) -> None:
-        """Record a superseded message: matching would take its resend for a new trade. one: of its client."""
-        detail = old.model_dump_json(exclude_defaults=True)
-        record_message(
-            connection,
-            old.source,
-            one.client,
-            MessageState.ANSWERED,
-            mapping=one.mapping,
-            echo=one.echo,
-            raw=one.raw,
-            reference=old.outline.reference,
-        )
-        mark_superseded(connection, old.source, one.client, detail)
-        if self.journal is not None:
-            self.journal.record_superseded(connection, one, detail)
-
-    def _remember_cancelled_parts(
-        self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+    def _drop_set(
+        self, connection: sqlite3.Connection, one: WaitingMessage, by: str, *, is_cancelled: bool
     ) -> None:
-        """Record the parts that a cancellation names, and that are held only because another one waits."""
-        client, by = self._clients[new.client], new.outline.reference
-        for group in {one.group for one in related if one.client == new.client}:
-            for part in part_table.list_held(connection, group):
-                if part.reference == new.outline.target:
-                    item = self._parts.decoded.open(connection, client, group[1], part)
-                    outline = self._inspector.inspect(connection, client, item).outline
-                    old = SupersededMessage(source=item.source, outline=outline, by=by, is_cancelled=True)
-                    self._remember(connection, new.model_copy(update={"raw": part.raw}), old)
+        """Drop the numbered parts that are held for a waiting one, and record their end."""
+        client = self._clients[one.client]
+        for part in part_table.list_held(connection, one.group):
+            item = self._parts.decoded.open(connection, client, one.mapping, part)
+            self.record_part(
+                connection, client, DroppedPart(part.raw, item, by, part.reference, is_cancelled)
+            )
+        drop_parts(connection, one)
+
+    def record_part(self, connection: sqlite3.Connection, client: Client, part: DroppedPart) -> None:
+        """Record the end of a part that waited for the rest of its set."""
+        item, outline = part.item, self._inspector.inspect(connection, client, part.item).outline
+        is_named = part.is_cancelled or part.target == outline.reference != part.by
+        old = SupersededMessage(
+            source=item.source,
+            outline=outline,
+            by=part.by,
+            is_cancelled=part.is_cancelled,
+            is_overwritten=not is_named,
+        )
+        if outline.kinds:
+            self._record(connection, client, old, part.raw, item.name, client.echo(item.name, item.decoded))
+
+    def record_cancellation(
+        self, connection: sqlite3.Connection, client: Client, raw: int, asked: CancellationRequest
+    ) -> None:
+        """Record a cancellation of held parts: its resend must not cancel a later set."""
+        own, content = asked.source, asked.echo.get(CONTENT, "")
+        outline = MessageOutline(
+            reference=own.reference, kinds=(own.kind,), target=asked.cancels, content=content
+        )
+        old = SupersededMessage(source=own.raw, outline=outline, by=own.reference, is_cancelled=True)
+        self._record(connection, client, old, raw, asked.mapping, asked.echo)
+
+    def _remember(self, connection: sqlite3.Connection, one: WaitingMessage, old: SupersededMessage) -> None:
+        self._record(connection, self._clients[one.client], old, one.raw, one.mapping, one.echo)
+
+    def _record(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        old: SupersededMessage,
+        raw: int,
+        mapping: str,
+        echo: dict[str, str],
+    ) -> None:
+        """Record a superseded message: matching would take its resend for a new trade."""
+        detail, name, state = (
+            old.model_dump_json(exclude_defaults=True),
+            old.outline.reference,
+            MessageState.ANSWERED,
+        )
+        record_message(
+            connection, old.source, client.name, state, mapping=mapping, echo=echo, raw=raw, reference=name
+        )
+        mark_superseded(connection, old.source, client.name, detail)
+        if self.journal is not None:
+            self.journal.record_superseded(connection, client.institution.lei, client.name, detail)
 
     def _note_parts(
         self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
@@ -382,7 +441,7 @@ class WaitingGate:
     def _reply(
         self, connection: sqlite3.Connection, one: WaitingMessage, status: AnswerStatus, text: CodedText
     ) -> None:
-        self._queue(connection, one, _answer(self._clients[one.client], one, status, text))
+        self._queue(connection, one, answer_waiting(self._clients[one.client], one, status, text))
 
     def _queue(self, connection: sqlite3.Connection, one: WaitingMessage, answer: Answer) -> None:
         client = self._clients[one.client]
@@ -391,93 +450,13 @@ class WaitingGate:
         queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)
 
 
-def _answer_repeat(
-    connection: sqlite3.Connection, client: Client, new: WaitingMessage, old: SupersededMessage
-) -> DirectReply | None:
-    """Answer a message that repeats a superseded one's reference; None if it may use that again."""
-    if old.source == new.source:
-        status = AnswerStatus.CANCELLED if old.is_cancelled else AnswerStatus.RECEIVED
-        text = CodedText("waiting_superseded", by=old.by)
-        return DirectReply(new.mapping, new.echo, _answer(client, new, status, text))
-    if client.restates(new.mapping) or is_submitted(connection, new, new.outline.reference):
-        return None
-    return _reject(client, new, CodedText("waiting_reused", by=old.by), Rule.NOT_ALLOWED)
-
-
 def _cancels_waiting(one: WaitingMessage) -> bool:
     """Return whether a cancellation has ended a waiting message, and so has nothing for the ledger."""
     return one.outline.is_cancellation and bool(one.outline.target) and not one.original
-
-
-def _list_ended(
-    connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
-) -> list[WaitingMessage]:
-    """List the waiting messages that a new one ends. Two trades of one file are no resends of each other."""
-    whole = _list_withdrawn_groups(connection, new, related)
-    return [
-        one
-        for one in related
-        if one.raw <= new.raw  # a retried message is older
-        and (
-            is_withdrawn_by(new.outline, one)
-            or (one.group in whole and one.outline.target != new.outline.target)
-            or (one.raw != new.raw and is_resend(new.outline, one.outline))
-        )
-    ]
-
-
-def _list_withdrawn_groups(
-    connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
-) -> set[PartGroup]:
-    """Return the multi-part messages whose key, head or original a new message cancels or replaces."""
-    found, target = set[PartGroup](), new.outline.target
-    for one in related if target else ():
-        is_sibling = one.group == new.group and one.outline.target == target
-        if one.outline.group and not is_sibling and may_share_counterparty(new.outline, one.outline):
-            heads = [part.reference for part in part_table.list_held(connection, one.group, 0)]
-            heads += [one.outline.reference] if one.outline.number == 0 else []
-            if target in (one.outline.group, one.original, *(heads if one.outline.has_head else ())):
-                found.add(one.group)
-    return found
 
 
 def _retarget(item: TradeItem, one: WaitingMessage) -> TradeItem:
     """Point a message at the original, if it names a correction that was superseded while waiting."""
     if not isinstance(item, ParsedSubmission) or one.original == one.outline.target:
         return item
-    messages = list(item.submission.messages)
-    for number, message in enumerate(messages):
-        field = "cancels" if isinstance(message, Cancellation) else "replaces"
-        if getattr(message, field) == one.outline.target and (one.original or field == "replaces"):
-            messages[number] = message.model_copy(update={field: one.original or None})
-    return item.saying(item.submission.model_copy(update={"messages": tuple(messages)}))
-
-
-def _summarize(one: WaitingMessage) -> MappingResult:
-    outline = one.outline
-    return MappingResult((), (), outline.reference, outline.trade_date, outline.kinds)
-
-
-def _reject(
-    client: Client, one: WaitingMessage, text: CodedText, rule: Rule = Rule.UNAVAILABLE
-) -> DirectReply:
-    problem = build_problem(field="message", rule=rule, text=text)
-    return build_rejection(client, one.mapping, _summarize(one), one.source, one.echo, (problem,))
-
-
-def _answer(client: Client, one: WaitingMessage, status: AnswerStatus, text: CodedText) -> Answer:
-    japanese, reason = translate("ja", **code_of(text)) or "", ""
-    if one.codes and status is AnswerStatus.PENDING:
-        reason = Rule.UNKNOWN_ACCOUNT if one.codes[0].kind == "fund" else Rule.UNKNOWN_INSTRUMENT
-    return Answer(
-        id=f"{one.source[:32]}-{status.value}",
-        outcome="",
-        to=(build_answer_source(client, _summarize(one), one.source),),
-        status=status,
-        trade_date=one.outline.trade_date,
-        reason=reason,
-        text=text,
-        text_ja=japanese,
-        summary=text,
-        summary_ja=japanese,
-    )
+    return retarget(item, one.outline.target, one.original)

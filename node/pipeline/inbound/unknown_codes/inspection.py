@@ -17,6 +17,7 @@ from node.core.store.part_table import list_held
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import try_validate
 from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage, text_at
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.sides import find_sides_by_reference, load_side
@@ -63,7 +64,7 @@ class MessageInspector:
     def may_lack_code(self, client: Client, item: object) -> bool:
         """Return False, cheaply, for most messages whose codes are all known."""
         if isinstance(item, DirectReply):
-            return any(map(_is_unknown_code, item.answer.problems))
+            return any(map(is_unknown_code, item.answer.problems))
         if not isinstance(item, UnresolvedMessage):
             return False
         mapping = client.mapping(item.name)
@@ -92,6 +93,7 @@ class MessageInspector:
         assert rule is not None
         group = (client.name, item.name, text_at(item.decoded, rule.key))
         said, problems, number = checked.said, checked.problems, None
+        parts, total = list[NativeMessage](), 0
         if is_partial := bool(rule.last and text_at(item.decoded, rule.last) == "N"):
             problems = ()
         elif rule.last and (held := list_held(connection, group)):
@@ -100,13 +102,14 @@ class MessageInspector:
             said, problems = checked.said, checked.problems
         elif group[2] and not rule.last:
             place = locate_numbered_part(client.name, item.name, rule, item.decoded)
-            number = place.number if place is not None else None
+            number, total = (place.number, place.total) if place is not None else (None, 0)
             if problems:
                 said, problems = self._parts.own_faults(connection, client, group, int(number != 0), item)
-                problems += tuple(filter(_is_unknown_code, checked.problems))
+                problems += tuple(filter(is_unknown_code, checked.problems))
         found = self._describe(connection, client, item, said, problems)
         flags = {"has_head": bool(rule.head_lacks), "is_fragment": bool(rule.last)}
-        position = {"group": group[2], "number": number, **flags}
+        content = fingerprint(client.format, (*parts, item.decoded))
+        position = {"group": group[2], "number": number, "total": total, "content": content, **flags}
         return found._replace(outline=found.outline.model_copy(update=position), is_partial=is_partial)
 
     def _inspect_citing(
@@ -141,12 +144,18 @@ class MessageInspector:
         party = try_validate(Party, documents[0].get("investor" if own.role is Role.BROKER else "broker"))
         other = self._parser().directory.institution(party) if party is not None else None
         outline = _build_outline(said, documents, other.lei if other is not None else "")
+        content = (
+            fingerprint(client.format, [item.decoded])
+            if isinstance(item, UnresolvedMessage)
+            else item.echo.get(CONTENT, "")
+        )
+        outline = outline.model_copy(update={"content": content})
         if other is not None and (answers := documents[0].get("answers")):
             outline = _with_answered_trade(connection, client, outline, str(answers))
         investor = outline.counterparty if own.role is Role.BROKER else own.lei
         codes = tuple(dict.fromkeys(_list_codes(problems, documents, investor)))
         lacks_security = any(one.kind == "security" for one in codes)
-        is_sound = all(_is_unknown_code(one) or (lacks_security and _needs_security(one)) for one in problems)
+        is_sound = all(is_unknown_code(one) or (lacks_security and _needs_security(one)) for one in problems)
         return Inspection(item, outline, codes, is_sound and bool(said.reference and said.kinds))
 
 
@@ -164,7 +173,8 @@ def _with_linked_message(
     return replace(decoded, fields={**decoded.fields, MEANT: names.pop()}) if is_meant else decoded
 
 
-def _is_unknown_code(problem: Problem) -> bool:
+def is_unknown_code(problem: Problem) -> bool:
+    """Return whether adding a fund or a security can remove a problem."""
     if not problem.value or code_of(problem.text).get("code") in _INCURABLE:
         return False
     is_fund = problem.rule is Rule.UNKNOWN_ACCOUNT and _split(problem.path)[-1] == "code"
@@ -230,7 +240,7 @@ def _list_codes(
 ) -> Iterator[UnknownCode]:
     accounts = (fund["account"] for fund in _list_funds(documents) if "account" in fund)
     schemes = {str(one.get("code")).strip(): str(one.get("scheme", "")) for one in accounts}
-    for problem in filter(_is_unknown_code, problems):
+    for problem in filter(is_unknown_code, problems):
         code = problem.value.strip()
         if problem.rule is Rule.UNKNOWN_ACCOUNT:
             yield UnknownCode(kind="fund", code=code, investor=investor, scheme=schemes.get(code, ""))

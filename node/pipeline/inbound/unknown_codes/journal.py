@@ -64,9 +64,9 @@ class WaitingJournal:
         fields = (one.client, one.source, one.deadline, is_late, has_parts)
         self._queue(connection, one.institution, "end", *fields)
 
-    def record_superseded(self, connection: sqlite3.Connection, one: WaitingMessage, detail: str) -> None:
+    def record_superseded(self, connection: sqlite3.Connection, lei: str, client: str, detail: str) -> None:
         """Record that a resend must not revive a message. detail: a SupersededMessage as JSON."""
-        self._queue(connection, one.institution, "superseded", one.client, detail)
+        self._queue(connection, lei, "superseded", client, detail)
 
     def _queue(self, connection: sqlite3.Connection, lei: str, *fields: object) -> None:
         day = self._today()
@@ -133,7 +133,7 @@ def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str
                 connection, old.source, client, state, mapping="", echo={}, raw=raw, reference=name
             )
     mark_superseded(connection, old.source, client, detail)
-    if old.is_cancelled and old.outline.number is not None:
+    if old.is_cancelled and old.outline.group:
         for group in part_table.find_groups(connection, client, old.outline.group):
             for part in part_table.list_held(connection, group, old.outline.number):
                 if part.reference == old.outline.reference:

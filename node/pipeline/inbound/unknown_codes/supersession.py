@@ -2,9 +2,21 @@
 
 import sqlite3
 from collections.abc import Sequence
+from dataclasses import replace
 
-from node.pipeline.history.by_reference import find_submissions
+from canonical.contracts.facade import relationship
+from canonical.message import Cancellation, Role
+from node.core.store.part_table import PartGroup, find_groups, list_held
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.message_parser import ParsedSubmission
+from node.pipeline.history.by_reference import (
+    find_pending_submissions,
+    find_submissions,
+)
 from node.pipeline.history.message_state import list_superseded
+from node.pipeline.history.pending_submissions import list_fund_lines
+from node.pipeline.history.received_messages import MessageIdentity
+from node.pipeline.history.sides import find_sides_by_reference
 from node.pipeline.history.waiting_messages import (
     MessageOutline,
     SupersededMessage,
@@ -12,30 +24,111 @@ from node.pipeline.history.waiting_messages import (
     list_named,
 )
 from node.pipeline.inbound.steps.correction import is_reference_known
-from node.pipeline.inbound.unknown_codes.relations import is_resend, may_share_counterparty
+from node.pipeline.inbound.unknown_codes.relations import is_resend, is_withdrawn_by, may_share_counterparty
+
+
+def find_ended(
+    connection: sqlite3.Connection, client: str, sent: MessageIdentity
+) -> SupersededMessage | None:
+    """Find the record of a message that was cancelled or superseded before it reached the ledger.
+
+    One that was only overwritten counts again once its successor is rejected.
+    """
+    for old in _load(connection, client, sent.reference):
+        if old.by and (old.source == sent.source or sent.content in old.outline.content):
+            if not old.is_overwritten or _has_effect(connection, client, sent.sender, old.by):
+                return old
+    return None
+
+
+def _load(connection: sqlite3.Connection, client: str, reference: str) -> list[SupersededMessage]:
+    details = list_superseded(connection, client, reference) if reference else []
+    return [SupersededMessage.model_validate_json(one) for one in details]
+
+
+def _has_effect(connection: sqlite3.Connection, client: str, sender: str, reference: str) -> bool:
+    """Return whether a message waits, was submitted, or was ended by a later one."""
+    return bool(
+        list_named(connection, sender, [reference])
+        or find_groups(connection, client, reference)
+        or _is_in_use(connection, sender, reference)
+        or any(one.by not in ("", reference) for one in _load(connection, client, reference))
+    )
+
+
+def _is_in_use(connection: sqlite3.Connection, sender: str, reference: str) -> bool:
+    """Return whether a message or fund with a reference is accepted or in the outbox."""
+    queued = (one for messages in find_pending_submissions(connection, reference, sender) for one in messages)
+    return is_reference_known(connection, reference, sender, accepted=True) or any(
+        fund.reference == reference for one in queued for fund in list_fund_lines(one)
+    )
+
+
+def list_replaced(
+    connection: sqlite3.Connection, client: Client, reference: str, target: str
+) -> list[MessageOutline]:
+    """List the chain of messages that a correction has replaced before they were submitted, latest first."""
+    chain = list[MessageOutline]()
+    while old := next((one for one in _load(connection, client.name, target) if one.by == reference), None):
+        if old.outline in chain or _is_in_use(connection, client.institution.lei, target):
+            break
+        chain.append(old.outline)
+        reference, target = target, old.outline.target
+    return chain
+
+
+def retarget_assembled(
+    connection: sqlite3.Connection, client: Client, item: ParsedSubmission
+) -> ParsedSubmission:
+    """Point a correction in parts at the original, if the message that it names was never submitted."""
+    first = item.submission.messages[0]
+    chain = list_replaced(connection, client, first.reference, first.replaces or "")
+    return retarget(item, chain[0].reference, chain[-1].target) if chain and not item.is_resend else item
+
+
+def retarget(item: ParsedSubmission, target: str, original: str) -> ParsedSubmission:
+    """Have a submission replace or cancel `original`. Without one, a correction becomes a new message."""
+    messages = list(item.submission.messages)
+    for number, message in enumerate(messages):
+        field = "cancels" if isinstance(message, Cancellation) else "replaces"
+        if getattr(message, field) == target and (original or field == "replaces"):
+            messages[number] = message.model_copy(update={field: original or None})
+    return item.saying(replace(item.submission, messages=tuple(messages)))
+
+
+def is_agreed(
+    connection: sqlite3.Connection, role: Role, one: WaitingMessage, *, or_queued: bool = False
+) -> bool:
+    """Return whether the trade that a message corrects is agreed. or_queued: or is not matched yet."""
+    for first, *_ in find_submissions(connection, one.original, one.institution) if one.original else ():
+        if one.outline.counterparty in ("", first.broker.lei, first.investor.lei):
+            between = relationship(first.broker.lei or "", first.investor.lei or "")
+            sides = list(find_sides_by_reference(connection, between, role, first.reference))
+            return any(side.agreed for side in sides) if sides else or_queued
+    return False
 
 
 def list_former(
     connection: sqlite3.Connection, client: str, outline: MessageOutline, reference: str
 ) -> list[SupersededMessage]:
     """List the superseded and expired messages with a reference, for the counterparty of an outline."""
-    details = list_superseded(connection, client, reference) if reference else []
-    found = map(SupersededMessage.model_validate_json, details)
+    found = (old for old in _load(connection, client, reference) if not old.is_overwritten)
     return [old for old in found if may_share_counterparty(outline, old.outline)]
 
 
 def find_repeated(
-    connection: sqlite3.Connection, client: str, source: str, outline: MessageOutline
+    connection: sqlite3.Connection, client: str, outline: MessageOutline
 ) -> SupersededMessage | None:
-    """Return the superseded message whose reference a new one repeats, preferring the same bytes."""
+    """Return the superseded message whose reference a new one repeats with other content."""
     found = (
         old
         for old in list_former(connection, client, outline, outline.reference)
         if old.by
+        and not old.outline.is_cancellation
         and is_resend(outline, old.outline)
         and (old.outline.group, old.outline.target) == (outline.group, outline.target)
     )
-    return max(found, key=lambda old: old.source == source, default=None)
+    return next(found, None)
 
 
 def find_successor(connection: sqlite3.Connection, new: WaitingMessage) -> SupersededMessage | None:
@@ -69,16 +162,73 @@ def list_early_corrections(
 
 
 def _is_waiting(connection: sqlite3.Connection, new: WaitingMessage, reference: str) -> bool:
-    """Return whether a message with this reference waits, other than a part of the new one."""
-    return any(
-        one.outline.reference == reference and not (new.outline.group and one.group == new.group)
-        for one in list_named(connection, new.institution, [reference])
+    """Return whether a message with this reference waits for a code or for other parts."""
+    named = list_named(connection, new.institution, [reference])
+    return any(one.outline.reference == reference for one in named) or bool(
+        find_groups(connection, new.client, reference)
     )
 
 
 def is_submitted(connection: sqlite3.Connection, new: WaitingMessage, reference: str) -> bool:
     """Return whether a reference is in use with a message's counterparty, on the ledger or on its way."""
-    return is_reference_known(connection, reference, new.institution, accepted=True) and any(
+    return _is_in_use(connection, new.institution, reference) and any(
         new.outline.counterparty in ("", messages[0].broker.lei, messages[0].investor.lei)
         for messages in find_submissions(connection, reference, new.institution)
     )
+
+
+def list_ended(
+    connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+) -> list[WaitingMessage]:
+    """List the waiting messages that a new one ends. Two trades of one file are no resends of each other."""
+    if same := [
+        one for one in related if one.raw < new.raw and one.outline.content == new.outline.content != ""
+    ]:
+        return same  # a resend ends nothing that has come since
+    whole = list_withdrawn_groups(connection, new, related)
+    return [
+        one
+        for one in related
+        if one.raw <= new.raw  # a retried message is older
+        and (
+            is_withdrawn_by(new.outline, one)
+            or (one.group in whole and one.outline.target != new.outline.target)
+            or (one.raw != new.raw and is_resend(new.outline, one.outline))
+        )
+    ]
+
+
+def list_withdrawn_groups(
+    connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+) -> set[PartGroup]:
+    """Return the multi-part messages whose key, head or original a new message cancels or replaces."""
+    found, target = set[PartGroup](), new.outline.target
+    for one in related if target else ():
+        is_sibling = one.group == new.group and one.outline.target == target
+        if one.outline.group and not is_sibling and may_share_counterparty(new.outline, one.outline):
+            heads = [part.reference for part in list_held(connection, one.group, 0)]
+            heads += [one.outline.reference] if one.outline.number == 0 else []
+            if target in (one.outline.group, one.original, *(heads if one.outline.has_head else ())):
+                found.add(one.group)
+    return found
+
+
+def find_original(
+    connection: sqlite3.Connection, role: Role, new: WaitingMessage, ended: Sequence[WaitingMessage]
+) -> str:
+    """Return the submitted message that a new one acts on, in place of the waiting ones that it ends."""
+    outline = new.outline
+    named = [
+        one
+        for one in ended
+        if outline.target in (one.outline.target, one.outline.reference)
+        or not is_resend(outline, one.outline)
+    ]
+    if not named or not outline.target or is_submitted(connection, new, outline.target):
+        return new.original
+    original = named[0].original
+    if outline.is_cancellation and named[0].is_request and is_agreed(connection, role, named[0]):
+        return ""  # it withdraws only the request to amend
+    if list_former(connection, new.client, outline, original) and not is_submitted(connection, new, original):
+        return ""  # its correction overtook it, so matching never saw it
+    return original

@@ -19,7 +19,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
-from node.pipeline.inbound.part_assembly import extract_cancellation
+from node.pipeline.inbound.part_records import extract_cancellation
 from node.pipeline.inbound.steps.correction import cancel_recorded, without_rejected_references
 
 FILL = execution("E-1", "10000", ordered="30000", left="20000")

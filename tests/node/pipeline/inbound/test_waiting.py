@@ -159,6 +159,7 @@ async def test_a_message_is_rejected_at_its_deadline_for_good(scene: Scene, *, i
         await node.start()
         await until_waiting(scene, node, 0)
         assert b"\x0187=1\x01" in node.link.to("broker")[-1].raw
+        assert b"its deadline" in node.link.to("broker")[-1].raw
         await add_fund(scene, node)
         node.clock = epoch_microseconds
         await restart(node, "lost")

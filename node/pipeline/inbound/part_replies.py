@@ -1,0 +1,86 @@
+"""Build the replies to single parts of a multi-part message."""
+
+from collections.abc import Sequence
+from datetime import date
+
+from adapters.mapping.mapping import MappingResult
+from adapters.mapping.multipart import attribute_to_part
+from adapters.messages import code_of, translate
+from canonical.answer import Answer, AnswerStatus
+from canonical.message import Role
+from canonical.problems import Problem, Rule
+from canonical.result import Source
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.message_parser import (
+    UnresolvedMessage,
+)
+
+
+def reject_part(
+    client: Client, item: UnresolvedMessage, said: MappingResult, problems: tuple[Problem, ...]
+) -> DirectReply:
+    """Reject one part by its own reference."""
+    echo = client.echo(item.name, item.decoded)
+    return build_rejection(client, item.name, said, item.source, echo, problems)
+
+
+def reject_repeated_fund(
+    client: Client, item: UnresolvedMessage, said: MappingResult, account: str, earlier: str
+) -> DirectReply:
+    """Reject a lone part whose fund is already in the submitted trade."""
+    text = f"this fund stands in {earlier} already: to correct that, cancel it first, and send this again"
+    place = "allocations" if client.institution.role is Role.INVESTOR else "funds"
+    path = f"{place}.0.account.code"
+    problem = Problem(field=path, value=account, rule=Rule.NOT_ALLOWED, text=text, path=path)
+    problems = client.locate_problems(item.name, (item.decoded,), client.given(None, item.source), (problem,))
+    return reject_part(client, item, said, problems)
+
+
+def build_status_reply(
+    client: Client,
+    item: UnresolvedMessage,
+    said: MappingResult,
+    text: str,
+    status: AnswerStatus = AnswerStatus.RECEIVED,
+) -> DirectReply:
+    """Answer one part with a status."""
+    answer = build_status_answer(
+        build_answer_source(client, said, item.source), status, text, said.trade_date
+    )
+    return DirectReply(item.name, client.echo(item.name, item.decoded), answer)
+
+
+def build_status_answer(to: Source, status: AnswerStatus, text: str, day: date | None = None) -> Answer:
+    """Build a status that this node reports without the ledger. day: the trade date."""
+    name, code = f"{to.raw[:40]}-{status.value}", code_of(text)
+    japanese = (translate("ja", **code) if code else None) or ""
+    return Answer(
+        id=name,
+        outcome="",
+        to=(to,),
+        status=status,
+        trade_date=day,
+        text=text,
+        text_ja=japanese,
+        summary=text,
+        summary_ja=japanese,
+    )
+
+
+def assign_problems(problems: Sequence[Problem], count: int) -> dict[int, tuple[Problem, ...]]:
+    """Assign the problems of a whole message to its `count` parts, by index."""
+    found: dict[int, tuple[Problem, ...]] = {}
+    for problem in problems:
+        number, own = attribute_to_part(problem)
+        found[number - 1] = (*found.get(number - 1, ()), own)
+    disagree = {at for at, told in found.items() if at and all(p.rule is Rule.STRUCTURE for p in told)}
+    if 1 < len(disagree) == count - 1:  # all differ from the first part
+        return {0: tuple(_blame_first_part(problem) for problem in found[1])}
+    return found
+
+
+def _blame_first_part(problem: Problem) -> Problem:
+    """Reword a mismatch as the first part's fault, for when all other parts agree."""
+    text = f"all others have {problem.value or 'nothing'}: all parts of a trade must have the same value"
+    return problem.model_copy(update={"value": "", "text": text})

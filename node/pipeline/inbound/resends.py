@@ -1,0 +1,237 @@
+"""Recognise a resend from the record of what was received, before any other step can interpret it.
+
+    submitted before     the recorded submission is repeated; matching finds a duplicate, and gives its status
+    ended while waiting  it is answered as cancelled or superseded
+    rejected, or new     it takes the usual route
+
+Resent parts are held apart from new ones, so that a whole set is repeated on the ledger only once.
+"""
+
+import sqlite3
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
+from adapters.mapping.multipart import own_reference
+from adapters.messages import CodedText
+from canonical.answer import AnswerStatus
+from canonical.contracts.facade import account_key, relationship
+from canonical.message import Cancellation, Kind, Message, Role
+from canonical.result import Source
+from node.core.store import part_table
+from node.core.store.part_table import PartGroup, PartPosition
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.departed_firms import check_counterparty
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.fingerprints import CONTENT, fingerprint
+from node.pipeline.clients.message_parser import (
+    MessageParser,
+    ParsedSubmission,
+    UnresolvedMessage,
+    get_reference,
+    text_at,
+)
+from node.pipeline.history.message_state import WHOLE, is_processed, link_parts
+from node.pipeline.history.pending_submissions import list_fund_lines
+from node.pipeline.history.received_messages import (
+    MessageIdentity,
+    ReceivedMessage,
+    find_accepted,
+    find_queued,
+)
+from node.pipeline.history.sides import find_message_records, find_pending_change, iter_fund_lines, load_side
+from node.pipeline.history.waiting_messages import has_waiting_part
+from node.pipeline.inbound.fast_path import UnchangedSubmission
+from node.pipeline.inbound.multipart import RESENT, digest_parts
+from node.pipeline.inbound.part_assembly import PartAssembler
+from node.pipeline.inbound.part_records import PartOutcome
+from node.pipeline.inbound.part_replies import build_status_answer, build_status_reply
+from node.pipeline.inbound.unknown_codes.inspection import TradeItem
+from node.pipeline.inbound.unknown_codes.supersession import find_ended
+from node.pipeline.outbound.after_consent import CONSENTS
+from node.pipeline.publishing.outbox import serialize_submission
+
+SentItem = TradeItem | UnchangedSubmission
+
+
+class ResendDetector:
+    """Answers resent messages. parser: gives the current parser. Writer thread only."""
+
+    def __init__(self, parser: Callable[[], MessageParser], parts: PartAssembler) -> None:
+        self._parser = parser
+        self._parts = parts
+
+    def answer(
+        self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: SentItem
+    ) -> list[PartOutcome] | None:
+        """Return the outcomes of message `number` of arrival `raw`; None if it is not a resend."""
+        sent = _identify(client, item)
+        if not sent.reference or not item.name or client.settings.drop_copy:
+            return None
+        if (found := self._find(connection, client, sent, item)) is not None:
+            if isinstance(item, UnresolvedMessage) and " " in found.echo.get(CONTENT, ""):
+                return list(self._take_part(connection, client, (raw, number), item, found))
+            return [PartOutcome(raw, number, _repeat(item.name, sent.source, _echo(client, item), found))]
+        if isinstance(item, UnresolvedMessage) and (rule := client.mapping(item.name).parts):
+            group = (client.name, item.name, text_at(item.decoded, rule.key))
+            is_waiting = has_waiting_part(connection, sent.sender, group)
+            held = part_table.list_held(connection, group) if rule.last or is_waiting else []
+            named = (one for one in held if one.reference == sent.reference)
+            parts = (self._parts.decoded.open(connection, client, item.name, one).decoded for one in named)
+            if sent.content in fingerprint(client.format, parts):
+                said, text = (
+                    self._parts.read_alone(client, item).said,
+                    CodedText("waiting_behind", reference=group[2]),
+                )
+                reply = build_status_reply(client, item, said, text, AnswerStatus.PENDING)
+                return (
+                    [] if rule.last else [PartOutcome(raw, number, reply)]
+                )  # only a last fragment is answered
+            if held and not is_waiting:
+                return None  # it continues a message whose first fragment is new
+        ended = self._answer_ended(connection, client, sent, item)
+        return [PartOutcome(raw, number, ended)] if ended else None
+
+    def _answer_ended(
+        self, connection: sqlite3.Connection, client: Client, sent: MessageIdentity, item: SentItem
+    ) -> DirectReply | None:
+        """Answer a message that was cancelled or superseded before it reached the ledger."""
+        if (old := find_ended(connection, client.name, sent)) is None:
+            return None
+        if old.is_overwritten and client.restates(item.name):
+            return None
+        text = CodedText("waiting_overwritten" if old.is_overwritten else "waiting_superseded", by=old.by)
+        if old.outline.is_cancellation and old.is_cancelled:
+            text = CodedText("waiting_cancelled", reference=old.outline.target)
+        role, kind = client.institution.role, old.outline.kinds[0]
+        to = Source(author=role, kind=kind, reference=sent.reference, raw=sent.source)
+        status = AnswerStatus.CANCELLED if old.is_cancelled else AnswerStatus.RECEIVED
+        answer = build_status_answer(to, status, text, old.outline.trade_date)
+        return DirectReply(item.name, _echo(client, item), answer)
+
+    def _find(
+        self, connection: sqlite3.Connection, client: Client, sent: MessageIdentity, item: SentItem
+    ) -> ReceivedMessage | None:
+        """Find the submission that a message repeats, if this node may still submit it."""
+        if client.restates(item.name):  # a user who uploads earlier figures means to restore them
+            return None
+        found = find_accepted(connection, sent)
+        if found is None and not _is_plain(item):
+            found = find_queued(connection, sent)
+        if found is None or not (parser := self._parser()).speaks_for(sent.sender):
+            return None
+        has_left = check_counterparty(
+            parser.directory.state, found.submission.messages, client.institution.role
+        )
+        return None if has_left else found
+
+    def _take_part(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        at: tuple[int, int],
+        item: UnresolvedMessage,
+        found: ReceivedMessage,
+    ) -> Iterator[PartOutcome]:
+        """Answer a resent part whose fund has its own status; else hold it until the others are resent."""
+        sent, contents = _identify(client, item), found.echo[CONTENT].split()
+        said, rule = self._parts.read_alone(client, item).said, client.mapping(item.name).parts
+        if rule is not None and not rule.last:
+            own = _find_fund_status(connection, client.institution.role, found, sent.reference)
+            status, text = own or (
+                AnswerStatus.RECEIVED,
+                f"received; {text_at(item.decoded, rule.key)} is complete",
+            )
+            if own or sent.reference != found.submission.messages[0].reference:
+                yield PartOutcome(*at, build_status_reply(client, item, said, text, status))
+            if own:
+                return
+        number = contents.index(sent.content) if sent.content in contents else 0
+        place = PartPosition(client.name, item.name, RESENT + contents[0], number, len(contents) - 1)
+        part_table.hold(connection, place, *at, "")
+        self._parts.decoded.add(connection, client, *at, item)
+        if part_table.is_complete(connection, place.group):
+            yield from self.repeat_held(connection, client, place.group)
+
+    def repeat_held(
+        self, connection: sqlite3.Connection, client: Client, group: PartGroup
+    ) -> Iterator[PartOutcome]:
+        """Repeat the submission of a group of resent parts."""
+        held, name = part_table.list_held(connection, group), group[1]
+        parts = [self._parts.decoded.open(connection, client, name, one) for one in held]
+        part_table.drop(connection, group, [one.number for one in held])
+        pairs, source = list(zip(held, parts, strict=True)), digest_parts(held)
+        found = self._find(connection, client, _identify(client, parts[0]), parts[0])
+        if found is None:  # matching has rejected the original meanwhile
+            for one, part in pairs:
+                yield from self._parts.take(connection, client, one.raw, one.item, part)
+            return
+        new = [(part.source, client.name, one.raw) for one, part in pairs]
+        link_parts(connection, name, [one for one in new if not is_processed(connection, *one[:2])], source)
+        echo = client.echo(name, *(part.decoded for part in parts))
+        yield PartOutcome(held[-1].raw, held[-1].item, _repeat(name, source, echo, found))
+
+
+def _identify(client: Client, item: SentItem) -> MessageIdentity:
+    sender = client.institution.lei
+    if isinstance(item, UnresolvedMessage):
+        reference = own_reference(client.mapping(item.name), item.decoded)
+        return MessageIdentity(reference, sender, item.source, fingerprint(client.format, [item.decoded]))
+    source = item.answer.to[0].raw if isinstance(item, DirectReply) else item.source
+    reference = item.reference if isinstance(item, UnchangedSubmission) else get_reference(item)
+    if isinstance(item, DirectReply) and not item.answer.problems:  # a fill, or a copy for information
+        reference = ""
+    return MessageIdentity(reference, sender, source, item.echo.get(CONTENT, source))
+
+
+def _is_plain(item: SentItem) -> bool:
+    """Return whether a message is whole and names no other. Indexing the outbox for these would be slow."""
+    if isinstance(item, ParsedSubmission):
+        first = item.submission.messages[0]
+        return not first.replaces and not isinstance(first, Cancellation)
+    return isinstance(item, UnchangedSubmission)
+
+
+def _echo(client: Client, item: SentItem) -> dict[str, str]:
+    return client.echo(item.name, item.decoded) if isinstance(item, UnresolvedMessage) else item.echo
+
+
+def _repeat(name: str, source: str, echo: dict[str, str], found: ReceivedMessage) -> ParsedSubmission:
+    """Build a recorded submission again, with the echo of its resend and the node's own earlier notes."""
+    noted = {key: text for key, text in found.echo.items() if key != WHOLE and (key[0] == "@" or "/" in key)}
+    again = replace(found.submission, source=source)
+    return ParsedSubmission(name, source, echo | noted, again, *serialize_submission(again), is_resend=True)
+
+
+def _find_fund_status(
+    connection: sqlite3.Connection, role: Role, found: ReceivedMessage, reference: str
+) -> tuple[AnswerStatus, CodedText] | None:
+    """Return the status of a part whose fund is cancelled, replaced, or about to be cancelled."""
+    first = found.submission.messages[0]
+    funds = (one for message in found.submission.messages for one in list_fund_lines(message))
+    account = next((one.account for one in funds if one.reference == reference), None)
+    between = relationship(first.broker.lei or "", first.investor.lei or "")
+    if account is None or not (records := find_message_records(connection, between, role, first.reference)):
+        return None
+    cancelled = AnswerStatus.CANCELLED, CodedText("advice_cancelled")
+    if (side := load_side(connection, records[0].half)) is None:
+        return cancelled
+    stating = {
+        one.source.reference
+        for one in side.statements
+        if any(line.account == account_key(account) for line in iter_fund_lines(connection, side, one.source))
+    }
+    if first.reference in stating:
+        change = find_pending_change(connection, *filter(None, (side, load_side(connection, side.other))))
+        asked: tuple[Message, ...] = change.messages if change and change.by is role else ()
+        if asked and all(isinstance(one, Cancellation) and one.account in (None, account) for one in asked):
+            return AnswerStatus.CANCEL_REQUESTED, CodedText("resend_cancel_requested", by=asked[0].reference)
+        return None
+    if not any(one.live and not one.asks for one in records):
+        return None  # the whole message has one status
+    for name in stating:
+        kinds = {one.source.kind for one in find_message_records(connection, between, role, name)}
+        if Kind.CANCELLATION in kinds:  # with figures, that is the replacement of one fund
+            return AnswerStatus.RECEIVED, CodedText("advice_replaced", reference=name)
+        if not kinds.isdisjoint(CONSENTS):
+            return None
+    return cancelled

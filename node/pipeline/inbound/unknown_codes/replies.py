@@ -1,0 +1,59 @@
+"""Build the answers to messages that wait, or have waited."""
+
+from dataclasses import replace
+
+from adapters.bounded_problem import build_problem
+from adapters.mapping.mapping import MappingResult
+from adapters.messages import CodedText, code_of, translate
+from canonical.answer import Answer, AnswerStatus
+from canonical.answer_text import problem_text
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Rule
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.inbound.unknown_codes.inspection import (
+    is_unknown_code,
+)
+
+
+def _summarize(one: WaitingMessage) -> MappingResult:
+    outline = one.outline
+    return MappingResult((), (), outline.reference, outline.trade_date, outline.kinds)
+
+
+def reject_waiting(
+    client: Client, one: WaitingMessage, text: CodedText, rule: Rule = Rule.UNAVAILABLE
+) -> DirectReply:
+    """Reject a message as a whole."""
+    problem = build_problem(field="message", rule=rule, text=text)
+    return build_rejection(client, one.mapping, _summarize(one), one.source, one.echo, (problem,))
+
+
+def answer_waiting(client: Client, one: WaitingMessage, status: AnswerStatus, text: CodedText) -> Answer:
+    """Build a status for a message."""
+    japanese, reason = translate("ja", **code_of(text)) or "", ""
+    if one.codes and status is AnswerStatus.PENDING:
+        reason = Rule.UNKNOWN_ACCOUNT if one.codes[0].kind == "fund" else Rule.UNKNOWN_INSTRUMENT
+    return Answer(
+        id=f"{one.source[:32]}-{status.value}",
+        outcome="",
+        to=(build_answer_source(client, _summarize(one), one.source),),
+        status=status,
+        trade_date=one.outline.trade_date,
+        reason=reason,
+        text=text,
+        text_ja=japanese,
+        summary=text,
+        summary_ja=japanese,
+    )
+
+
+def mention_wait(reply: DirectReply) -> DirectReply:
+    """Add to the rejection of a message with an unknown code that it has waited until its deadline."""
+    if not any(map(is_unknown_code, reply.answer.problems)):
+        return reply
+    late = build_problem(field="message", rule=Rule.UNAVAILABLE, text=CodedText("waiting_expired"))
+    problems = (*reply.answer.problems[: PROBLEMS_PER_MESSAGE_MAX - 1], late)
+    return replace(
+        reply, answer=reply.answer.model_copy(update={"problems": problems, "text": problem_text(problems)})
+    )
