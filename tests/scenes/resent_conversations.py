@@ -113,8 +113,8 @@ class Conversation(NamedTuple):
 
     def encode(self, step: Step, serial: int) -> bytes:
         """Write a message. serial: varies the envelope only."""
-        name, target, block = (one and f"{self.price}{one}" for one in (step.name, step.target, step.block))
-        step = step._replace(name=name, target=target, block=f"{block}K")
+        name, target = (one and f"{self.price}{one}" for one in (step.name, step.target))
+        step = step._replace(name=name, target=target, block=f"{self.price}{step.block}K")
         write = {"csv": self._csv, "iso": self._iso, "mt": self._mt}.get(self.script.form, self._fix)
         return write(step, serial)
 

@@ -242,6 +242,10 @@ class MessageProcessor:
         arrived = [PartOutcome(raw.id, number, item) for number, item in parts.items()]
         held = {n: item for n, item in parts.items() if isolate and find_held(connection, raw.id, n)}
         with self._isolated(connection, raw, held) if isolate else nullcontext():
+            if joined := list(
+                self._resends.join_changed(connection, self._clients[raw.client], parts.values())
+            ):
+                self._keep_taken(connection, raw, joined)
             if told := list(self._gathering.review(connection, self._clients[raw.client], arrived)):
                 self._keep_taken(connection, raw, told)
 

@@ -8,7 +8,7 @@ Resent parts are held apart from new ones, so that a whole set is repeated on th
 """
 
 import sqlite3
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from adapters.mapping.multipart import own_reference
@@ -31,7 +31,7 @@ from node.pipeline.clients.message_parser import (
     text_at,
 )
 from node.pipeline.history.message_state import WHOLE, is_processed, link_parts
-from node.pipeline.history.pending_submissions import list_fund_lines
+from node.pipeline.history.pending_submissions import has_pending_cancellation, list_fund_lines
 from node.pipeline.history.received_messages import (
     MessageIdentity,
     ReceivedMessage,
@@ -41,10 +41,11 @@ from node.pipeline.history.received_messages import (
 from node.pipeline.history.sides import find_message_records, find_pending_change, iter_fund_lines, load_side
 from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.inbound.fast_path import UnchangedSubmission
-from node.pipeline.inbound.multipart import RESENT, digest_parts
+from node.pipeline.inbound.multipart import RESENT, digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import build_status_answer, build_status_reply
+from node.pipeline.inbound.steps.correction import is_reference_known
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.supersession import find_ended
 from node.pipeline.outbound.after_consent import CONSENTS
@@ -67,12 +68,8 @@ class ResendDetector:
         sent = _identify(client, item)
         if not sent.reference or not item.name or client.settings.drop_copy:
             return None
-        if (found := self._find(connection, client, sent, item)) is not None:
-            if isinstance(item, UnresolvedMessage) and " " in found.echo.get(CONTENT, ""):
-                return list(self._take_part(connection, client, (raw, number), item, found))
-            return [PartOutcome(raw, number, _repeat(item.name, sent.source, _echo(client, item), found))]
         if isinstance(item, UnresolvedMessage) and (rule := client.mapping(item.name).parts):
-            group = (client.name, item.name, text_at(item.decoded, rule.key))
+            group = _get_group(client, item)
             is_waiting = has_waiting_part(connection, sent.sender, group)
             held = part_table.list_held(connection, group) if rule.last or is_waiting else []
             named = (one for one in held if one.reference == sent.reference)
@@ -88,6 +85,10 @@ class ResendDetector:
                 )  # only a last fragment is answered
             if held and not is_waiting:
                 return None  # it continues a message whose first fragment is new
+        if (found := self._find(connection, client, sent, item)) is not None:
+            if isinstance(item, UnresolvedMessage) and " " in found.echo.get(CONTENT, ""):
+                return list(self._take_part(connection, client, (raw, number), item, found))
+            return [PartOutcome(raw, number, _repeat(item.name, sent.source, _echo(client, item), found))]
         ended = self._answer_ended(connection, client, sent, item)
         return [PartOutcome(raw, number, ended)] if ended else None
 
@@ -147,10 +148,38 @@ class ResendDetector:
                 return
         number = contents.index(sent.content) if sent.content in contents else 0
         place = PartPosition(client.name, item.name, RESENT + contents[0], number, len(contents) - 1)
-        part_table.hold(connection, place, *at, "")
+        part_table.hold(connection, place, *at, RESENT + _get_group(client, item)[2])
         self._parts.decoded.add(connection, client, *at, item)
         if part_table.is_complete(connection, place.group):
             yield from self.repeat_held(connection, client, place.group)
+
+    def join_changed(
+        self, connection: sqlite3.Connection, client: Client, arrived: Iterable[UnresolvedMessage]
+    ) -> Iterator[PartOutcome]:
+        """Assemble a set that was sent again under its old reference with some parts changed.
+
+        Matching rejects it. By themselves, the changed parts would wait for ever or become a second trade.
+        """
+        lei = client.institution.lei
+        for group in dict.fromkeys(_get_group(client, one) for one in arrived):
+            resent = part_table.find_groups(connection, client.name, RESENT + group[2]) if group[2] else []
+            if (
+                not resent
+                or has_waiting_part(connection, lei, group)
+                or has_pending_cancellation(connection, lei)
+            ):
+                continue
+            new, old = part_table.list_held(connection, group), part_table.list_held(connection, resent[0])
+            old = [one for one in old if one.number not in {part.number for part in new}]
+            if not new or not old or list_missing_parts([*new, *old]) != ():
+                continue
+            if singles := list(self._parts.release_singles(connection, client, group)):
+                yield from singles
+            elif not old[0].number or is_reference_known(connection, new[0].reference, lei, accepted=True):
+                parts = [self._parts.decoded.open(connection, client, group[1], one) for one in old]
+                part_table.drop(connection, resent[0], [one.number for one in old])
+                for one, part in zip(old, parts, strict=True):
+                    yield from self._parts.take(connection, client, one.raw, one.item, part)
 
     def repeat_held(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
@@ -169,6 +198,11 @@ class ResendDetector:
         link_parts(connection, name, [one for one in new if not is_processed(connection, *one[:2])], source)
         echo = client.echo(name, *(part.decoded for part in parts))
         yield PartOutcome(held[-1].raw, held[-1].item, _repeat(name, source, echo, found))
+
+
+def _get_group(client: Client, item: UnresolvedMessage) -> PartGroup:
+    rule = client.mapping(item.name).parts
+    return client.name, item.name, text_at(item.decoded, rule.key) if rule else ""
 
 
 def _identify(client: Client, item: SentItem) -> MessageIdentity:

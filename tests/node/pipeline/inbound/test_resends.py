@@ -116,8 +116,6 @@ async def play(scene: Scene, talk: Conversation, *steps: Step, serial: int = 0) 
         before = len(scene.sp2.link.to(name))
         await send(scene, talk, step, serial)
         await scene.settled()
-        await until(lambda: not scene.sp2.rows("SELECT 1 FROM part WHERE reference = ''"))  # resent parts
-        await scene.settled()
     return "".join(one.raw.decode(errors="replace") for one in scene.sp2.link.to(name)[before:])
 
 
@@ -190,3 +188,13 @@ async def test_a_correction_in_parts_may_name_a_waiting_correction(scene: Scene,
             [("F2", 300), ("F9", 300)],
             [],
         )
+
+
+async def test_new_funds_under_a_resent_block_message_are_no_second_trade(scene: Scene):
+    talk, others = start("iso"), (Step("b1", 150, 1), Step("b2", 50, 2))
+    async with running(scene):
+        await play(scene, talk, HEAD, FIRST, SECOND)
+        await scene.sp2.arrives("iso", b"".join(talk.encode(one, 0) for one in (HEAD, *others)))
+        await scene.settled()
+        assert allocated(scene, talk) == [("F1", 100), ("F2", 100)]
+        assert [name for name, _ in rejected(scene, talk)] == ["100a0"]
