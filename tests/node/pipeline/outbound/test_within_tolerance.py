@@ -110,7 +110,7 @@ async def test_third_parties_are_told_what_holds_for_each_part(tmp_path: Path, h
     assert sorted(map(int, re.findall("\x01118=(\\d+)", fix))) == sorted(NETS[holds])  # the copies
     assert sorted(re.findall("35=AU\x01664=([^\x01]+)", fix)) == ["C1/1", "C1/2", "C1/3"]
     assert all(f"{net:,}を採用" in sent_to(node, "rows") for net in NETS[holds])
-    cited = re.findall(r"TRRF//(C1/\d).*?net:broker\d+,investor\d+,withintolerance:(\d+)holds", mt)
+    cited = re.findall(r"TRRF//(C1/\d).*?net:broker\d+,investor\d+,withintolerance:(\d+)applies", mt)
     assert sorted(cited) == [(f"C1/{number}", str(net)) for number, net in enumerate(NETS[holds], start=1)]
     assert len(re.findall(r"F[12] .*MTOL", sent_to(node, "records"))) == 3
 
