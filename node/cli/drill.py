@@ -71,7 +71,7 @@ def drill(
         raise SetupError("--from is for the drill upgrade: write `yakujo drill upgrade --from FOLDER`")
     if program is not None and processes > 1:
         raise SetupError("--processes cannot be used with --from: the earlier release may lack it")
-    reports: list[DrillReport] = []
+    reports: list[stage.DrillReport] = []
     for one in [name] if name is not None else stage.DRILLS:
         folder = keep / one if keep is not None and name is None else keep
         options = stage.DrillOptions(one, seed, folder, seconds, count, program, processes=processes)

@@ -58,7 +58,7 @@ def _with_unknown_counterparty(fields: dict[str, Any]) -> None:
 
 
 # These apply to both a broker's report (AS) and an investor's instruction (J).
-FIX_FAULTS: Final = (
+FIX_FAULTS: Final[tuple[BadInput[FixChange], ...]] = (
     BadInput(
         "wrong check digit of the ISIN", ("48: ISIN has a wrong check digit",), _set("48", "JP3633400002")
     ),
@@ -100,7 +100,7 @@ def _cell(name: str, value: str) -> RowsChange:
     return lambda rows: rows[-1].update({name: value})
 
 
-CSV_FAULTS: Final = (
+CSV_FAULTS: Final[tuple[BadInput[RowsChange], ...]] = (
     BadInput("unknown security", ("銘柄コード unknown_instrument",), _column("銘柄コード", "1111")),
     BadInput("malformed security code", ("銘柄コード malformed",), _column("銘柄コード", "72O3")),
     BadInput("price with an exponent", ("平均単価 malformed",), _column("平均単価", "2.8E3")),
@@ -138,7 +138,7 @@ def _last(pattern: bytes, new: bytes) -> BytesChange:
 
 _ACCOUNT = rb"(<PrtryId>\s*<Id>)[^<]*(</Id>\s*<Issr>[^<]*</Issr>\s*</PrtryId>\s*</Id>\s*<SfkpgAcct>)[^<]*<"
 
-ISO_FAULTS: Final = (
+ISO_FAULTS: Final[tuple[BadInput[BytesChange], ...]] = (
     BadInput(
         "wrong check digit of the ISIN",
         ("FinInstrmId/ISIN", "check digit"),
