@@ -120,12 +120,12 @@ READERS: dict[tuple[EntryKind, ...], tuple[str, tuple[str, str, str]]] = {
     (EntryKind.ATTESTATION, EntryKind.STANDING): ("Attestations of results", PARTIES),
     (EntryKind.ORIGIN, EntryKind.HOST_RECORD): (
         "Sending clients, data for a standby",
-        ("the sender's alone", NO, NO),
+        ("the sender's only", NO, NO),
     ),
     (EntryKind.WORD,): ("Notes on a trade", PARTIES),
     (EntryKind.DEED, EntryKind.CUSTODIAN, EntryKind.DISPATCH, EntryKind.OWN_KEY): (
         "Staff actions, custodian messages",
-        ("one side's alone", NO, NO),
+        ("one side's only", NO, NO),
     ),
     (EntryKind.DOCUMENT,): ("Rules and corrections of two sides", (YES, NO, "with any grant")),
     (EntryKind.KEY, EntryKind.GRANT): ("Secrets of a day", PARTIES),
@@ -157,9 +157,7 @@ def readers() -> str:
         for column, cell in enumerate(cells):
             kind = {YES: "yes", NO: "no"}.get(cell, "box")
             drawing.box(360 + 200 * column, y, 180, 34, cell, kind=kind)
-    drawing.text(
-        30, 98 + 44 * len(rows), "Clients see only what concerns their own institution.", "soft", "start"
-    )
+    drawing.text(30, 98 + 44 * len(rows), "Clients see only what concerns their own firm.", "soft", "start")
     return drawing.svg()
 
 
@@ -219,7 +217,7 @@ def day() -> str:
         (f"{alarm:%H:%M}", "alarm", "The service providers", "look at open trades."),
         (f"{first:%H:%M}", "first deadline", "Both sides receive", "what is still open."),
         (f"{last:%H:%M}", "last deadline", "They receive it again."),
-        ("later", "", "Who has sent nothing is told", "at once of a new message."),
+        ("later", "", "A silent side is notified", "at once of a new message."),
     )
     drawing = Drawing(980, 170, "A trade date with its deadlines")
     drawing.line((40, 80), (940, 80))
