@@ -5,17 +5,17 @@ from typing import Final
 _PAGE: Final = "page"
 _PARTS: Final = 8
 _DONE: Final = {
-    "accept": "accepted the other side's figures",
+    "accept": "accepted the counterparty's figures",
     "affirm": "affirmed the broker's figures",
     "confirm": "confirmed the asset manager's figures",
     "consent": "consented to the change",
     "cancel": "consented to cancel",
-    "refuse": "refused the change",
-    "correct": "corrected the own figures",
-    "withdraw": "cancelled the own trade",
-    "dispute": "rejected the other side's trade",
-    "retract": "took back the own rejection or request",
-    "pair": "corrected the own trade to pair it",
+    "refuse": "rejected the change",
+    "correct": "corrected the firm's figures",
+    "withdraw": "cancelled the firm's trade",
+    "dispute": "rejected the counterparty's trade",
+    "retract": "withdrew the firm's rejection or request",
+    "pair": "corrected the firm's trade to pair it",
     "reinstruct": "amended the trade to the present SSIs",
 }
 """By the name of an act."""

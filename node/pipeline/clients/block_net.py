@@ -72,7 +72,7 @@ def apply_block_net(
         elif not follows and "consumption_tax" in given[0]:
             funds[0]["consumption_tax"] = given[0]["consumption_tax"]
     elif not follows:
-        text = f"the accounts come to {plain(nets)}: give each its own commission, taxes and net amount"
+        text = f"the accounts add up to {plain(nets)}: give each its own commission, taxes and net amount"
         return (Problem(field=BLOCK_NET, path="funds.0.net", rule=Rule.SUM, text=text),)
     return ()
 

@@ -59,7 +59,7 @@ _IN_EARNEST = (
     'a link of kind "copies" gives no answers: only clients of a network that `yakujo shadow init` '
     "has made can have it"
 )
-_PROVIDER = "this is your service provider: name the other side by its BIC, among the parties of the trade"
+_PROVIDER = "this is your service provider: name the counterparty by its BIC, among the parties of the trade"
 ID_CHARACTERS = 32  # a copy's id is this much of its content's digest
 
 

@@ -30,7 +30,7 @@ from node.pipeline.clients.security_lookup import (
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import fold_code
 
-_UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
+_UNKNOWN_PARTY = "not a firm of this network: check the code, or have the firm enrolled"
 _UNKNOWN_ACCOUNT = "not a fund account of this investor: check the code, or have the fund added"
 _BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
 _COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one raw message
@@ -246,7 +246,7 @@ class MasterDataIndex:
             one.code == value for one in other.codes
         ):
             path, value = f"{place}/account/scheme", said.scheme.value
-            text = f"{said.code} is a fund, but not in the list that this names: correct it or leave it out"
+            text = f"{said.code} is a fund, but not under this code scheme: correct or omit the scheme"
         problems.append(_problem(path, value, Rule.UNKNOWN_ACCOUNT, text))
         return said
 

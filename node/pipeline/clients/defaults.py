@@ -206,7 +206,7 @@ class DefaultsFiller:
                 terms["settlement_date"] = found
             elif after is not None:
                 yield _problem(
-                    place, path, "no calendar is known by which this code gives a date: send the date"
+                    place, path, "there is no calendar to derive a date from this code: send the date"
                 )
 
 
@@ -252,9 +252,9 @@ def _beyond_the_trade(place: str, fund: Tree, factor: Decimal) -> Iterator[Probl
 
 def _why_beyond(how: str, amount: Decimal) -> str:
     if how == BY_UNIT:
-        return "so much for each unit is at least its whole price: send the amount of the trade as an amount"
+        return "this charge per unit is at least the unit price: send the total charge as an absolute amount"
     written = "0.75" if how == _PERCENT_RATE else "0.0075"
-    return f"a rate of {plain(amount * 100)} % takes at least the whole trade: 0.75 % is written {written}"
+    return f"a rate of {plain(amount * 100)} % is at least the trade's value: 0.75 % is written {written}"
 
 
 def _is_whole(fund: Tree) -> bool:
@@ -286,11 +286,11 @@ class ConsistencyChecker:
             own, other = (self._named(part.get(note)) for note in (OWN_SIDE, OTHER_SIDE))
             if own is not None and own.role is Role.BROKER:
                 text = (
-                    f"{own.name} is a broker and stands on your side of the trade: correct this or the side"
+                    f"{own.name} is a broker but is named on your side of the trade: correct this or the side"
                 )
                 yield _problem(place + OWN_SIDE, "terms.side", text)
             if other is not None and other.lei == investor:
-                text = "you stand on the other side of the trade yourself: correct this or the side"
+                text = "your firm is named on the opposite side of the trade: correct this or the side"
                 yield _problem(place + OTHER_SIDE, "terms.side", text)
         terms = document.get("terms", {})
         by_sign, side = terms.get(SIDE), terms.get("side")
@@ -320,7 +320,7 @@ class ConsistencyChecker:
                     part["account"] = part[SECOND_ACCOUNT]
                 elif second is not None and first != second and not _is_own(part[SECOND_ACCOUNT]):
                     path = f"{name}.{number}.account.code"
-                    text = "this is another fund than its safekeeping account has: correct one of the two"
+                    text = "this fund differs from the safekeeping account's fund: correct one of the two"
                     yield _problem(f"{name}/{number}/{SECOND_ACCOUNT}", path, text)
 
 

@@ -59,11 +59,11 @@ _NO_DELEGATION = (
 _WHOLE_ALONE = Problem(
     field="account",
     rule=Rule.UNSUPPORTED,
-    text="this network's matching version cancels whole messages alone: it has to choose matching/3",
+    text="this network's matching version cancels only whole messages: one fund needs matching/3 or later",
     path="account",
 )
 _FOR_INFORMATION = "a copy for information: it is recorded, and changes nothing"
-_FILL = "one fill of an order: it is recorded, and the block trade is told once nothing is left on order"
+_FILL = "one fill of an order: it is recorded, and the block trade is reported once the order is complete"
 
 
 @dataclass(frozen=True, slots=True)
@@ -372,9 +372,9 @@ class MessageParser:
     def _unread(self, client: Client, decoded: NativeMessage, source: str) -> DirectReply:
         """Reject a message that is undecodable or of a type that the client has no mapping for."""
         reads = client.settings.reads
-        text = f"you have not agreed on messages of this type: send one of {', '.join(reads)}"
+        text = f"your connection does not accept this message type: send one of {', '.join(reads)}"
         if not reads:
-            text = "you get copies here, and can send nothing: ask the service provider if that is wrong"
+            text = "this connection only receives copies: ask the service provider if that is wrong"
         value = decoded.message[:64].encode("utf-8", "replace").decode()  # it may hold undecodable bytes
         unknown = Problem(field="message", value=value, rule=Rule.UNSUPPORTED, text=text)
         is_other = bool(value) and all(found.rule is Rule.UNSUPPORTED for found in decoded.problems)
@@ -425,7 +425,7 @@ def _unknown_parties(messages: Sequence[Message], own: Institution) -> Iterator[
         if party.lei != own.lei:
             field, text = (
                 own.role.value,
-                "this is not your own institution: you can send messages only for yourself",
+                "this is not your own firm: you can send messages only for yourself",
             )
             yield Problem(field=field, value=party.lei or "", rule=Rule.NOT_ALLOWED, text=text, path=field)
         if (message.broker.lei, message.investor.lei) != (messages[0].broker.lei, messages[0].investor.lei):

@@ -113,7 +113,7 @@ def store_people_document(connection: sqlite3.Connection, position: int, documen
     try:
         content = _CONTENT.validate_json(document.text.removeprefix(_HEAD))
     except ValidationError:
-        log.warning("this release cannot read a change of users", document=name)
+        log.warning("user_change_unreadable", document=name)
         return
     record = PeopleRecord(id=name, institution=document.broker, position=position, content=content)
     save_setting(connection, f"people/{name}", canonical_bytes(record).decode())

@@ -22,7 +22,7 @@ def check_commission_rate(fund: Tree, factor: Decimal) -> str:
     if not meant <= charges < meant * 100 / _TIMES_TOO_MUCH:
         return ""
     return (
-        f"a rate of {plain(rate * 100)} % comes to far more than the net amount leaves for it: "
+        f"a rate of {plain(rate * 100)} % is far more than the net amount allows: "
         f"{plain(rate)} % is written {plain(rate / 100)}"
     )
 

@@ -36,7 +36,7 @@ def record_rejection(connection: sqlite3.Connection, client: str, answer: Answer
     )
     if cursor.rowcount:
         log.info(
-            "a message is refused",
+            "message_rejected",
             client=client,
             reference=about.reference,
             fields=[problem.field for problem in answer.problems],

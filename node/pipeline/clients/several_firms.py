@@ -21,7 +21,7 @@ def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Ite
     first, *others = dict.fromkeys(codes)
     for code in others:
         if not _may_be_one(first, code, directory):
-            text = f"{first} and {code} are two firms, and a trade has one here: send each its own message"
+            text = f"{first} and {code} are different firms: send a separate message for each"
             yield Problem(field=FIRMS, value=code, rule=Rule.STRUCTURE, text=text)
             return
 

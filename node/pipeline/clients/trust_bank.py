@@ -29,10 +29,10 @@ from node.pipeline.history.by_reference import find_submissions
 
 _MARK = re.compile(r"~[0-9a-f]{6}$")
 _REFERENCE_CHARACTERS_MAX = 64
-_ITS_OWN = "only the client's file of a trust bank can say this: affirm with kind affirmation"
-_AFFIRMS = "a trust bank affirms the broker's figures, or not, and can say nothing else here"
-_OF_OTHERS = "no message of this name is about your funds alone: answer by the name that your copy has"
-_UNKNOWN = "this network's matching version knows no affirmation by a trust bank: it has to choose matching/3"
+_ITS_OWN = "only a trust bank's connection can send this: affirm with kind affirmation"
+_AFFIRMS = "a trust bank can only affirm or reject the broker's figures"
+_OF_OTHERS = "no message with this reference covers only your funds: use the reference in your copy"
+_UNKNOWN = "this network's matching version does not support affirmation by a trust bank: it needs matching/3"
 
 
 def apply_sender_role(

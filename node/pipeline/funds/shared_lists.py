@@ -92,10 +92,10 @@ def apply_fund_list(
     try:
         found = FundList.model_validate_json(document.text)
     except ValidationError as error:
-        raise BadCiphertextError("this release cannot read a list of funds") from error
+        raise BadCiphertextError("fund_list_unreadable") from error
     named = {found.grant.institution, *(one.fund.investor for one in found.records)}
     if named != {investor} or not is_signed(state, found.grant, found.signed):
-        raise BadCiphertextError(f"{sp} sent funds without a grant of their investor")
+        raise BadCiphertextError(f"{sp} sent funds without their asset manager's grant")
     known = read_grant(connection, investor)
     if known is None or known.at < found.grant.at:
         kept = FundList(grant=found.grant, signed=found.signed, upto=position)

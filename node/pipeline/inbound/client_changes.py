@@ -116,7 +116,7 @@ def separate_client_data(connection: sqlite3.Connection, clients: Mapping[str, C
         if before == own:
             continue
         if before is not None:
-            log.warning("client speaks for another institution: it begins anew", client=name)
+            log.warning("client_firm_changed", client=name)
             _rename(connection, name, f"{name} of {before}")
             _rename(connection, f"{name} of {own}", name)
         save_setting(connection, f"{_WHOSE}{name}", own)

@@ -189,9 +189,7 @@ class MessageIntake:
         alarms = self._store.read(lambda store: active_alarms(store, f"{ALARM_PREFIX}{_HELD}"))
         self._alarmed |= {one.key.removeprefix(f"{ALARM_PREFIX}{_HELD}") for one in alarms}
         for client, count in await self._store.write(partial(count_unserved, clients=list(self._clients))):
-            log.warning(
-                "stored messages wait for a client that is not served now", client=client, count=count
-            )
+            log.warning("messages_wait_for_unserved_client", client=client, count=count)
         while True:
             self._arrived.clear()
             async with self._reading:
@@ -314,7 +312,7 @@ class MessageIntake:
         self._alarmed.add(raw.client)
         asyncio.get_running_loop().call_later(HOLD_SECONDS, release)
         subject = f"processing raw:{raw.id} of client {raw.client}"
-        consequence = "That client's messages wait in order; all other clients go on"
+        consequence = "That client's messages wait in order; other clients are not affected"
         key = f"{_HELD}{raw.client}"
         await self._store.write(lambda store: raise_error_alarm(store, subject, consequence, error, key))
 

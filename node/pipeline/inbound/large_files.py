@@ -54,7 +54,7 @@ class LargeFileLoader:
 
     async def take(self, client: Client, large: LargeFile, survey: FileSurvey) -> None:
         """Store all sections of a file. Raises OSError where the file changes meanwhile."""
-        log.info("a large file is read", client=client.name, file=large.name, rows=survey.rows)
+        log.info("large_file_started", client=client.name, file=large.name, rows=survey.rows)
         try:
             for section in survey.sections:
                 await self._take(client, large, section, survey.rows)
@@ -64,7 +64,7 @@ class LargeFileLoader:
             await self.clear_progress(client.name)
             raise
         await self.clear_progress(client.name)
-        log.info("a large file has been read", client=client.name, file=large.name, rows=survey.rows)
+        log.info("large_file_finished", client=client.name, file=large.name, rows=survey.rows)
 
     async def _take(self, client: Client, large: LargeFile, section: FileSection, rows: int) -> None:
         last = section.rows_before + section.rows

@@ -124,7 +124,7 @@ def describe_missing_parts(connection: sqlite3.Connection, group: PartGroup, rul
     is_one = len(spans) == 1 and spans[0][0] == spans[0][1]
     if numbers == (0,) and rule.head_lacks:
         own = "the block's own message"
-        return own if awaits_head(connection, group) else f"{own}, or goes without it"
+        return own if awaits_head(connection, group) else f"{own}, which is optional"
     named = ["the block's own message"] if 0 in numbers and rule.head_lacks else []
     total = max(part.total for part in held) + first
     named += [f"{'part' if is_one else 'parts'} {told} of {total}"] if spans else []

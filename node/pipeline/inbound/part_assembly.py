@@ -216,7 +216,7 @@ class PartAssembler:
                     )
                 elif not number and self._is_late(connection, client, group[2], said):
                     part_table.drop(connection, group, [number])
-                    text = f"received; {group[2]} is complete, and goes by that name"
+                    text = f"received; {group[2]} is complete, and is the trade's reference"
                     yield replace(one, item=build_status_reply(client, item, said, text))
                 else:
                     waiting.append((one, item, said, group))
@@ -273,7 +273,7 @@ class PartAssembler:
             parts = [self.decoded.open(connection, client, group[1], part) for part in named]
             part_table.drop(connection, group, [part.number for part in named])
             left = describe_missing_parts(connection, group, rule) if len(named) < len(held) else ""
-            text = f"{asked.cancels} is taken back" + (f"; {group[2]} waits for {left}" if left else "")
+            text = f"{asked.cancels} is cancelled" + (f"; {group[2]} waits for {left}" if left else "")
             answer = build_status_answer(asked.source, AnswerStatus.CANCELLED, text)
             yield PartOutcome(raw, number, DirectReply(asked.mapping, asked.echo, answer))
             for place, part in zip(named, parts, strict=True):
@@ -282,7 +282,7 @@ class PartAssembler:
                 self._record(
                     connection, client, DroppedPart(place.raw, part, by, asked.cancels, is_cancelled=True)
                 )
-                text = f"taken back by {by}"
+                text = f"cancelled by {by}"
                 told = build_status_reply(client, part, said, text, AnswerStatus.CANCELLED)
                 yield PartOutcome(place.raw, place.item, told)
 

@@ -29,7 +29,7 @@ def reject_repeated_fund(
     client: Client, item: UnresolvedMessage, said: MappingResult, account: str, earlier: str
 ) -> DirectReply:
     """Reject a lone part whose fund is already in the submitted trade."""
-    text = f"this fund stands in {earlier} already: to correct that, cancel it first, and send this again"
+    text = f"this fund is already in {earlier}: to correct that, cancel it first, and send this again"
     place = "allocations" if client.institution.role is Role.INVESTOR else "funds"
     path = f"{place}.0.account.code"
     problem = Problem(field=path, value=account, rule=Rule.NOT_ALLOWED, text=text, path=path)

@@ -74,7 +74,7 @@ ReadItem: TypeAlias = Item | UnchangedSubmission | FailedMessage
 _NO_ROOM = Problem(
     field="message",
     rule=Rule.UNAVAILABLE,
-    text="the service provider has no room now: send it again later, or through another service provider",
+    text="the provider has no capacity now: send the message again later, or through another provider",
 )
 
 
@@ -261,7 +261,7 @@ class MessageProcessor:
             raise_if_fatal(error)
             if not items:
                 subject = f"acknowledging raw:{raw.id} of client {raw.client}"
-                raise_error_alarm(connection, subject, "Its trade goes on, without this receipt", error)
+                raise_error_alarm(connection, subject, "Its trade is processed without this receipt", error)
             drop_arrival(connection, raw.id, items)
             for number, item in items.items():
                 failed = build_failure(self._clients[raw.client], item, _source(item), error)

@@ -126,7 +126,7 @@ def rewrite_fund_correction(
         return submission.model_copy(
             update={"messages": _cancelling_one_fund(submission.messages, whole, account)}
         )
-    text = f"this is one fund of the block {whole}: take back {whole} with all its funds, and send it again"
+    text = f"this is one fund of the block {whole}: cancel {whole} with all its funds, and send it again"
     field = "cancels" if isinstance(first, Cancellation) else "replaces"
     return Problem(field=field, value=shortened(name), rule=Rule.UNKNOWN_REFERENCE, text=text, path=field)
 
@@ -166,7 +166,7 @@ def cancel_recorded(
     if MessageState.RECORDED not in _fates(connection, client, asked.cancels, parser):
         return None
     withdraw_consent(connection, client.name, asked.cancels)
-    text = f"{asked.cancels} is taken back: it was recorded, and nothing followed from it"
+    text = f"{asked.cancels} is cancelled: it was only recorded, and had no effect"
     name = f"{asked.source.raw[:40]}-{AnswerStatus.CANCELLED.value}"
     answer = Answer(id=name, outcome="", to=(asked.source,), status=AnswerStatus.CANCELLED, text=text)
     return DirectReply(asked.mapping, asked.echo, answer)

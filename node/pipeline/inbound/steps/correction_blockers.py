@@ -44,14 +44,14 @@ def _asks(connection: sqlite3.Connection, record: MessageRecord, new: Message, s
             return ""
         before = next(find_ledger_submissions(connection, name, sender, new), ())
         earlier = next((one.replaces for one in before if one.replaces), "what it replaces")
-        return f"{name} waits for the other side's consent: cancel {name} first, then replace {earlier}"
+        return f"{name} waits for the counterparty's consent: cancel {name} first, then replace {earlier}"
     half = load_side(connection, record.half)
     other = load_side(connection, half.other) if half is not None else None
     change = find_pending_change(connection, *(one for one in (half, other) if one is not None))
     if change is None or change.by is not record.source.author:
         return ""
     waiting = change.messages[0].reference
-    return f"your {waiting} waits for the other side's consent: send this again once it is answered"
+    return f"your {waiting} waits for the counterparty's consent: send this again once it is answered"
 
 
 def _consents(connection: sqlite3.Connection, record: MessageRecord) -> str:

@@ -47,7 +47,7 @@ def apply_ssis(connection: sqlite3.Connection, submission: Submission, role: Rol
     try:
         messages = tuple(_with_details(one, role, choose) for one in submission.messages)
     except TwoFitError as error:
-        text = f"two standing details fit this fund equally well: correct one of them, or state {error}"
+        text = f"two SSIs fit this fund equally well: correct one of them, or state {error}"
         return Problem(field="settlement", rule=Rule.DUPLICATE, text=text[:512], path="settlement")
     if messages == submission.messages:
         return submission

@@ -72,7 +72,7 @@ class WaitingJournal:
         day = self._today()
         for content in split_update(cbor2.dumps(fields)):
             if (box := self._boxes.closed(lei, day, content)) is None:
-                log.warning("a waiting message is only in the store: no day key", institution=lei)
+                log.warning("waiting_message_lacks_day_key", institution=lei)
                 return
             queue_record(connection, lei, OriginEntry(SUITE, day, (box,)))
 

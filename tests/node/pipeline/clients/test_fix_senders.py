@@ -72,10 +72,10 @@ def messages(found: Item) -> list[dict[str, Any]]:
     [
         (
             "12=75|13=2|",
-            "78[1]/12: a rate of 7500 % takes at least the whole trade: 0.75 % is written 0.0075",
+            "78[1]/12: a rate of 7500 % is at least the trade's value: 0.75 % is written 0.0075",
         ),
         ("12=1|13=2|", "78[1]/12: a rate of 100 %"),
-        ("12=625|13=1|", "78[1]/12: so much for each unit is at least its whole price"),
+        ("12=625|13=1|", "78[1]/12: this charge per unit is at least the unit price"),
         ("12=10|13=3|136=1|137=2|139=7|891=2|", "78[1]/136[1]/137: a rate of 200 %"),
     ],
 )
@@ -153,8 +153,7 @@ def test_a_code_of_another_list_is_told_as_such():
     """Both codes are known: what is wrong is whose codes they are called."""
     told = refusal(item("J", SPLIT.replace("79=F1|", "79=F1|661=1|")))
     assert (
-        told
-        == "78[1]/661: F1 is a fund, but not in the list that this names: correct it or leave it out (was: 1)"
+        told == "78[1]/661: F1 is a fund, but not under this code scheme: correct or omit the scheme (was: 1)"
     )
     told = refusal(item("J", SPLIT.replace("448=BRKAJPJT|447=B", "448=19999|447=D")))
     assert told.startswith("453[1]/448: known as a code of TSE, not of FIX")
@@ -278,10 +277,10 @@ def test_a_client_without_a_session_is_answered_in_its_character_set():
 
 
 @pytest.mark.parametrize(
-    ("second", "told"), [("BRKAJPJT", ""), ("OTHRJPJT", "BRKAJPJT and OTHRJPJT are two firms")]
+    ("second", "told"), [("BRKAJPJT", ""), ("OTHRJPJT", "BRKAJPJT and OTHRJPJT are different firms")]
 )
 def test_accounts_of_one_block_have_one_broker(second: str, told: str):
     """FIX 4.2 names it in each account."""
     split = f"78=2|79=F1|80=400|76=BRKAJPJT|79=F2|80=600|76={second}|"
     found = item("J", f"70=A1|71=0|{TERMS}{split}", mappings="fix42", reads={"J": "J"}, copies={})
-    assert refusal(found).partition(",")[0].partition(": ")[2] == told
+    assert refusal(found).partition(": ")[2].partition(":")[0] == told

@@ -209,7 +209,7 @@ async def test_one_fund_is_cancelled_and_sent_again(tmp_path: Path):
         await scene.settled()
         refused = heard(scene.sp1, "broker-iso")[-1]
         assert "<ExctgPtyTxId>B1-3<" in refused
-        assert "SfkpgAcct: this fund stands in B1-2 already: to correct that, cancel it first" in refused
+        assert "SfkpgAcct: this fund is already in B1-2: to correct that, cancel it first" in refused
         await scene.sp1.arrives("broker-iso", cancelled("X1", "B1-2"))
         await scene.settled()
         assert "<CxlCmpltd" in heard(scene.sp1, "broker-iso")[-1]

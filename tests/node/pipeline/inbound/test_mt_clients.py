@@ -284,7 +284,9 @@ async def test_a_message_of_another_type_hears_what_may_be_sent(scene: Scene):
         await scene.sp2.arrives("mt", other)
         await scene.settled()
         [said] = told(scene.sp2, "mt")
-        assert "you have not agreed on messages of this type: send one of MT514" in " ".join(said.split())
+        assert "your connection does not accept this message type: send one of MT514" in " ".join(
+            said.split()
+        )
         assert "MT541" not in said
 
 
@@ -296,4 +298,4 @@ async def test_the_provider_is_no_party_of_a_trade(scene: Scene):
         await scene.sp1.arrives("mt-broker", message)
         await scene.settled()
         text = about("C-1", told(scene.sp1, "mt-broker"))[-1]
-        assert "this is your service provider: name the other side by its BIC" in text
+        assert "this is your service provider: name the counterparty by its BIC" in text

@@ -242,7 +242,11 @@ async def test_a_message_about_the_block_that_comes_late(scene: Scene):
         await until(lambda: kinds(scene) == ["receipt"])
         await scene.sp2.arrives("iso", head())
         await scene.settled()
-        assert heard(scene)[-1] == ("K1-0", "AckdAccptd", "received; K1 is complete, and goes by that name")
+        assert heard(scene)[-1] == (
+            "K1-0",
+            "AckdAccptd",
+            "received; K1 is complete, and is the trade's reference",
+        )
         assert kinds(scene) == ["receipt"]
 
 

@@ -182,7 +182,7 @@ async def test_it_speaks_and_hears_of_the_funds_that_it_holds(tmp_path: Path):
         assert statuses(scene.sp1)[-1] == "PEND", "it waits for the trust bank of F2"
     answers = [json.loads(one) for one in told if '"reference":"T-' in one]
     assert [answer["status"] for answer in answers] == [*["refused"] * len(wrong), "received", "matched"]
-    assert all("about your funds alone" in answer["text"] for answer in answers[: len(wrong)])
+    assert all("covers only your funds" in answer["text"] for answer in answers[: len(wrong)])
     assert [fund["account"]["code"] for fund in answers[-1]["funds"]] == ["F1"]
     assert not re.search(r"\bF2\b", "".join(told))  # a UTI may have these two letters
 
@@ -190,8 +190,8 @@ async def test_it_speaks_and_hears_of_the_funds_that_it_holds(tmp_path: Path):
 async def test_it_says_nothing_else(tmp_path: Path):
     """Nor can a network's older matching version take its word for the asset manager's."""
     for contract, word, text in (
-        (NEWEST, "CALC", "can say nothing else here"),
-        ("matching/2", "AFFI", "knows no affirmation by a trust bank"),
+        (NEWEST, "CALC", "can only affirm or reject"),
+        ("matching/2", "AFFI", "does not support affirmation by a trust bank"),
     ):
         async with running(scene_of(tmp_path / contract[-1], contract)) as scene:
             await scene.sp1.arrives("broker", report("B-1"))

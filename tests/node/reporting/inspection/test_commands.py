@@ -235,7 +235,7 @@ def test_refusals_are_listed_with_what_the_client_was_told(node: Daemon):
     assert as_data("refused", node.folder, "--client", "broker-files", "--find", "A20261120-2") == []
     nobody = yakujo("refused", node.folder / "node.toml", "--client", "nobody")
     assert (nobody.returncode, "its clients are broker-files, manager-cp932" in nobody.stderr) == (2, True)
-    [event] = [line for line in node.logged().splitlines() if "a message is refused" in line]
+    [event] = [line for line in node.logged().splitlines() if "message_rejected" in line]
     assert "unknown_instrument" in event
     assert "2,84x" not in event
 
