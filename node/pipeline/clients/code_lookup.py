@@ -31,7 +31,7 @@ from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import fold_code
 
 _UNKNOWN_PARTY = "not a firm of this network: check the code, or have the firm enrolled"
-_UNKNOWN_ACCOUNT = "not a fund account of this investor: check the code, or have the fund added"
+_UNKNOWN_ACCOUNT = "not a fund account of this asset manager: check the code, or have the fund added"
 _BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
 _COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one raw message
 

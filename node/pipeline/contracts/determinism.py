@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "644174c946f98493d7a038484823c5cf766d184ae9ec25501ed66112d8374367"
+JUDGED = "46403dca0ba065fe82a3ea7735d5cf2a9a6dae744af509861942aec92be07ed1"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -180,5 +180,8 @@ def merge_problems(problems: list[Problem], messages: int) -> RejectedError:
 
 
 def _reject_reuse(reference: str) -> RejectedError:
-    text = "this reference was used for other content: give each message its own reference"
+    text = (
+        "this reference was used for other content: send a correction as a replacement, "
+        "and only a different trade as new"
+    )
     return reject("reference", reference, Rule.REUSED_REFERENCE, text)
