@@ -137,7 +137,7 @@ def _stories(report: DemoReport) -> Table:
     table = _table("Trades", "outcome", "trades", "as expected", "details")
     for story in report.stories:
         named = [f"{_label(name)} {count}" for name, count in story.details.items()]
-        detail = ", ".join(named) if len(named) <= DETAILS_SHOWN_MAX else f"{len(named)} kinds, see below"
+        detail = ", ".join(named) if len(named) <= DETAILS_SHOWN_MAX else f"{len(named)} kinds"
         table.add_row(_label(story.story), str(story.blocks), str(story.as_expected), detail)
     return table
 
