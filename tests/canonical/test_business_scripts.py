@@ -335,3 +335,25 @@ def test_one_fund_is_corrected_in_two_blocks_at_once():
         script.send(single(f"N{price}", "A 600 commission=900", price=price))
         script.send(answer("manager", f"N{price}"))
         assert (script.status, script.nets["A"], len(script.nets)) == ("MAGR", net, funds)
+
+
+@pytest.mark.parametrize("style", ["AK", "MT515"])
+@pytest.mark.parametrize(
+    ("cancelled", "renewed", "rejected", "status"),
+    [
+        ("ABCD", "ABCD", 0, "CANA"),
+        ("ABCD", "A", 0, "CANA"),
+        ("ABC", "ABC", 0, "CREQ"),
+        ("ABCD", "AB", 1, "CREQ"),
+    ],
+)
+def test_new_confirmations_do_not_keep_a_trade_that_both_have_cancelled(
+    style: str, cancelled: str, renewed: str, rejected: int, status: str
+):
+    script = Script(style, "cancel and new")
+    cancellations = script.confirm({}, set(cancelled))
+    script.confirm(CHANGES["price"](script.funds), set(renewed))
+    for one in cancellations[:rejected]:
+        script.send(answer("manager", one, agreed=False))
+    script.state("manager", {})
+    assert script.status == status

@@ -209,8 +209,12 @@ def _instead(connection: sqlite3.Connection, working: Working, outcome: Rejectio
         if any(source.kind in CONSENTS for source in stated):
             text = ": your consent to the counterparty's amendment has replaced it"
             return f"{text}: {ASK_OTHER}"
-    is_correction = problem.field == "replaces"
-    return ": if that was rejected or cancelled, send this as a new message" if is_correction else ""
+    if problem.field == "replaces":
+        return ": if that was rejected or cancelled, send this as a new message"
+    named = working.get(messages_key(relationship(*sides), author, problem.value), Messages)
+    if named is None or any(one.live or working.get(half_key(one.half), Half) for one in named.messages):
+        return ""
+    return ": its trade is already cancelled"
 
 
 def _is_of_nothing(problem: Problem) -> bool:

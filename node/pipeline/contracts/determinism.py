@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "46403dca0ba065fe82a3ea7735d5cf2a9a6dae744af509861942aec92be07ed1"
+JUDGED = "6bf10cc03c521b8000834afb292dd06519720062605f5f5c517f0f5e9aeaa138"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -213,6 +213,8 @@ def _lacking(view: StoreReader, trade: OpenTrade) -> tuple[frozenset[MissingInpu
     book = Book(Working(view.state))
     broker, investor = sides_of_pair(book, half, book.other(half))
     over = {role for role, side in ((Role.BROKER, broker), (Role.INVESTOR, investor)) if side.over}
+    if investor.half is None and not any(one.block for one in half.statements):  # only single confirmations
+        return frozenset({MissingInput.SPLIT}), frozenset(over)
     lacks = set()
     if investor.half is not None and (not investor.full or allocated(book, half, book.other(half))):
         lacks.add(MissingInput.SPLIT)

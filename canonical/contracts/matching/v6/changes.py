@@ -34,6 +34,7 @@ from canonical.contracts.matching.v6.pending import (
     merge_changes,
     note_answer,
     read_as_replacement,
+    select_cancellations,
     select_changes,
     store_requests,
 )
@@ -112,13 +113,7 @@ class ChangeHandler:
         change = replace(change, cancels=_is_emptied(trial, side, change.by))
         account = find_cancelled_fund(book, side, change)
         if is_crossing:
-            earlier = select_changes(pending)
-            if earlier[0].cancels and _cancels_some_funds(trial, side, change):
-                self._consent_in_part(side, pending, change)
-                return
-            cancels = _is_emptied(self._try_out(side, earlier), side, earlier[0].by)
-            if cancels or account or not change.cancels:
-                self._cross(side, earlier, change, cancels=cancels)
+            if self._take_as_consent(side, pending, change, trial):
                 return
             for request in pending:  # to cancel the trade is to reject its amendment
                 for rejected in (*(one.change for one in request.suspended), request.change):
@@ -132,6 +127,21 @@ class ChangeHandler:
         )
         new = Request(change=change, account=None if is_final else account, suspended=suspended)
         self._file(side, [*pending, new])
+
+    def _take_as_consent(self, side: TradeSide, pending: list[Request], change: Change, trial: Book) -> bool:
+        """Let a request answer the counterparty's. Return False if it cancels a trade that those amend."""
+        earlier = select_changes(pending)
+        if earlier[0].cancels and _cancels_some_funds(trial, side, change):
+            self._consent_in_part(side, pending, change)
+            return True
+        cancels = _is_emptied(self._try_out(side, earlier), side, earlier[0].by)
+        if cancels or find_cancelled_fund(self.book, side, change) or not change.cancels:
+            self._cross(side, earlier, change, cancels=cancels)
+        elif _is_emptied(self._try_out(side, select_cancellations(pending)), side, earlier[0].by):
+            self._carry_out(side, [change])  # both have cancelled, so the new confirmations amend nothing
+        else:
+            return False
+        return True
 
     def _consent_in_part(self, side: TradeSide, pending: list[Request], change: Change) -> None:
         """Suspend a fund's cancellation behind that of the trade. The last fund's is the consent to it."""

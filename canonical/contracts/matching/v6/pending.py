@@ -9,7 +9,7 @@ from canonical.contracts.matching.v6.admission import AdmittedMessage, Statement
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.pairing import contradict, is_other_order, is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.statement import list_funds, list_given_links
+from canonical.contracts.matching.v6.statement import collect_accounts, list_funds, list_given_links
 from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
     Change,
@@ -112,6 +112,12 @@ def select_changes(requests: Iterable[Request]) -> list[Change]:
     return [one for one in changes if one.cancels][:1] or sorted(
         changes, key=lambda one: bool(list_withdrawn(one.messages))
     )
+
+
+def select_cancellations(requests: Sequence[Request]) -> list[Change]:
+    """Select the changes that state no fund, with the suspended ones that nobody has rejected."""
+    suspended = [each.change for one in requests for each in one.suspended if each.is_accepted]
+    return suspended + [one.change for one in requests if not collect_accounts(one.change.messages)]
 
 
 def merge_changes(changes: Sequence[Change]) -> Change:

@@ -121,3 +121,13 @@ async def test_cancelling_a_pending_amendment_says_that_the_trade_stays(scene: S
             await scene.sp1.arrives("broker", raw)
             await scene.settled()
         assert "the trade stays agreed; to cancel the trade" in heard(scene.sp1, "broker")
+
+
+async def test_a_late_cancellation_says_that_the_trade_is_cancelled(scene: Scene):
+    async with running(scene):
+        await scene.sp1.arrives("broker", confirmation("C-1", "F1", 20000, 56910))
+        for name in ("C-2", "C-3"):
+            await scene.settled()
+            await scene.sp1.arrives("broker", confirmation(name, "F1", 20000, 56910, "C-1", action=2))
+        await scene.settled()
+        assert "its trade is already cancelled" in heard(scene.sp1, "broker")
