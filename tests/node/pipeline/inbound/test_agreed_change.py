@@ -3,11 +3,14 @@
 from pathlib import Path
 
 import pytest
+from amended_trades import single
+from break_views import day_of
 from change_requests import HEADER, amended, answer, heard
+from instructing_node import build_scene, send
 from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import SERVED, founded
+from network_setup import INVESTOR, SERVED, founded
 from scene import Scene, running, two_nodes
 
 
@@ -131,3 +134,11 @@ async def test_a_late_cancellation_says_that_the_trade_is_cancelled(scene: Scene
             await scene.sp1.arrives("broker", confirmation(name, "F1", 20000, 56910, "C-1", action=2))
         await scene.settled()
         assert "its trade is already cancelled" in heard(scene.sp1, "broker")
+
+
+async def test_an_affirmed_confirmation_without_a_block_awaits_the_allocation(tmp_path: Path):
+    async with running(build_scene(tmp_path, "AB")) as scene:
+        await send(scene, "broker", *single("K", "A 600").messages)
+        await send(scene, "manager", {"affirmation": "U", "answers": "K", "affirmed": True})
+        await scene.settled()
+        assert "You have not fully allocated 1 trade" in day_of(scene.sp1, INVESTOR).model_dump_json()
