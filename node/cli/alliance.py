@@ -27,9 +27,7 @@ alliance = typer.Typer(
     rich_markup_mode=None,
 )
 
-ClientName = Annotated[
-    str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
-]
+ClientName = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
 
 
 class SwiftMessageStatus(OutputModel):
@@ -50,10 +48,7 @@ class SwiftMessageStatus(OutputModel):
 def check_file(
     client: ClientName,
     file: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FILE", dir_okay=False, help="The file, as Alliance wrote it.", show_default=False
-        ),
+        Path, typer.Argument(metavar="FILE", dir_okay=False, help="The file, as Alliance wrote it.")
     ],
     folder: Folder = HERE,
     *,

@@ -28,7 +28,6 @@ def apply(
             "--identity",
             metavar="IDENTITY",
             help="For a firm's own data: the folder of its identity, which signs.",
-            show_default=False,
         ),
     ] = None,
     passphrase_file: PassphraseFile = None,

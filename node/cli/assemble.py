@@ -15,17 +15,9 @@ from node.operations.governance.code_validation import plan_faults
 
 def assemble(
     plan: Annotated[
-        Path,
-        typer.Argument(
-            metavar="PLAN",
-            help="The network plan, without keys, such as conf/plan.toml.",
-            show_default=False,
-        ),
+        Path, typer.Argument(metavar="PLAN", help="The network plan, without keys, such as conf/plan.toml.")
     ],
-    cards: Annotated[
-        list[Path],
-        typer.Argument(metavar="CARD", help="The SP.member.toml of every founder.", show_default=False),
-    ],
+    cards: Annotated[list[Path], typer.Argument(metavar="CARD", help="The SP.member.toml of every founder.")],
     *,
     output: Annotated[Path, typer.Option(metavar="FILE", help="Where to write the network file.")] = Path(
         NETWORK_FILE

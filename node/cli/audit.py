@@ -38,18 +38,13 @@ from node.reporting.audit.report import AuditFinding, AuditReport, RelationshipA
 
 Archive = Annotated[
     Path | None,
-    typer.Option(
-        metavar="FILE",
-        help="Another store, such as a copy of another provider's yakujo.db.",
-        show_default=False,
-    ),
+    typer.Option(metavar="FILE", help="Another store, such as a copy of another provider's yakujo.db."),
 ]
 Keys = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
         help="Read with these keys instead of the node's: an auditor's, or another node's.",
-        show_default=False,
     ),
 ]
 

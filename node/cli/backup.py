@@ -46,16 +46,13 @@ backup = typer.Typer(
     rich_markup_mode=None,
 )
 
-Target = Annotated[
-    Path, typer.Argument(metavar="DIRECTORY", help="The backup directory.", show_default=False)
-]
+Target = Annotated[Path, typer.Argument(metavar="DIRECTORY", help="The backup directory.")]
 ReaderKey = Annotated[
     Path,
     typer.Option(
         "--key",
         metavar="READER",
         help="The folder of the reader for whom the backups are encrypted, from `yakujo keys reader`.",
-        show_default=False,
     ),
 ]
 
@@ -80,11 +77,10 @@ def take_backup_command(
         typer.Option(
             metavar="CARD",
             help="For a directory's first backup: the reader.toml of the reader who can restore it.",
-            show_default=False,
         ),
     ] = None,
     keep: Annotated[
-        int | None, typer.Option(min=1, help="Keep only this many of the latest backups.", show_default=False)
+        int | None, typer.Option(min=1, help="Keep only this many of the latest backups.")
     ] = None,
     as_json: AsJson = False,
 ) -> None:
@@ -149,19 +145,12 @@ def list_all(
 @backup.command()
 def restore(
     target: Target,
-    folder: Annotated[
-        Path, typer.Argument(metavar="FOLDER", help="A new folder for the node.", show_default=False)
-    ],
+    folder: Annotated[Path, typer.Argument(metavar="FOLDER", help="A new folder for the node.")],
     *,
     key: ReaderKey,
     name: Annotated[
         str | None,
-        typer.Option(
-            "--backup",
-            metavar="NAME",
-            help="The backup to restore. By default the newest.",
-            show_default=False,
-        ),
+        typer.Option("--backup", metavar="NAME", help="The backup to restore. By default the newest."),
     ] = None,
     passphrase_file: PassphraseFile = None,
     as_json: AsJson = False,

@@ -78,7 +78,6 @@ Directory = Annotated[
     typer.Option(
         metavar="DIRECTORY",
         help="The working folder, whose disk is measured. By default the temporary directory.",
-        show_default=False,
     ),
 ]
 Schemas = Annotated[
@@ -87,30 +86,19 @@ Schemas = Annotated[
         metavar="DIRECTORY",
         help="For swift: the folder of iso20022.org schemas, such as setr.027.001.05.xsd. By default lxml "
         "validates against an equivalent schema.",
-        show_default=False,
     ),
 ]
 Minutes = Annotated[
     float | None,
-    typer.Option(
-        min=0.1,
-        max=100_000,
-        help="For soak: the duration after the warm-up. 60 by default.",
-        show_default=False,
-    ),
+    typer.Option(min=0.1, max=100_000, help="For soak: the duration after the warm-up. 60 by default."),
 ]
 Trades = Annotated[
-    float | None,
-    typer.Option(
-        min=0.01, max=100, help="For soak: block trades per second. 0.5 by default.", show_default=False
-    ),
+    float | None, typer.Option(min=0.01, max=100, help="For soak: block trades per second. 0.5 by default.")
 ]
 Table = Annotated[
     Path | None,
     typer.Option(
-        metavar="FILE",
-        help="For soak: the CSV file that gets a row per minute. By default yakujo-soak.csv.",
-        show_default=False,
+        metavar="FILE", help="For soak: the CSV file that gets a row per minute. By default yakujo-soak.csv."
     ),
 ]
 Older = Annotated[
@@ -120,19 +108,16 @@ Older = Annotated[
         max=10_000_000,
         help="For page: stored trades of earlier days, 100,000 by default. For node: stored messages; the "
         "node is compared with one whose store is empty.",
-        show_default=False,
     ),
 ]
 Funds = Annotated[
-    int | None,
-    typer.Option(min=1, max=1_000, help="For node: funds per message. 10 by default.", show_default=False),
+    int | None, typer.Option(min=1, max=1_000, help="For node: funds per message. 10 by default.")
 ]
 Beside = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
         help="For node: another release to compare with, as a checkout or an environment.",
-        show_default=False,
     ),
 ]
 Processes = Annotated[
@@ -142,16 +127,12 @@ Processes = Annotated[
         max=64,
         help="The number of processes. For node: compared with a single-process node of this release or of "
         "--beside. For processes: the maximum, 4 by default. For page: 1 by default.",
-        show_default=False,
     ),
 ]
 Days = Annotated[
     int | None,
     typer.Option(
-        min=11,
-        max=2_500,
-        help="For history: the business day that is compared with day 10. 100 by default.",
-        show_default=False,
+        min=11, max=2_500, help="For history: the business day that is compared with day 10. 100 by default."
     ),
 ]
 Quick = Annotated[

@@ -23,19 +23,13 @@ calendar = typer.Typer(
 
 @calendar.command()
 def make(
-    name: Annotated[
-        str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2 or LONDON.", show_default=False)
-    ],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2 or LONDON.")],
     *,
-    first: Annotated[int, typer.Option("--from", metavar="YEAR", help="The first year.", show_default=False)],
-    last: Annotated[int, typer.Option("--to", metavar="YEAR", help="The last year.", show_default=False)],
+    first: Annotated[int, typer.Option("--from", metavar="YEAR", help="The first year.")],
+    last: Annotated[int, typer.Option("--to", metavar="YEAR", help="The last year.")],
     output: Annotated[
         Path | None,
-        typer.Option(
-            metavar="FILE",
-            help="Write to this new file. By default the calendar is printed.",
-            show_default=False,
-        ),
+        typer.Option(metavar="FILE", help="Write to this new file. By default the calendar is printed."),
     ] = None,
 ) -> None:
     """Draft a market's calendar for whole years, with the reason for each day, for a plan or network file.
@@ -54,21 +48,12 @@ def make(
 
 @calendar.command()
 def extend(
-    name: Annotated[
-        str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2 or LONDON.", show_default=False)
-    ],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2 or LONDON.")],
     folder: Folder = HERE,
     *,
     last: Annotated[
         int | None,
-        typer.Option(
-            "--to",
-            metavar="YEAR",
-            min=1,
-            max=9999,
-            help="The last year. By default the next one.",
-            show_default=False,
-        ),
+        typer.Option("--to", metavar="YEAR", min=1, max=9999, help="The last year. By default the next one."),
     ] = None,
     dry_run: DryRun = False,
     yes: Yes = False,

@@ -16,9 +16,7 @@ def cancelled(
     reference: Annotated[
         str,
         typer.Argument(
-            metavar="REFERENCE",
-            help="The reference of the instruction, or of the message that cancels it.",
-            show_default=False,
+            metavar="REFERENCE", help="The reference of the instruction, or of the message that cancels it."
         ),
     ],
     folder: Folder = HERE,
@@ -26,9 +24,7 @@ def cancelled(
     person: Annotated[
         str,
         typer.Option(
-            metavar="NAME",
-            help="The full name of the person who received the custodian's confirmation.",
-            show_default=False,
+            metavar="NAME", help="The full name of the person who received the custodian's confirmation."
         ),
     ],
     wait: Wait = PATIENCE,

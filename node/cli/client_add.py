@@ -38,7 +38,7 @@ def _option(metavar: str, text: str, *names: str) -> Any:
 
 
 def add(
-    client: Annotated[str, typer.Argument(metavar="CLIENT", help="A name for it.", show_default=False)],
+    client: Annotated[str, typer.Argument(metavar="CLIENT", help="A name for it.")],
     folder: Folder = HERE,
     *,
     institution: Annotated[str, _option("LEI", "The firm that it sends or settles for.")],

@@ -48,12 +48,7 @@ from node.reporting.inspection.store_reader import open_reader
 SHORT_DIGITS = 12
 
 Named = Annotated[
-    str,
-    typer.Argument(
-        metavar="ID",
-        help="The proposal's id or a prefix of it, from `yakujo decisions`.",
-        show_default=False,
-    ),
+    str, typer.Argument(metavar="ID", help="The proposal's id or a prefix of it, from `yakujo decisions`.")
 ]
 AsInstitution = Annotated[
     Path | None,
@@ -62,7 +57,6 @@ AsInstitution = Annotated[
         metavar="IDENTITY",
         help="Write the statement of the firm whose identity is in this folder, instead of voting as a "
         "member.",
-        show_default=False,
     ),
 ]
 

@@ -25,24 +25,16 @@ from node.operations.governance.statements import sign_delegation, sign_revocati
 
 def delegate(
     identity: IdentityFolder,
-    card: Annotated[
-        Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.", show_default=False)
-    ],
+    card: Annotated[Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.")],
     *,
     founding: Annotated[
         str | None,
-        typer.Option(
-            metavar="NAME",
-            help="The name of a network being founded: sign the card for it.",
-            show_default=False,
-        ),
+        typer.Option(metavar="NAME", help="The name of a network being founded: sign the card for it."),
     ] = None,
     network: Annotated[
         Path | None,
         typer.Option(
-            metavar="FILE",
-            help="For a running network: a node's folder, a snapshot, or the network file.",
-            show_default=False,
+            metavar="FILE", help="For a running network: a node's folder, a snapshot, or the network file."
         ),
     ] = None,
     number: Number = None,
@@ -70,7 +62,7 @@ def delegate(
 
 def revoke(
     identity: IdentityFolder,
-    sp: Annotated[str, typer.Argument(metavar="SP", help="The provider's name.", show_default=False)],
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The provider's name.")],
     *,
     network: NetworkFile,
     number: Number = None,

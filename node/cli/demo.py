@@ -20,10 +20,7 @@ def demo(
     ] = 5,
     seed: Annotated[int, typer.Option(help="The random seed for trades and errors.")] = 1,
     keep: Annotated[
-        Path | None,
-        typer.Option(
-            metavar="FOLDER", help="Keep all node and client files in this folder.", show_default=False
-        ),
+        Path | None, typer.Option(metavar="FOLDER", help="Keep all node and client files in this folder.")
     ] = None,
     details: Annotated[
         bool, typer.Option("--details", help="Show everything that happened, as tables.")

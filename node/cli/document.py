@@ -22,26 +22,19 @@ _NEXT_DOCUMENT = b"\n# The rules of another relationship follow: save them in a 
 def document(
     name: Annotated[
         str,
-        typer.Argument(
-            metavar="ID",
-            help="The proposal's id or a prefix of it, from `yakujo decisions`.",
-            show_default=False,
-        ),
+        typer.Argument(metavar="ID", help="The proposal's id or a prefix of it, from `yakujo decisions`."),
     ],
     folder: Folder = HERE,
     *,
     output: Annotated[
         Path | None,
-        typer.Option(
-            metavar="FILE", help="Write the document to this file instead of printing it.", show_default=False
-        ),
+        typer.Option(metavar="FILE", help="Write the document to this file instead of printing it."),
     ] = None,
     opening: Annotated[
         Path | None,
         typer.Option(
             metavar="FILE",
             help="Write the document and its key to this file, to prove the agreement to a third party.",
-            show_default=False,
         ),
     ] = None,
 ) -> None:

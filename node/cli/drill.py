@@ -19,10 +19,7 @@ if TYPE_CHECKING:
     from node.trials.drill import Drill, DrillOptions, DrillReport
 
 
-Keep = Annotated[
-    Path | None,
-    typer.Option(metavar="FOLDER", help="Keep the drill's files in this folder.", show_default=False),
-]
+Keep = Annotated[Path | None, typer.Option(metavar="FOLDER", help="Keep the drill's files in this folder.")]
 Processes = Annotated[int, typer.Option(min=1, max=64, help="Processes per node, as in node.toml.")]
 Program = Annotated[
     Path | None,
@@ -30,7 +27,6 @@ Program = Annotated[
         "--from",
         metavar="FOLDER",
         help="For upgrade: the folder of the earlier release that the nodes start on.",
-        show_default=False,
     ),
 ]
 
@@ -43,12 +39,10 @@ def drill(
     listed: Annotated[bool, typer.Option("--list", help="List the drills and run none.")] = False,
     seed: Annotated[int, typer.Option(help="The seed for trades and fault targets.")] = 1,
     seconds: Annotated[
-        float | None,
-        typer.Option(min=1, max=3600, help="How long the fault or the trading lasts.", show_default=False),
+        float | None, typer.Option(min=1, max=3600, help="How long the fault or the trading lasts.")
     ] = None,
     count: Annotated[
-        int | None,
-        typer.Option(min=1, max=10_000_000, help="The count described by --list.", show_default=False),
+        int | None, typer.Option(min=1, max=10_000_000, help="The count described by --list.")
     ] = None,
     processes: Processes = 1,
     keep: Keep = None,

@@ -32,9 +32,7 @@ from node.reporting.inspection.store_reader import load_current_state, open_read
 TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
 WAYS = {MessageDirection.IN: "from", MessageDirection.OUT: "to"}
 
-Client = Annotated[
-    str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
-]
+Client = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
 
 fix = typer.Typer(
     name="fix",
@@ -139,21 +137,13 @@ def spec(
 
 @fix.command()
 def learn(
-    log: Annotated[
-        Path,
-        typer.Argument(
-            metavar="LOGFILE",
-            help="A log of FIX messages, in any format.",
-            show_default=False,
-        ),
-    ],
+    log: Annotated[Path, typer.Argument(metavar="LOGFILE", help="A log of FIX messages, in any format.")],
     *,
     node: Annotated[
         Path | None,
         typer.Option(
             metavar="FOLDER",
             help="A node's folder, used to find parties, securities and funds unknown to its network.",
-            show_default=False,
         ),
     ] = None,
     sender: Annotated[

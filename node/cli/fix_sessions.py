@@ -9,9 +9,7 @@ from node.cli.options import HERE, AsJson, Folder
 from node.cli.reload import run_operator_order
 from node.daemon.operator_commands import OperatorCommand
 
-Client = Annotated[
-    str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
-]
+Client = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
 
 
 def reset(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
@@ -26,9 +24,7 @@ def reset(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> 
 
 def resend(
     client: Client,
-    number: Annotated[
-        int, typer.Argument(min=1, metavar="NUMBER", help="The first sequence number.", show_default=False)
-    ],
+    number: Annotated[int, typer.Argument(min=1, metavar="NUMBER", help="The first sequence number.")],
     folder: Folder = HERE,
     *,
     as_json: AsJson = False,

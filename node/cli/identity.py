@@ -15,15 +15,10 @@ from node.operations.governance.statements import sign_identity_change
 
 def identity(
     folder: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FOLDER",
-            help="The folder for the identity, created if needed.",
-            show_default=False,
-        ),
+        Path, typer.Argument(metavar="FOLDER", help="The folder for the identity, created if needed.")
     ],
     *,
-    institution: Annotated[str, typer.Option(metavar="LEI", help="The firm.", show_default=False)],
+    institution: Annotated[str, typer.Option(metavar="LEI", help="The firm.")],
     passphrase_file: PassphraseFile = None,
 ) -> None:
     """Create a firm's identity: the key with which it authorizes providers to act for it.
@@ -38,10 +33,7 @@ def identity(
 
 def replace_identity(
     identity: IdentityFolder,
-    successor: Annotated[
-        Path,
-        typer.Argument(metavar="SUCCESSOR", help="The folder of the new identity.", show_default=False),
-    ],
+    successor: Annotated[Path, typer.Argument(metavar="SUCCESSOR", help="The folder of the new identity.")],
     *,
     network: NetworkFile,
     number: Number = None,

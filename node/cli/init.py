@@ -30,10 +30,7 @@ FirstPort = Annotated[
 
 
 def init(
-    folder: Annotated[
-        Path,
-        typer.Argument(metavar="FOLDER", help="The node's folder, created if needed.", show_default=False),
-    ],
+    folder: Annotated[Path, typer.Argument(metavar="FOLDER", help="The node's folder, created if needed.")],
     *,
     member: Annotated[
         bool,
@@ -48,12 +45,9 @@ def init(
         list[str] | None,
         typer.Option(metavar="LEI", help="With --member: a firm that will use this provider. Repeatable."),
     ] = None,
-    bic: Annotated[
-        str | None, typer.Option(help="The provider's BIC; not in a trial.", show_default=False)
-    ] = None,
+    bic: Annotated[str | None, typer.Option(help="The provider's BIC; not in a trial.")] = None,
     passphrase_file: Annotated[
-        Path | None,
-        typer.Option(metavar="FILE", help="The passphrase that encrypts the keys.", show_default=False),
+        Path | None, typer.Option(metavar="FILE", help="The passphrase that encrypts the keys.")
     ] = None,
     port: FirstPort = FIRST_PORT,
 ) -> None:

@@ -13,13 +13,10 @@ from node.reporting.inspection.store_reader import open_reader
 
 
 def instructing(
-    institution: Annotated[str, typer.Argument(metavar="LEI", help="The firm.", show_default=False)],
+    institution: Annotated[str, typer.Argument(metavar="LEI", help="The firm.")],
     folder: Folder = HERE,
     *,
-    begins: Annotated[
-        bool,
-        typer.Option("--begin/--end", help="Resume or stop instructing.", show_default=False),
-    ],
+    begins: Annotated[bool, typer.Option("--begin/--end", help="Resume or stop instructing.")],
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:

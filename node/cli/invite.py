@@ -34,22 +34,16 @@ from node.reporting.inspection.store_reader import open_reader
 
 ASK_SECONDS_MIN = 3.0
 
-Host = Annotated[
-    str | None,
-    typer.Option(metavar="ADDRESS", help="Where other members reach this machine.", show_default=False),
-]
+Host = Annotated[str | None, typer.Option(metavar="ADDRESS", help="Where other members reach this machine.")]
 
 
 def invite(
-    sp: Annotated[str, typer.Argument(metavar="SP", help="The new provider's name.", show_default=False)],
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The new provider's name.")],
     folder: Folder = HERE,
     *,
     host: Host = None,
     output: Annotated[
-        Path | None,
-        typer.Option(
-            metavar="FILE", help="The file to write; by default SP.invitation.toml.", show_default=False
-        ),
+        Path | None, typer.Option(metavar="FILE", help="The file to write; by default SP.invitation.toml.")
     ] = None,
 ) -> None:
     """Write an invitation with which another provider sets up its node.
@@ -79,13 +73,11 @@ def invite(
 
 
 def join(
-    invitation: Annotated[
-        Path, typer.Argument(metavar="INVITATION", help="The file from `yakujo invite`.", show_default=False)
-    ],
+    invitation: Annotated[Path, typer.Argument(metavar="INVITATION", help="The file from `yakujo invite`.")],
     folder: Folder = HERE,
     *,
     host: Host = None,
-    bic: Annotated[str | None, typer.Option(help="This provider's BIC.", show_default=False)] = None,
+    bic: Annotated[str | None, typer.Option(help="This provider's BIC.")] = None,
     port: Annotated[
         int,
         typer.Option(min=1024, max=65_533, help="The first of three ports; members connect to the second."),

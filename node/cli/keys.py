@@ -51,12 +51,9 @@ from node.reporting.inspection.store_reader import open_reader
 DAY = ["%Y-%m-%d"]
 FROM: Any = typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False)
 TO: Any = typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
-Institution = Annotated[str, typer.Option(metavar="LEI", help="The firm.", show_default=False)]
+Institution = Annotated[str, typer.Option(metavar="LEI", help="The firm.")]
 Day = Annotated[
-    datetime,
-    typer.Argument(
-        metavar="DAY", formats=DAY, help="The business day, such as 2026-11-20.", show_default=False
-    ),
+    datetime, typer.Argument(metavar="DAY", formats=DAY, help="The business day, such as 2026-11-20.")
 ]
 
 keys = typer.Typer(
@@ -77,16 +74,10 @@ def grant(
     institution: Institution,
     card: Annotated[
         Path | None,
-        typer.Option(
-            "--reader",
-            metavar="CARD",
-            help="The reader.toml of an auditor or another reader.",
-            show_default=False,
-        ),
+        typer.Option("--reader", metavar="CARD", help="The reader.toml of an auditor or another reader."),
     ] = None,
     sp: Annotated[
-        str | None,
-        typer.Option(metavar="SP", help="Another provider that acts for the firm.", show_default=False),
+        str | None, typer.Option(metavar="SP", help="Another provider that acts for the firm.")
     ] = None,
     first: Annotated[datetime | None, FROM] = None,
     last: Annotated[datetime | None, TO] = None,
@@ -127,13 +118,8 @@ def announce(
     folder: Folder = HERE,
     *,
     institution: Institution,
-    first: Annotated[
-        datetime,
-        typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False),
-    ],
-    last: Annotated[
-        datetime, typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
-    ],
+    first: Annotated[datetime, typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.")],
+    last: Annotated[datetime, typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.")],
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:

@@ -12,10 +12,7 @@ from node.core.base.private_file import write_private
 
 def api(
     file: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FILE", help="Write the token to this file, for the client only.", show_default=False
-        ),
+        Path, typer.Argument(metavar="FILE", help="Write the token to this file, for the client only.")
     ],
 ) -> None:
     """Create a token for an API client, and print the line for its settings.

@@ -62,9 +62,7 @@ def key_list(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 def add(
     folder: Folder = HERE,
     *,
-    institution: Annotated[
-        str, typer.Option(metavar="LEI", help="A firm of the network.", show_default=False)
-    ],
+    institution: Annotated[str, typer.Option(metavar="LEI", help="A firm of the network.")],
 ) -> None:
     """Create keys for another firm and add them to the provider's card, so that it can delegate.
 
@@ -111,18 +109,13 @@ def protect(
     *,
     old_passphrase_file: Annotated[
         Path | None,
-        typer.Option(
-            metavar="FILE",
-            help="The keys' current passphrase. Omit it if they have none.",
-            show_default=False,
-        ),
+        typer.Option(metavar="FILE", help="The keys' current passphrase. Omit it if they have none."),
     ] = None,
     old_settings: Annotated[
         Path | None,
         typer.Option(
             metavar="FILE",
             help="A copy of the old node.toml beside the new one, if a token protects the keys now.",
-            show_default=False,
         ),
     ] = None,
     make_key: Annotated[
@@ -164,15 +157,10 @@ def _rewrap(folder: Path, old: Protection, new: Protection) -> None:
 
 def reader(
     folder: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FOLDER",
-            help="The folder for the key, created if needed.",
-            show_default=False,
-        ),
+        Path, typer.Argument(metavar="FOLDER", help="The folder for the key, created if needed.")
     ],
     *,
-    name: Annotated[str, typer.Option(help="The reader's name.", show_default=False)],
+    name: Annotated[str, typer.Option(help="The reader's name.")],
     passphrase_file: PassphraseFile = None,
 ) -> None:
     """Create a key for an auditor or other reader, and the card that `yakujo keys grant` needs."""

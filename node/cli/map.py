@@ -31,14 +31,9 @@ from node.onboarding.mapping_tools.selection import (
 from node.onboarding.mapping_tools.trial import try_mappings
 from node.reporting.inspection.store_reader import load_current_state
 
-Sample = Annotated[
-    Path, typer.Argument(metavar="FILE", help="A file as the client sends it.", show_default=False)
-]
+Sample = Annotated[Path, typer.Argument(metavar="FILE", help="A file as the client sends it.")]
 Mapping = Annotated[
-    str,
-    typer.Argument(
-        metavar="MAPPING", help="A mapping file, or the name of a shipped one.", show_default=False
-    ),
+    str, typer.Argument(metavar="MAPPING", help="A mapping file, or the name of a shipped one.")
 ]
 NodeFolder = Annotated[
     Path,
@@ -113,10 +108,7 @@ def _try_draft(file: str, raw: bytes) -> list[MappingFinding]:
 @map.command()
 def check(
     mappings: Annotated[
-        list[str],
-        typer.Argument(
-            metavar="MAPPING...", help="Mapping files, or names of shipped ones.", show_default=False
-        ),
+        list[str], typer.Argument(metavar="MAPPING...", help="Mapping files, or names of shipped ones.")
     ],
     *,
     as_json: AsJson = False,
@@ -223,9 +215,7 @@ def diff(
     files: Annotated[
         list[Path] | None,
         typer.Argument(
-            metavar="[FILE...]",
-            help="The client's files. By default the old mapping's examples.",
-            show_default=False,
+            metavar="[FILE...]", help="The client's files. By default the old mapping's examples."
         ),
     ] = None,
     *,

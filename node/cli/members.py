@@ -22,7 +22,6 @@ def members(
         typer.Option(
             metavar="FILE",
             help="Also write the network's state to this file, for --network of an offline signer.",
-            show_default=False,
         ),
     ] = None,
     as_json: AsJson = False,

@@ -50,34 +50,23 @@ Folder = Annotated[
 ]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 IdentityFolder = Annotated[
-    Path,
-    typer.Argument(metavar="IDENTITY", help="The firm's folder, from `yakujo identity`.", show_default=False),
+    Path, typer.Argument(metavar="IDENTITY", help="The firm's folder, from `yakujo identity`.")
 ]
 PassphraseFile = Annotated[
-    Path | None,
-    typer.Option(metavar="FILE", help="The file with the private key's passphrase.", show_default=False),
+    Path | None, typer.Option(metavar="FILE", help="The file with the private key's passphrase.")
 ]
 NetworkFile = Annotated[
     Path,
     typer.Option(
-        metavar="FILE",
-        help="A node's folder, a snapshot from `yakujo members`, or the network file.",
-        show_default=False,
+        metavar="FILE", help="A node's folder, a snapshot from `yakujo members`, or the network file."
     ),
 ]
 Number = Annotated[
-    int | None,
-    typer.Option(
-        min=1, help="The statement's number. Needed only with a bare network file.", show_default=False
-    ),
+    int | None, typer.Option(min=1, help="The statement's number. Needed only with a bare network file.")
 ]
 Output = Annotated[
     Path | None,
-    typer.Option(
-        metavar="FILE",
-        help="Write the statement to this file. By default LEI-NUMBER.json.",
-        show_default=False,
-    ),
+    typer.Option(metavar="FILE", help="Write the statement to this file. By default LEI-NUMBER.json."),
 ]
 Until = Annotated[
     datetime | None,
@@ -85,7 +74,6 @@ Until = Annotated[
         metavar="DAY",
         formats=["%Y-%m-%d"],
         help="The last business day on which the provider acts for the firm.",
-        show_default=False,
     ),
 ]
 Wait = Annotated[

@@ -38,10 +38,7 @@ from node.web.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 TRIAL = "trial"
 REMOVAL_SECONDS = 30.0
 DAY = ["%Y-%m-%d"]
-Name = Annotated[
-    str,
-    typer.Argument(metavar="NAME", help="The user's sign-in name, such as tanaka.", show_default=False),
-]
+Name = Annotated[str, typer.Argument(metavar="NAME", help="The user's sign-in name, such as tanaka.")]
 
 page = typer.Typer(
     name="page",
@@ -102,10 +99,7 @@ def add(
     *,
     full_name: Annotated[str, typer.Option(metavar="TEXT", help="The user's name as shown to colleagues.")],
     institution: Annotated[
-        str | None,
-        typer.Option(
-            metavar="LEI", help="The user's employer, whose trades the user sees.", show_default=False
-        ),
+        str | None, typer.Option(metavar="LEI", help="The user's employer, whose trades the user sees.")
     ] = None,
     client: Annotated[
         str | None,
@@ -113,7 +107,6 @@ def add(
             metavar="CLIENT",
             help="Instead of --institution: the client whose drop copies the user may read, as at a trust "
             "bank.",
-            show_default=False,
         ),
     ] = None,
     role: Annotated[
@@ -267,20 +260,10 @@ def acts(
     folder: Folder = HERE,
     *,
     institution: Annotated[
-        str | None,
-        typer.Option(
-            metavar="LEI",
-            help="The users' firm; required if the node serves several.",
-            show_default=False,
-        ),
+        str | None, typer.Option(metavar="LEI", help="The users' firm; required if the node serves several.")
     ] = None,
-    first: Annotated[
-        datetime,
-        typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False),
-    ],
-    last: Annotated[
-        datetime, typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
-    ],
+    first: Annotated[datetime, typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.")],
+    last: Annotated[datetime, typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.")],
     as_json: AsJson = False,
 ) -> None:
     """Export the actions and trade notes of a firm's users, by name, for an auditor.

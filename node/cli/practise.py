@@ -23,7 +23,6 @@ def practise(
         typer.Option(
             metavar="ANSWER",
             help=f"Give every trade this outcome, not each in turn: {', '.join(PracticeOutcome)}.",
-            show_default=False,
         ),
     ] = None,
 ) -> None:

@@ -69,9 +69,7 @@ _FRACTION = re.compile("([0-9]{1,4})/([1-9][0-9]{0,3})")
 MasterFile = Annotated[
     Path,
     typer.Argument(
-        metavar="FILE",
-        help="TOML in the network file's format, or a list as CSV or an Excel workbook.",
-        show_default=False,
+        metavar="FILE", help="TOML in the network file's format, or a list as CSV or an Excel workbook."
     ),
 ]
 
@@ -88,9 +86,7 @@ def contract(
     name: Annotated[
         str,
         typer.Argument(
-            metavar="CONTRACT",
-            help="The matching version: its name, such as matching/2, or its id.",
-            show_default=False,
+            metavar="CONTRACT", help="The matching version: its name, such as matching/2, or its id."
         ),
     ],
     folder: Folder = HERE,
@@ -98,21 +94,12 @@ def contract(
     since: Annotated[
         int | None,
         typer.Option(
-            "--from",
-            metavar="POSITION",
-            min=0,
-            help="The number of the first entry that it applies to.",
-            show_default=False,
+            "--from", metavar="POSITION", min=0, help="The number of the first entry that it applies to."
         ),
     ] = None,
     notice: Annotated[
         int | None,
-        typer.Option(
-            metavar="POSITIONS",
-            min=0,
-            help="Start this many entries after the vote is complete.",
-            show_default=False,
-        ),
+        typer.Option(metavar="POSITIONS", min=0, help="Start this many entries after the vote is complete."),
     ] = None,
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
@@ -163,27 +150,16 @@ def takeover(
 @propose.command()
 def quorum(
     kind: Annotated[
-        str,
-        typer.Argument(
-            metavar="KIND", help="The kind of decision, from `yakujo decisions`.", show_default=False
-        ),
+        str, typer.Argument(metavar="KIND", help="The kind of decision, from `yakujo decisions`.")
     ],
     folder: Folder = HERE,
     *,
     over: Annotated[
-        str | None,
-        typer.Option(
-            "--over", metavar="1/2", help="More than this fraction of the members.", show_default=False
-        ),
+        str | None, typer.Option("--over", metavar="1/2", help="More than this fraction of the members.")
     ] = None,
     least: Annotated[
         str | None,
-        typer.Option(
-            "--least",
-            metavar="2/3",
-            help="At least this fraction of the members, rounded up.",
-            show_default=False,
-        ),
+        typer.Option("--least", metavar="2/3", help="At least this fraction of the members, rounded up."),
     ] = None,
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
@@ -200,18 +176,12 @@ def quorum(
 @propose.command()
 def deadline(
     times: Annotated[
-        str,
-        typer.Argument(
-            metavar="TIMES", help="Times on the trade date, such as 15:45,16:00, or none.", show_default=False
-        ),
+        str, typer.Argument(metavar="TIMES", help="Times on the trade date, such as 15:45,16:00, or none.")
     ],
     folder: Folder = HERE,
     *,
     since: Annotated[
-        datetime,
-        typer.Option(
-            "--from", metavar="DAY", formats=["%Y-%m-%d"], help="The first trade date.", show_default=False
-        ),
+        datetime, typer.Option("--from", metavar="DAY", formats=["%Y-%m-%d"], help="The first trade date.")
     ],
     at_once: Annotated[
         bool,
@@ -235,9 +205,7 @@ def deadline(
 @propose.command()
 def rules(
     identity: IdentityFolder,
-    document: Annotated[
-        Path, typer.Argument(metavar="DOCUMENT", help="The rules, as TOML.", show_default=False)
-    ],
+    document: Annotated[Path, typer.Argument(metavar="DOCUMENT", help="The rules, as TOML.")],
     *,
     network: NetworkFile,
     number: Number = None,
@@ -268,7 +236,6 @@ def master_data(
             metavar="DAY",
             formats=["%Y-%m-%d"],
             help="A market's first trade date. By default the date in its file, or a week from now.",
-            show_default=False,
         ),
     ] = None,
     replace: Replace = False,
@@ -340,18 +307,13 @@ def own_data(
 def relationship(
     identity: IdentityFolder,
     *,
-    broker: Annotated[str, typer.Option(metavar="LEI", help="The broker.", show_default=False)],
-    investor: Annotated[str, typer.Option(metavar="LEI", help="The asset manager.", show_default=False)],
+    broker: Annotated[str, typer.Option(metavar="LEI", help="The broker.")],
+    investor: Annotated[str, typer.Option(metavar="LEI", help="The asset manager.")],
     network: NetworkFile,
     number: Number = None,
     end: Annotated[
         datetime | None,
-        typer.Option(
-            metavar="DAY",
-            formats=["%Y-%m-%d"],
-            help="End the relationship after this trade date.",
-            show_default=False,
-        ),
+        typer.Option(metavar="DAY", formats=["%Y-%m-%d"], help="End the relationship after this trade date."),
     ] = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
@@ -375,15 +337,12 @@ def relationship(
 def correction(
     identity: IdentityFolder,
     document: Annotated[
-        Path,
-        typer.Argument(metavar="DOCUMENT", help="The message that replaces the entry's.", show_default=False),
+        Path, typer.Argument(metavar="DOCUMENT", help="The message that replaces the entry's.")
     ],
     *,
-    position: Annotated[
-        int, typer.Option(min=0, help="The number of the entry to correct.", show_default=False)
-    ],
-    broker: Annotated[str, typer.Option(metavar="LEI", help="The broker.", show_default=False)],
-    investor: Annotated[str, typer.Option(metavar="LEI", help="The asset manager.", show_default=False)],
+    position: Annotated[int, typer.Option(min=0, help="The number of the entry to correct.")],
+    broker: Annotated[str, typer.Option(metavar="LEI", help="The broker.")],
+    investor: Annotated[str, typer.Option(metavar="LEI", help="The asset manager.")],
     network: NetworkFile,
     number: Number = None,
     output: Output = None,
@@ -406,23 +365,13 @@ def correction(
 @propose.command()
 def details(
     file: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FILE", help="A CSV file or Excel workbook with column headers.", show_default=False
-        ),
+        Path, typer.Argument(metavar="FILE", help="A CSV file or Excel workbook with column headers.")
     ],
     folder: Folder = HERE,
     *,
-    institution: Annotated[
-        str, typer.Option(metavar="LEI", help="The firm that the SSIs belong to.", show_default=False)
-    ],
+    institution: Annotated[str, typer.Option(metavar="LEI", help="The firm that the SSIs belong to.")],
     person: Annotated[
-        str,
-        typer.Option(
-            metavar="NAME",
-            help="The full name of the proposer, who cannot also approve.",
-            show_default=False,
-        ),
+        str, typer.Option(metavar="NAME", help="The full name of the proposer, who cannot also approve.")
     ],
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,

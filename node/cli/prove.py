@@ -65,7 +65,6 @@ Named = Annotated[
         metavar="REF",
         help="A client's reference, the id of a trade, result or delivery, position:34 for any entry,"
         " or decision:ab12 for the votes of a decision.",
-        show_default=False,
     ),
 ]
 Output = Annotated[

@@ -23,28 +23,19 @@ from node.operations.recovery.rebuild import (
 ToPropose = Annotated[
     Path | None,
     typer.Option(
-        "--propose",
-        metavar="FILE",
-        help="Write a signed statement of this node's archive to this file.",
-        show_default=False,
+        "--propose", metavar="FILE", help="Write a signed statement of this node's archive to this file."
     ),
 ]
 ToSign = Annotated[
     Path | None,
     typer.Option(
-        "--sign",
-        metavar="FILE",
-        help="Compare this file with the archive and add this member's signature.",
-        show_default=False,
+        "--sign", metavar="FILE", help="Compare this file with the archive and add this member's signature."
     ),
 ]
 ToApply = Annotated[
     Path | None,
     typer.Option(
-        "--apply",
-        metavar="FILE",
-        help="Apply this file, which more than half of the members have signed.",
-        show_default=False,
+        "--apply", metavar="FILE", help="Apply this file, which more than half of the members have signed."
     ),
 ]
 ForSizes = Annotated[
@@ -54,7 +45,6 @@ ForSizes = Annotated[
         min=1,
         metavar="ENTRIES",
         help="With --propose: make a much shorter archive of this size comparable. Repeatable.",
-        show_default=False,
     ),
 ]
 Number = Annotated[
@@ -64,7 +54,6 @@ Number = Annotated[
         min=FIRST + 1,
         help="With --propose: the generation's number, if a member has already signed another "
         "proposal for the next one.",
-        show_default=False,
     ),
 ]
 

@@ -11,9 +11,7 @@ from node.operations.recovery.relocation import relocate_replica
 
 
 def relocate(
-    sp: Annotated[
-        str, typer.Argument(metavar="SP", help="The name of the former member.", show_default=False)
-    ],
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The name of the former member.")],
     folder: Folder = HERE,
 ) -> None:
     """Move the ledger replica on a former member's server to another member's server.

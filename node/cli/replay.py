@@ -22,21 +22,17 @@ def replay(
         typer.Argument(
             metavar="MESSAGES",
             help="A folder with the client's past messages, as files or as FIX logs; or one such file.",
-            show_default=False,
         ),
     ],
     folder: Folder = HERE,
     *,
-    client: Annotated[
-        str, typer.Option(metavar="NAME", help="The client's name, as in its file.", show_default=False)
-    ],
+    client: Annotated[str, typer.Option(metavar="NAME", help="The client's name, as in its file.")],
     mapping: Annotated[
         Path | None,
         typer.Option(
             metavar="FILE",
             help="A candidate to compare with the client's current setup: a mapping, a folder of mappings, "
             "or another client file.",
-            show_default=False,
         ),
     ] = None,
     sender: Annotated[

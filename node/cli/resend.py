@@ -14,9 +14,7 @@ from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, OperatorComman
 
 
 def resend(
-    client: Annotated[
-        str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
-    ],
+    client: Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")],
     folder: Folder = HERE,
     *,
     reference: Annotated[
@@ -32,7 +30,6 @@ def resend(
             metavar="TIME",
             formats=["%Y-%m-%dT%H:%M", "%Y-%m-%d"],
             help="Only answers sent since this time, in market time. By default since midnight.",
-            show_default=False,
         ),
     ] = None,
     arrived: Annotated[

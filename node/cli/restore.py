@@ -73,7 +73,6 @@ LostDays = Annotated[
         formats=["%Y-%m-%d"],
         metavar="YYYY-MM-DD",
         help="An archived day whose file is lost for good. May be repeated.",
-        show_default=False,
     ),
 ]
 

@@ -34,10 +34,7 @@ from node.daemon.preflight import CheckSeverity, PreflightCheck
 from node.operations.governance.signing_requests import read_signing_request, sign_request
 from node.reporting.inspection.store_reader import open_reader
 
-Document = Annotated[
-    Path,
-    typer.Argument(metavar="FILE", help="A rules document, such as conf/rules.toml.", show_default=False),
-]
+Document = Annotated[Path, typer.Argument(metavar="FILE", help="A rules document, such as conf/rules.toml.")]
 
 rules = typer.Typer(
     name="rules",
@@ -74,8 +71,8 @@ def check(file: Document, *, as_json: AsJson = False) -> None:
 
 @rules.command()
 def diff(
-    old: Annotated[Path, typer.Argument(metavar="OLD", help="The old rules document.", show_default=False)],
-    new: Annotated[Path, typer.Argument(metavar="NEW", help="The new rules document.", show_default=False)],
+    old: Annotated[Path, typer.Argument(metavar="OLD", help="The old rules document.")],
+    new: Annotated[Path, typer.Argument(metavar="NEW", help="The new rules document.")],
     *,
     as_json: AsJson = False,
 ) -> None:
@@ -98,9 +95,7 @@ def try_(
     trade: Annotated[
         Path,
         typer.Argument(
-            metavar="TRADE",
-            help="A trade, such as conf/trade.toml, or a canonical message in JSON.",
-            show_default=False,
+            metavar="TRADE", help="A trade, such as conf/trade.toml, or a canonical message in JSON."
         ),
     ],
     *,
@@ -115,7 +110,6 @@ def try_(
         typer.Option(
             metavar="FOLDER",
             help="A node's folder. Its network's current calendars, markets and securities are used.",
-            show_default=False,
         ),
     ] = None,
     as_json: AsJson = False,
@@ -135,16 +129,10 @@ def try_(
 @rules.command()
 def sign(
     identity: IdentityFolder,
-    request: Annotated[
-        Path,
-        typer.Argument(metavar="REQUEST", help="The signing request from the page.", show_default=False),
-    ],
+    request: Annotated[Path, typer.Argument(metavar="REQUEST", help="The signing request from the page.")],
     *,
     output: Annotated[
-        Path | None,
-        typer.Option(
-            metavar="FILE", help="The file to write. By default REQUEST.signed.json.", show_default=False
-        ),
+        Path | None, typer.Option(metavar="FILE", help="The file to write. By default REQUEST.signed.json.")
     ] = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:

@@ -84,9 +84,7 @@ def show(
 
 @securities.command("import")
 def import_list(
-    file: Annotated[
-        Path, typer.Argument(metavar="FILE", help="A list, as CSV or an Excel workbook.", show_default=False)
-    ],
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="A list, as CSV or an Excel workbook.")],
     folder: Folder = HERE,
     *,
     since: Annotated[

@@ -21,8 +21,7 @@ FIRST_PORT = 14322
 TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M"]
 
 Clients = Annotated[
-    list[str] | None,
-    typer.Option("--client", metavar="NAME", help="Only this client. Repeatable.", show_default=False),
+    list[str] | None, typer.Option("--client", metavar="NAME", help="Only this client. Repeatable.")
 ]
 Since = Annotated[
     datetime | None,
@@ -32,17 +31,11 @@ Before = Annotated[
     datetime | None, typer.Option(metavar="TIME", formats=TIMES, help="Only answers before this time.")
 ]
 Without = Annotated[
-    list[str] | None,
-    typer.Option(metavar="FIELD", help="Do not compare this field. Repeatable.", show_default=False),
+    list[str] | None, typer.Option(metavar="FIELD", help="Do not compare this field. Repeatable.")
 ]
 Sheet = Annotated[
     Path | None,
-    typer.Option(
-        "--csv",
-        metavar="FILE",
-        help="Write each difference to this file, for a spreadsheet.",
-        show_default=False,
-    ),
+    typer.Option("--csv", metavar="FILE", help="Write each difference to this file, for a spreadsheet."),
 ]
 
 shadow = typer.Typer(
@@ -55,10 +48,7 @@ shadow = typer.Typer(
 
 @shadow.command()
 def init(
-    folder: Annotated[
-        Path,
-        typer.Argument(metavar="SHADOW", help="The shadow's folder, created if needed.", show_default=False),
-    ],
+    folder: Annotated[Path, typer.Argument(metavar="SHADOW", help="The shadow's folder, created if needed.")],
     *,
     of: Annotated[
         Path, typer.Option(metavar="FOLDER", help="The folder of the node with the clients' files.")
@@ -70,7 +60,6 @@ def init(
             metavar="FILE",
             help="A plan with your own parties, securities and funds, such as conf/plan.toml. "
             "By default those of the node's network.",
-            show_default=False,
         ),
     ] = None,
     port: Annotated[

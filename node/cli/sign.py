@@ -26,7 +26,6 @@ def sign(
         typer.Argument(
             metavar="[SIGNATURE]...",
             help="The signature files of the other founders, as this command wrote them.",
-            show_default=False,
         ),
     ] = None,
 ) -> None:

@@ -36,14 +36,10 @@ class StandbySetupReport(OutputModel):
 
 def standby(
     target: Target,
-    folder: Annotated[
-        Path, typer.Argument(metavar="FOLDER", help="A new folder for the standby.", show_default=False)
-    ],
+    folder: Annotated[Path, typer.Argument(metavar="FOLDER", help="A new folder for the standby.")],
     *,
     key: ReaderKey,
-    host: Annotated[
-        str, typer.Option(metavar="NAME", help="This host's name, such as osaka.", show_default=False)
-    ],
+    host: Annotated[str, typer.Option(metavar="NAME", help="This host's name, such as osaka.")],
     takeover_after: Annotated[
         int | None,
         typer.Option(
@@ -51,7 +47,6 @@ def standby(
             min=15,
             max=86_400,
             help="Take over automatically once the active host is silent this long.",
-            show_default=False,
         ),
     ] = None,
     primary: Annotated[

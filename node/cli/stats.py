@@ -37,23 +37,16 @@ Institution = Annotated[
         metavar="LEI",
         help="Count only this firm's relationships, with a scorecard for each counterparty. This node's "
         "provider must act for it.",
-        show_default=False,
     ),
 ]
 At = Annotated[
     int | None,
     typer.Option(
-        metavar="POSITION",
-        min=0,
-        help="Count up to the entry with this number. By default everything.",
-        show_default=False,
+        metavar="POSITION", min=0, help="Count up to the entry with this number. By default everything."
     ),
 ]
 Sheets = Annotated[
-    Path | None,
-    typer.Option(
-        "--csv", metavar="DIRECTORY", help="Write all tables to this folder as CSV.", show_default=False
-    ),
+    Path | None, typer.Option("--csv", metavar="DIRECTORY", help="Write all tables to this folder as CSV.")
 ]
 
 

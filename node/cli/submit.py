@@ -15,17 +15,13 @@ from node.operations.governance.statements import read_opening, read_statements
 
 
 def submit(
-    file: Annotated[
-        Path, typer.Argument(metavar="FILE", help="The firm's signed statement.", show_default=False)
-    ],
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="The firm's signed statement.")],
     folder: Folder = HERE,
     *,
     document: Annotated[
         Path | None,
         typer.Option(
-            metavar="FILE",
-            help="The document that the statement names, as `yakujo propose` wrote it.",
-            show_default=False,
+            metavar="FILE", help="The document that the statement names, as `yakujo propose` wrote it."
         ),
     ] = None,
     replace: Replace = False,

@@ -44,7 +44,6 @@ Japanese = Annotated[
     typer.Option(
         "--japanese/--english",
         help="The output language. By default Japanese if `LANG` selects it, otherwise English.",
-        show_default=False,
     ),
 ]
 
@@ -56,10 +55,7 @@ def today(
     day: Annotated[
         datetime | None,
         typer.Option(
-            metavar="DAY",
-            formats=["%Y-%m-%d"],
-            help="The trade date. By default the latest that has trades.",
-            show_default=False,
+            metavar="DAY", formats=["%Y-%m-%d"], help="The trade date. By default the latest that has trades."
         ),
     ] = None,
     japanese: Japanese = None,

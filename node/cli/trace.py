@@ -24,7 +24,6 @@ def trace(
             metavar="REF",
             help="A client's reference, the id of a trade or delivery, the SHA-256 of raw bytes, "
             "raw:12 for a received message, or position:34 for an entry of the ledger.",
-            show_default=False,
         ),
     ],
     folder: Folder = HERE,
@@ -35,11 +34,7 @@ def trace(
     ] = False,
     save: Annotated[
         Path | None,
-        typer.Option(
-            metavar="DIRECTORY",
-            help="Write all raw messages and answers to this folder.",
-            show_default=False,
-        ),
+        typer.Option(metavar="DIRECTORY", help="Write all raw messages and answers to this folder."),
     ] = None,
     as_json: AsJson = False,
 ) -> None:

@@ -38,16 +38,12 @@ Key = Annotated[
         metavar="FILE",
         help="The proven message's key, from `yakujo prove --disclose`, to show its content. Or the "
         "document that a proven act names, from `yakujo document --opening`.",
-        show_default=False,
     ),
 ]
 
 
 def verify(
-    file: Annotated[
-        Path,
-        typer.Argument(metavar="FILE", help="The proof, from `yakujo prove`.", show_default=False),
-    ],
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="The proof, from `yakujo prove`.")],
     *,
     network: Annotated[
         Path,
@@ -55,7 +51,6 @@ def verify(
             metavar="FILE",
             help="The network file, which names the founders. Compare the printed id with one that "
             "you trust.",
-            show_default=False,
         ),
     ],
     vkey: Annotated[
@@ -69,9 +64,7 @@ def verify(
     at_least: Annotated[
         int | None,
         typer.Option(
-            min=1,
-            help="How many members must have signed. By default more than half of the known members.",
-            show_default=False,
+            min=1, help="How many members must have signed. By default more than half of the known members."
         ),
     ] = None,
     disclosure: Key = None,

@@ -12,9 +12,7 @@ from node.cli.prose import print_prose
 from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
 from node.consortium.setup.cards import load_card, validate_sp_name
 
-Card = Annotated[
-    Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.", show_default=False)
-]
+Card = Annotated[Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.")]
 
 
 def admit(
@@ -42,7 +40,7 @@ def admit(
 
 
 def remove(
-    sp: Annotated[str, typer.Argument(metavar="SP", help="The member's name.", show_default=False)],
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The member's name.")],
     folder: Folder = HERE,
     *,
     wait: Wait = PATIENCE,
@@ -60,10 +58,7 @@ def remove(
 
 
 def replace_key(
-    card: Annotated[
-        Path,
-        typer.Argument(metavar="CARD", help="The card that `yakujo keys renew` wrote.", show_default=False),
-    ],
+    card: Annotated[Path, typer.Argument(metavar="CARD", help="The card that `yakujo keys renew` wrote.")],
     folder: Folder = HERE,
     *,
     wait: Wait = PATIENCE,

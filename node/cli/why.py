@@ -42,8 +42,7 @@ FIGURES_MAX = 3  # lines; a trade with its next action takes about ten
 
 def why(
     reference: Annotated[
-        str,
-        typer.Argument(metavar="REF", help="A client's reference, or the id of a trade.", show_default=False),
+        str, typer.Argument(metavar="REF", help="A client's reference, or the id of a trade.")
     ],
     folder: Folder = HERE,
     *,
