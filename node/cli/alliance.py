@@ -10,7 +10,15 @@ from rich.text import Text
 
 from adapters.xml_file import BYTES_MAX
 from node.cli.market_clock import MarketClock
-from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.cli.options import (
+    HERE,
+    AsJson,
+    ClientArgument,
+    Folder,
+    load_node_settings,
+    make_console,
+    print_json,
+)
 from node.cli.plain_table import build_plain_table, escape_controls
 from node.consortium.setup.settings import ClientSettings, NodeSettings, SettingsError
 from node.core.base.exit_codes import FOUND
@@ -26,8 +34,6 @@ alliance = typer.Typer(
     no_args_is_help=True,
     rich_markup_mode=None,
 )
-
-ClientName = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
 
 
 class SwiftMessageStatus(OutputModel):
@@ -46,7 +52,7 @@ class SwiftMessageStatus(OutputModel):
 
 @alliance.command("check")
 def check_file(
-    client: ClientName,
+    client: ClientArgument,
     file: Annotated[
         Path, typer.Argument(metavar="FILE", dir_okay=False, help="The file, as Alliance wrote it.")
     ],
@@ -78,7 +84,7 @@ def check_file(
 
 @alliance.command("reports")
 def list_reports(
-    client: ClientName,
+    client: ClientArgument,
     folder: Folder = HERE,
     *,
     limit: Annotated[

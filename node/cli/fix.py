@@ -10,7 +10,15 @@ import typer
 from node.cli.fix_learn_output import print_log_analysis
 from node.cli.fix_sessions import SESSION_COMMANDS
 from node.cli.market_clock import MarketClock
-from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.cli.options import (
+    HERE,
+    AsJson,
+    ClientArgument,
+    Folder,
+    load_node_settings,
+    make_console,
+    print_json,
+)
 from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import name_file_in_errors, write_private
 from node.onboarding.fix_tools.clients import load_fix_client
@@ -32,8 +40,6 @@ from node.reporting.inspection.store_reader import load_current_state, open_read
 TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
 WAYS = {MessageDirection.IN: "from", MessageDirection.OUT: "to"}
 
-Client = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
-
 fix = typer.Typer(
     name="fix",
     help="Manage FIX sessions, show their messages, and onboard FIX clients.",
@@ -46,7 +52,7 @@ for name, command in SESSION_COMMANDS.items():
 
 @fix.command()
 def log(
-    client: Client,
+    client: ClientArgument,
     folder: Folder = HERE,
     *,
     since: Annotated[
@@ -97,7 +103,7 @@ def log(
 
 @fix.command()
 def spec(
-    client: Client,
+    client: ClientArgument,
     folder: Folder = HERE,
     *,
     output: Annotated[

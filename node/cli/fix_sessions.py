@@ -5,14 +5,12 @@ from typing import Annotated
 
 import typer
 
-from node.cli.options import HERE, AsJson, Folder
+from node.cli.options import HERE, AsJson, ClientArgument, Folder
 from node.cli.reload import run_operator_order
 from node.daemon.operator_commands import OperatorCommand
 
-Client = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
 
-
-def reset(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def reset(client: ClientArgument, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Reset the sequence numbers of a client's session to 1, in both directions.
 
     Agree on it with the client first: its engine must reset them as well. The node logs the client out, and
@@ -23,7 +21,7 @@ def reset(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> 
 
 
 def resend(
-    client: Client,
+    client: ClientArgument,
     number: Annotated[int, typer.Argument(min=1, metavar="NUMBER", help="The first sequence number.")],
     folder: Folder = HERE,
     *,
@@ -37,7 +35,7 @@ def resend(
     run_operator_order(folder, OperatorCommand(word="resend", client=client, number=number), as_json=as_json)
 
 
-def log_off(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def log_off(client: ClientArgument, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Log a client out, and reject its logons until `log-on` or a restart of the node.
 
     Messages to the client are queued.
@@ -45,12 +43,12 @@ def log_off(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -
     run_operator_order(folder, OperatorCommand(word="log-off", client=client), as_json=as_json)
 
 
-def log_on(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def log_on(client: ClientArgument, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Accept a client's logons again after `log-off`. If this node is the initiator, it connects."""
     run_operator_order(folder, OperatorCommand(word="log-on", client=client), as_json=as_json)
 
 
-def send_test_request(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def send_test_request(client: ClientArgument, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Send a test request (35=1) and wait for the reply. Exit code 1: the client's engine does not answer."""
     run_operator_order(folder, OperatorCommand(word="test", client=client), as_json=as_json)
 

@@ -49,6 +49,7 @@ Folder = Annotated[
     ),
 ]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
+ClientArgument = Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")]
 IdentityFolder = Annotated[
     Path, typer.Argument(metavar="IDENTITY", help="The firm's folder, from `yakujo identity`.")
 ]

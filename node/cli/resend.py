@@ -7,14 +7,14 @@ from zoneinfo import ZoneInfo
 import typer
 
 from adapters.clock import current_time
-from node.cli.options import HERE, AsJson, Folder, load_node_settings
+from node.cli.options import HERE, AsJson, ClientArgument, Folder, load_node_settings
 from node.cli.reload import run_operator_order
 from node.consortium.network.loader import load_network
 from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, OperatorCommand
 
 
 def resend(
-    client: Annotated[str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.")],
+    client: ClientArgument,
     folder: Folder = HERE,
     *,
     reference: Annotated[

@@ -1,6 +1,5 @@
 """The settings of the AMQP link in a client's file: the broker, and a queue for each direction."""
 
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Annotated, Literal, Self
 from urllib.parse import quote
@@ -10,7 +9,7 @@ from typing_extensions import override
 
 from adapters.charsets import find_codec
 from adapters.link import LinkSettings
-from adapters.settings_text import HOST, pattern_validator
+from adapters.settings_text import HOST, is_loopback, pattern_validator
 
 QueueName = Annotated[
     str,
@@ -125,13 +124,6 @@ class AmqpLinkSettings(LinkSettings):
     @override
     def caution(self) -> str:
         """A warning about unencrypted traffic to another machine."""
-        if self.tls or _is_loopback(self.host):
+        if self.tls or is_loopback(self.host):
             return ""
         return f"trades and passwords travel to {self.address} unencrypted: remove `tls = false`"
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"

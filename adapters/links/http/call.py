@@ -141,6 +141,11 @@ def json_response(
     return HttpResponse(status, value.model_dump_json(exclude_none=True).encode(), JSON, headers or {})
 
 
+def see_other(location: str, *, cookies: tuple[str, ...] = ()) -> HttpResponse:
+    """Build a redirect that a browser follows with GET. cookies: Set-Cookie header values."""
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": location}, cookies=cookies)
+
+
 def parse_query(call: HttpRequest, kind: type[RequestModel]) -> RequestModel:
     """Parse a request's query parameters into a model. Raises HttpError (400) with all errors."""
     try:

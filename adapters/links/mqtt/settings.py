@@ -1,7 +1,6 @@
 """The settings of the MQTT link in a client's file: the broker, and a topic for each direction."""
 
 from collections.abc import Mapping
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Annotated, ClassVar, Literal, Self
 
@@ -12,7 +11,7 @@ from adapters.errors import YakujoError
 from adapters.link import LinkSettings
 from adapters.links.mqtt.access import MqttEndpoint, load_tls
 from adapters.secret_files import read_secret_text
-from adapters.settings_text import HOST, pattern_validator
+from adapters.settings_text import HOST, is_loopback, pattern_validator
 
 Topic = Annotated[
     str,
@@ -122,7 +121,7 @@ class MqttLinkSettings(LinkSettings):
             load_endpoint(self)
         except YakujoError as error:
             return str(error)
-        is_open = not (self.tls or self.ca_file or self.certificate_file) and not _is_near(
+        is_open = not (self.tls or self.ca_file or self.certificate_file) and not is_loopback(
             self.host or self.listen
         )
         what = "tls or ca_file" if self.host else "certificate_file and key_file"
@@ -140,11 +139,3 @@ def load_endpoint(settings: MqttLinkSettings) -> MqttEndpoint:
         tls = load_tls(settings.ca_file, settings.certificate_file, settings.key_file)
     is_new = settings.version == "5"
     return MqttEndpoint(settings.host, settings.port, is_new, settings.user or None, password, tls)
-
-
-def _is_near(host: str) -> bool:
-    """Return whether the host is a loopback address or localhost."""
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"

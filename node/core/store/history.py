@@ -20,7 +20,7 @@ from node.core.store.bundle_counts import add_counts
 from node.core.store.bundle_files import BundleReader
 from node.core.store.bundle_finder import BundleFinder, FoundBundle
 from node.core.store.bundle_names import MINUTE, NUMBER_MAX, Series
-from node.core.store.bundles import TABLES, Bundle, Row, insert_rows, restore_bundle, run_live
+from node.core.store.bundles import TABLES, Bundle, insert_rows, restore_bundle, run_live
 from node.core.store.connections import StoreConnection
 from node.core.store.statements import DeclaredStatement, reject_undeclared
 
@@ -290,11 +290,6 @@ def iter_bundles(connection: sqlite3.Connection) -> Iterator[Bundle]:
     for group in bundle_files.list_groups(connection):
         for _, bundle in reader.read_current(group):
             yield bundle
-
-
-def archived_rows(connection: sqlite3.Connection, table: str) -> Iterator[Row]:
-    """Yield the archived rows of a table. Raises ArchivedDayError."""
-    return (row for bundle in iter_bundles(connection) for row in bundle[table])
 
 
 def last_archived_position(connection: sqlite3.Connection, key_id: bytes) -> int:

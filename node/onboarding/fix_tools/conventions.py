@@ -15,7 +15,6 @@ _SHOWN_MAX = 4
 _ROUTING = ("50", "57", "115", "116", "128", "129", "142", "143")
 _PRICES = ("6", "31", "78/153", "78/366")
 _CHARSETS = {"UTF-8": "utf-8", "Shift_JIS": "cp932", "EUC-JP": "euc_jp"}
-_ESCAPE = b"\x1b"  # starts ISO-2022-JP, which has no bytes beyond ASCII
 _KINDS = {
     r"\d{8}-\d\d:\d\d:\d\d(\.\d+)?": "a time",
     r"(19|20)\d{6}": "a date",

@@ -10,7 +10,6 @@ from contextlib import ExitStack, closing, contextmanager
 from functools import cache, partial
 from pathlib import Path
 from typing import TypeVar
-from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
 from adapters.errors import YakujoError
@@ -166,7 +165,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     """Raise if an act would have no effect as far as this node knows, before it reaches the ledger."""
     register = load_network_state(view.connection, view.network)
     _check_member(view, register)
-    today = current_time(ZoneInfo(view.network.time_zone)).date()
+    today = current_time(view.zone).date()
     if any(isinstance(act, DestroyDay) for act in acts):  # one clock must not end the day
         today = min(today, read_shared_day(view.connection, register, view.settings.sp))
     for position, act in enumerate(acts, start=read_ledger_head(view.connection).size):

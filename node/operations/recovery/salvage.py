@@ -12,7 +12,6 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from datetime import date
 from pathlib import Path
-from typing import Any
 
 from node.core.base.output_model import OutputModel
 from node.core.store.bundle_files import FOLDER, RENAMED, destroy_groups, list_groups
@@ -31,7 +30,7 @@ from node.core.store.sqlite_rows import (
     read_page_rows,
 )
 from node.core.store.statements import declare
-from node.core.store.store import drop_setting, save_setting
+from node.core.store.store import drop_setting, fetch_all, save_setting
 from node.operations.recovery.table_roots import TableRoots
 from node.pipeline.history.client_starts import CLIENT_STARTS
 from node.pipeline.history.message_state import ABANDONED
@@ -152,7 +151,7 @@ def salvage(damaged: Path, fresh: sqlite3.Connection, days: ArchivedDayFiles | N
     """
     fresh.execute("PRAGMA foreign_keys = OFF")
     with PageReader(damaged) as pages:
-        roots = TableRoots(pages, dict(_all(fresh, "SELECT name, rootpage FROM sqlite_master")))
+        roots = TableRoots(pages, dict(fetch_all(fresh, "SELECT name, rootpage FROM sqlite_master")))
         found = [
             _of_tree(pages, fresh, read_table_shape(fresh, name), roots) for name in APPEND_ONLY + TRANSIENT
         ]
@@ -170,7 +169,7 @@ def salvage(damaged: Path, fresh: sqlite3.Connection, days: ArchivedDayFiles | N
         lost_arrivals=tuple(arrivals[:NAMED_MAX]),
         altered=tuple(_altered(fresh)),
         parts_dropped=dropped,
-        submissions_without_raw=_all(
+        submissions_without_raw=fetch_all(
             fresh,
             declare(
                 "SELECT COUNT(*) FROM submission WHERE raw NOT IN (SELECT id FROM raw)", "submission raw"
@@ -200,7 +199,7 @@ def _keep_archived(fresh: sqlite3.Connection, found: list[TableScan], days: Arch
 
 def read_table_shape(fresh: sqlite3.Connection, table: str) -> TableShape:
     """Read a table's columns from a fresh store."""
-    rows = _all(fresh, f"PRAGMA table_info({table})")
+    rows = fetch_all(fresh, f"PRAGMA table_info({table})")
     keys = [row[0] for row in rows if row[5]]
     own_id = keys[0] if len(keys) == 1 and rows[keys[0]][2] == "INTEGER" else None
     return TableShape(
@@ -286,13 +285,13 @@ def _lost_by_index(
 ) -> Iterator[LostArrival]:
     """Find lost rows through a table's unique index, and yield the names of lost raw messages."""
     table, index = found.shape.table, f"sqlite_autoindex_{found.shape.table}_1"
-    columns = [row[2] for row in _all(fresh, f"PRAGMA index_info({index})")]
+    columns = [row[2] for row in fetch_all(fresh, f"PRAGMA index_info({index})")]
     kinds = [found.shape.kinds[found.shape.columns.index(name)] for name in columns]
     named = " AND ".join(f"{name} = ?" for name in columns)
     for *names, number in index_entries(pages, roots.find_index(index)):
         if not isinstance(number, int) or list(map(type, names)) != kinds:
             continue
-        if _all(fresh, declare(f"SELECT 1 FROM {table} WHERE {named}", table), *names):  # noqa: S608 - the schema's own names
+        if fetch_all(fresh, declare(f"SELECT 1 FROM {table} WHERE {named}", table), *names):  # noqa: S608 - the schema's own names
             continue
         found.highest_lost = max(found.highest_lost, number)
         if table == "raw":
@@ -316,12 +315,12 @@ def _build_report(fresh: sqlite3.Connection, found: TableScan) -> TableSalvageRe
     """Report on a table. Missing ids count as lost rows only in append-only tables."""
     table = found.shape.table
     spans: list[tuple[int, int]] = []
-    [(kept,)] = _all(fresh, declare(f"SELECT COUNT(*) FROM {table}", table))  # noqa: S608 - the schema's own names
+    [(kept,)] = fetch_all(fresh, declare(f"SELECT COUNT(*) FROM {table}", table))  # noqa: S608 - the schema's own names
     if table in APPEND_ONLY:
         before = f"SELECT rowid AS id, LAG(rowid, 1, 0) OVER (ORDER BY rowid) AS before FROM {table}"  # noqa: S608 - as above
         query = f"SELECT before + 1, id - 1 FROM ({before}) WHERE id > before + 1"  # noqa: S608 - as above
-        spans = _all(fresh, declare(query, table))
-        [(highest,)] = _all(fresh, declare(f"SELECT COALESCE(MAX(rowid), 0) FROM {table}", table))  # noqa: S608 - as above
+        spans = fetch_all(fresh, declare(query, table))
+        [(highest,)] = fetch_all(fresh, declare(f"SELECT COALESCE(MAX(rowid), 0) FROM {table}", table))  # noqa: S608 - as above
         if found.highest_lost > highest:
             spans.append((highest + 1, found.highest_lost))
         spans = without_destroyed(fresh, table, spans)
@@ -343,8 +342,3 @@ def _altered(fresh: sqlite3.Connection) -> Iterator[int]:
         for number, digest, raw in rows:
             if hashlib.sha256(raw).hexdigest() != digest:
                 yield number
-
-
-def _all(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
-    with closing(connection.execute(query, values)) as cursor:
-        return cursor.fetchall()

@@ -6,7 +6,6 @@ The usual time is the median of recent days on this node's ledger; with too few 
 from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
-from zoneinfo import ZoneInfo
 
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security
 from node.core.store import decrypted_table
@@ -39,7 +38,7 @@ class TimingTracker:
         self, view: StoreReader, index: TradeIndex, institution: str, other: str, day: date
     ) -> CounterpartyTiming:
         """Return when the counterparty `other` last sent on a day, and when it usually finishes."""
-        past, zone = list[datetime](), ZoneInfo(view.network.time_zone)
+        past, zone = list[datetime](), view.zone
         for back in range(1, DAYS_BACK + 1):
             place = institution, other, day - timedelta(days=back)
             if place not in self._past:

@@ -10,7 +10,6 @@ from datetime import date, datetime
 from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
-from zoneinfo import ZoneInfo
 
 from canonical.message import Kind, Role
 from canonical.result import TradeStatus
@@ -82,7 +81,7 @@ def summarize_day(
     known = facts or OpenTradeReader()
     unresolved = track_rejections(view, index, institution, known.rejections, seconds_max).messages
     with index.with_pending(view, seconds_max) as filled:
-        now = at.astimezone(ZoneInfo(view.network.time_zone)).date()
+        now = at.astimezone(view.zone).date()
         latest = index.latest_day(institution, now)
         asked = day or latest or now
         listed = index.list_day(institution, asked, only_open=True)
@@ -219,7 +218,7 @@ def _rejected(
     trades: Iterable[OpenTrade],
 ) -> tuple[OpenCause, ...]:
     """List rejections linked to no trade. days: the requested day, and the latest with trades."""
-    (asked, latest), zone = days, ZoneInfo(view.network.time_zone)
+    (asked, latest), zone = days, view.zone
     last = asked if latest is not None and asked < latest else date.max
     placed = {one.refusal.key for one in trades if one.refusal is not None}
     own = (

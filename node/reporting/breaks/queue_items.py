@@ -8,7 +8,6 @@ from datetime import date, timedelta
 from decimal import Decimal
 from functools import partial
 from typing import Any, Final
-from zoneinfo import ZoneInfo
 
 from canonical.problems import Rule
 from node.reporting.breaks.bilingual_text import join_words, words
@@ -244,7 +243,7 @@ def _list_manual_changes(builder: QueueItemBuilder) -> Iterator[QueueItem]:
 def _list_unknown_answers(
     builder: QueueItemBuilder, answers: Iterable[tuple[str, RejectionSummary]]
 ) -> Iterator[QueueItem]:
-    zone = ZoneInfo(builder.view.network.time_zone)
+    zone = builder.view.zone
     for custodian, one in answers:
         about = next(problem.value for problem in one.problems if problem.rule is Rule.UNKNOWN_REFERENCE)
         cause = describe_unknown_answer(custodian, builder.institution, about, one.at.astimezone(zone))

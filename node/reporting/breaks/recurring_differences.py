@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
-from zoneinfo import ZoneInfo
 
 from canonical.amounts import difference, plain
 from canonical.base import Canonical
@@ -90,7 +89,7 @@ def propose_tolerances(
     the first trade date of the new rules, by default the next weekday. Returns None if the break is gone or
     not recurring, or this node does not know the rules.
     """
-    today = at.astimezone(ZoneInfo(view.network.time_zone)).date()
+    today = at.astimezone(view.zone).date()
     day = day or index.latest_day(which[0], today) or today
     since = max(since, today + timedelta(days=1)) if since else next_weekday(today)
     group = _group(view, index, which, day, at)
@@ -233,7 +232,7 @@ class _Rematcher:
         self._view = view
         self._rules = rules
         self._contract = contract
-        self._zone = ZoneInfo(view.network.time_zone)
+        self._zone = view.zone
 
     def agrees(self, result: Result) -> bool:
         """Return whether the messages behind a result would match under the other rules."""

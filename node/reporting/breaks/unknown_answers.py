@@ -3,7 +3,6 @@
 import json
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
-from zoneinfo import ZoneInfo
 
 from canonical.problems import Problem, Rule
 from node.consortium.network_state.ledger_time import from_microseconds
@@ -24,7 +23,7 @@ _REFUSED = """
 
 def list_unknown_answers(view: StoreReader, institution: str, day: date) -> Iterator[OpenCause]:
     """Yield a break for each of a day's custodian answers with an unknown reference, latest first."""
-    zone = ZoneInfo(view.network.time_zone)
+    zone = view.zone
     begins, ends = (
         int(datetime.combine(day + timedelta(days), time(), zone).timestamp()) * 1_000_000 for days in (0, 1)
     )

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime, timedelta
-from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
 from adapters.messages import CodedText
@@ -41,5 +40,5 @@ def find_held_archiving(view: StoreReader, oldest: Mapping[str, datetime | None]
         due = current_time() - timedelta(days=wanted.after_days)
         for client, queued in oldest.items():
             if queued is not None and queued < due:
-                day = queued.astimezone(ZoneInfo(view.network.time_zone)).date()
+                day = queued.astimezone(view.zone).date()
                 yield CodedText("finding_archiving_held", client=client, day=day)

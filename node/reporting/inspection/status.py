@@ -7,7 +7,6 @@ from datetime import datetime
 from itertools import chain
 from pathlib import Path
 from typing import Any
-from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
@@ -264,7 +263,7 @@ def _of_disks(view: StoreReader) -> dict[str, Any]:
 
 
 def _expiring(view: StoreReader) -> tuple[Expiry, ...]:
-    today = current_time(ZoneInfo(view.network.time_zone)).date()
+    today = current_time(view.zone).date()
     return tuple(list_expiries(view.register, view.settings.sp, today))
 
 

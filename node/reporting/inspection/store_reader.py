@@ -4,14 +4,17 @@ import sqlite3
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
+from datetime import datetime
 from functools import cached_property
 from typing import TypeVar
+from zoneinfo import ZoneInfo
 
 from canonical.base import Canonical
 from canonical.contracts import RECORDS
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.fund_rows import FundRows
+from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
@@ -51,6 +54,15 @@ class StoreReader:
         for name, document in self.rules().items():
             register.agreed.add_document(name, document)
         return register
+
+    @property
+    def zone(self) -> ZoneInfo:
+        """The network's time zone."""
+        return ZoneInfo(self.network.time_zone)
+
+    def market_time(self, microseconds: int) -> datetime:
+        """Convert microseconds since 1970 to a time in the network's time zone."""
+        return from_microseconds(microseconds).astimezone(self.zone)
 
     def record(self, key: str, kind: type[Record]) -> Record | None:
         """Return the matching-state record with this key, parsed as `kind`, or None."""

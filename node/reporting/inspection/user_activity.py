@@ -6,9 +6,7 @@ A node knows the actions of the institutions that it serves, and both sides' not
 import datetime
 import json
 from collections.abc import Iterable, Iterator
-from zoneinfo import ZoneInfo
 
-from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.output_model import OutputModel
 from node.core.store.store import fetch_all
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
@@ -73,7 +71,7 @@ def list_user_activity(
 def _did(view: StoreReader, known: StoredUserAction) -> UserActivity:
     deed = known.deed
     return UserActivity(
-        at=_clock(view, deed.at),
+        at=view.market_time(deed.at),
         institution=view.name_of(deed.institution),
         lei=deed.institution,
         person=deed.person,
@@ -93,7 +91,7 @@ def _build_activities(view: StoreReader, rows: Iterable[tuple[str, int, str]]) -
     for raw, position, sp in rows:
         word = TradeNoteRecord.model_validate_json(raw)
         yield UserActivity(
-            at=_clock(view, word.at),
+            at=view.market_time(word.at),
             institution=view.name_of(word.institution),
             lei=word.institution,
             person="",
@@ -104,10 +102,6 @@ def _build_activities(view: StoreReader, rows: Iterable[tuple[str, int, str]]) -
             position=position,
             sp=sp,
         )
-
-
-def _clock(view: StoreReader, at: int) -> datetime.datetime:
-    return from_microseconds(at).astimezone(ZoneInfo(view.network.time_zone))
 
 
 def _ordered(found: Iterable[UserActivity]) -> tuple[UserActivity, ...]:

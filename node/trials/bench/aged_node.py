@@ -21,7 +21,8 @@ from node.consortium.network.loader import load_network
 from node.consortium.setup.data_folder import check_network, lock_data_folder, save_archive_folder
 from node.consortium.setup.node_folder import NODE_FILE, write_node
 from node.consortium.setup.page_settings import PageSettings
-from node.consortium.setup.settings import ArchivedDaysSettings, EmbeddedLedger, NodeSettings, load_settings
+from node.consortium.setup.settings import ArchivedDaysSettings, NodeSettings, load_settings
+from node.consortium.setup.trial import trial_ledger_settings
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import new_encryption_key
 from node.core.store.store import STORE_FILE, Store, fetch_all
@@ -49,17 +50,10 @@ _HURRIED: Final = TaskIntervals(look=0.2, announce=0.1)  # a simulated day lasts
 
 def create_node(folder: Path, after_days: int) -> Path:
     """Write the folder of a node that serves all firms and archives its days; return it."""
-    scene, (client, cluster, monitor, page) = make_scene(folder, 1, FUNDS, INVESTORS), claim_ports(4)
-    ledger = EmbeddedLedger(
-        kind="embedded",
-        client_port=client,
-        cluster_port=cluster,
-        monitor_port=monitor,
-        cluster_secret_file=Path("keys/cluster.secret"),
-    )
+    scene, (page, ledger, *_) = make_scene(folder, 1, FUNDS, INVESTORS), claim_ports(4)
     settings = NodeSettings(
         sp=SP,
-        ledger=ledger,
+        ledger=trial_ledger_settings(ledger),
         clients=scene.clients,
         processes=1,
         page=PageSettings(port=page),

@@ -8,7 +8,6 @@ The browser is a separate process (node.trials.bench.browser), whose time is not
 """
 
 import asyncio
-import os
 import pickle
 import subprocess
 import sys
@@ -22,6 +21,7 @@ from threading import Thread
 
 import psutil
 
+from adapters.child_process import PYTHON_STOP_SECONDS, python_command
 from node.consortium.network.network_file import Network
 from node.consortium.setup.node_folder import NODE_FILE, write_node, write_toml_data
 from node.consortium.setup.page_settings import PageSettings
@@ -35,7 +35,6 @@ from node.trials.ports import claim_ports
 from node.web.users.sessions import PageSessions, Way
 
 READER = "reader"
-STOP_SECONDS_MAX = 3.0
 MEGABYTE = 1_000_000
 
 
@@ -126,13 +125,9 @@ async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[B
 @contextmanager
 def _served(settings: NodeSettings, network: Network) -> Iterator[subprocess.Popen[bytes]]:
     """Start the page's process as node.web.page.child does, discarding its log."""
-    paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
+    command, environment = python_command("node.web.page.server")
     with subprocess.Popen(
-        [sys.executable, "-P", "-m", "node.web.page.server"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL,
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, paths))},
+        command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=environment
     ) as process:
         assert process.stdin is not None
         try:
@@ -141,7 +136,7 @@ def _served(settings: NodeSettings, network: Network) -> Iterator[subprocess.Pop
             yield process
             process.stdin.close()
             with suppress(subprocess.TimeoutExpired):
-                process.wait(STOP_SECONDS_MAX)
+                process.wait(PYTHON_STOP_SECONDS)
         finally:
             process.kill()
 
@@ -157,10 +152,8 @@ def _wait_for(port: int, process: subprocess.Popen[bytes]) -> None:
         time.sleep(0.05)
 
 
-@contextmanager
-def _connected(port: int) -> Iterator[HTTPConnection]:
-    with closing(HTTPConnection(HOST, port, timeout=SECONDS_MAX)) as connection:
-        yield connection
+def _connected(port: int) -> closing[HTTPConnection]:
+    return closing(HTTPConnection(HOST, port, timeout=SECONDS_MAX))
 
 
 @contextmanager

@@ -15,7 +15,7 @@ from node.core.base.output_model import OutputModel
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.soak_samples import SoakSample, SoakSampler
-from node.trials.demo import DemoError, cancel_on_signals, quiet_logs
+from node.trials.demo import run_in_folder
 from node.trials.demo.market import ALL_EXTRA_MANAGERS, build_network_plan
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.runner import Demo
@@ -91,15 +91,10 @@ class SoakReport(Report):
 
 def measure_soak(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
     """Run the soak test. Raises DemoError on a failed start or a signal."""
-    with quiet_logs():
-        try:
-            return asyncio.run(_soak(folder, options, progress))
-        except asyncio.CancelledError:
-            raise DemoError("the soak test was interrupted, and its nodes have stopped") from None
+    return run_in_folder(folder, "soak test", partial(_soak, options=options, progress=progress))
 
 
 async def _soak(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:
-    cancel_on_signals()
     minutes, warm_up = options.minutes, WARM_UP_TRADES
     if options.quick:
         minutes, warm_up = QUICK_MINUTES, QUICK_TRADES

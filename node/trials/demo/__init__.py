@@ -82,10 +82,10 @@ def run_demo(options: DemoOptions, stay: ReportCallback | None = None) -> DemoRe
 
 
 def run_in_folder(kept: Path | None, name: str, play: Callable[[Path], Awaitable[Result]]) -> Result:
-    """Run a demo or drill in the empty folder `kept`, or in a temporary one. Raises DemoError."""
+    """Run a demo, drill or soak test in the empty folder `kept`, or in a temporary one. Raises DemoError."""
 
     async def main(folder: Path) -> Result:
-        cancel_on_signals()
+        _cancel_on_signals()
         return await play(folder)
 
     if kept is not None:
@@ -93,7 +93,7 @@ def run_in_folder(kept: Path | None, name: str, play: Callable[[Path], Awaitable
         if any(kept.iterdir()):
             raise DemoError(f"{kept} is not empty: remove it, or name another folder")
     place = tempfile.TemporaryDirectory(prefix=f"yakujo-{name}-") if kept is None else nullcontext(str(kept))
-    with place as folder, quiet_logs():
+    with place as folder, _quiet_logs():
         try:
             return asyncio.run(main(Path(folder).absolute()))
         except asyncio.CancelledError:
@@ -150,7 +150,7 @@ async def wait_for_interrupt(demo: Demo) -> None:
             await asyncio.sleep(1)
 
 
-def cancel_on_signals() -> None:
+def _cancel_on_signals() -> None:
     """Make SIGTERM and SIGHUP cancel the current task as Ctrl-C does, so that it stops its processes."""
     task = asyncio.current_task()
     assert task is not None
@@ -159,7 +159,7 @@ def cancel_on_signals() -> None:
 
 
 @contextmanager
-def quiet_logs() -> Iterator[None]:
+def _quiet_logs() -> Iterator[None]:
     """Log only errors within the context, so that the clients' links do not clutter the output."""
     before = structlog.get_config()
     configure_logging(level=LogLevel.ERROR)

@@ -23,21 +23,21 @@ class DemoTradeGenerator:
     funds_max: int = FUNDS_MAX
     _drawn: set[tuple[str, str, bool, int]] = field(default_factory=set)
 
-    def figures(self, manager: DemoFirm, *, order: str = "", funds_min: int = 1) -> DemoFigures:
+    def figures(self, manager: DemoFirm, *, order: str = "") -> DemoFigures:
         """Draw the correct figures of a new trade. order: the order number that both sides know, if any."""
         while True:
-            figures = self._figures(manager, order, funds_min)
+            figures = self._figures(manager, order)
             key = (manager.letter, figures.security.isin, figures.buys, figures.quantity)
             if key not in self._drawn:
                 # Also reserve the quantity one lot larger, for a side that sends it in error.
                 self._drawn |= {key, (*key[:3], figures.quantity + LOT)}
                 return figures
 
-    def _figures(self, manager: DemoFirm, order: str, funds_min: int) -> DemoFigures:
+    def _figures(self, manager: DemoFirm, order: str) -> DemoFigures:
         security = self.random.choice(SECURITIES)
         buys = self.random.choice((True, False))
         price = security.price + Decimal(self.random.randrange(10_000)).scaleb(-self.random.randint(1, 4))
-        funds = self.random.sample(manager.funds, self.random.randint(funds_min, self.funds_max))
+        funds = self.random.sample(manager.funds, self.random.randint(1, self.funds_max))
         quantities = [LOT * self.random.randint(1, LOTS_MAX) for _ in funds]
         shares = tuple(
             compute_allocation(f, q, price, buys=buys) for f, q in zip(funds, quantities, strict=True)

@@ -19,8 +19,7 @@ from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
 SP: Final = "sp2"
-FENCED: Final = "fenced"
-SERVING_FIELDS: Final = {"sp", "clients"}  # of the log event with which a node starts to serve
+FENCED, RUNS = "fenced", "node runs"
 FIRST_FILE: Final = "1.blk"  # about 8 MiB
 FILLING: Final = b"\x80"
 FILLING_BYTES, FILLING_COUNT = 400_000, 30
@@ -80,7 +79,7 @@ def _unfound(provider: DemoProvider, logged: int) -> Iterator[str]:
     """Report if the log, from byte `logged` on, lacks the watchdog's fencing before the node's start."""
     events = list(provider.read_log(logged))
     fenced = next((n for n, one in enumerate(events) if one.get("state") == FENCED), None)
-    runs = next((n for n, one in enumerate(events) if one.keys() >= SERVING_FIELDS), len(events))
+    runs = next((n for n, one in enumerate(events) if one.get("event") == RUNS), len(events))
     if fenced is None:
         yield f"{provider.log} does not report the damage"
     elif fenced > runs:

@@ -28,6 +28,7 @@ ROUNDS: Final = 30
 BLOCKS_PER_SECOND: Final = 1
 BACK: Final = "sp3"
 """The node that rolls back; one of its clients uses FIX, whose sequence numbers must continue."""
+_MIGRATED: Final = "store_migration_finished"
 _AGREED: Final = """
     SELECT trade, MIN(position) FROM outcome WHERE kind = 'result' AND status = 'MAGR' GROUP BY trade
 """
@@ -134,7 +135,7 @@ async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None
 
 def _changing(provider: DemoProvider) -> float:
     """Return the seconds that the last store migration took, according to the node's log."""
-    migrations = [one["seconds"] for one in provider.read_log() if one.keys() >= {"version", "seconds"}]
+    migrations = [one["seconds"] for one in provider.read_log() if one.get("event") == _MIGRATED]
     return float(migrations[-1]) if migrations else 0.0
 
 

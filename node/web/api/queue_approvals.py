@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime, time, timedelta
 from typing import Final
-from zoneinfo import ZoneInfo
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
@@ -37,7 +36,7 @@ class ApprovalItems:
     def list_items(self, builder: QueueItemBuilder, breaks: Mapping[str, QueueItem]) -> Iterator[QueueItem]:
         """Yield the approvals. One for a trade has its key, and shows the figures of its item in `breaks`."""
         view, institution = builder.view, builder.institution
-        today = builder.at.astimezone(ZoneInfo(view.network.time_zone)).date()
+        today = builder.at.astimezone(view.zone).date()
         for one in self._list_proposals(view, institution, today):
             if (trade := read_indexed_trade(view.connection, one.deed.trade, institution)) is not None:
                 proposal, before = _name_proposal(one.deed, one.offer.act), breaks.get(trade.id)
@@ -97,7 +96,7 @@ def _list_rule_changes(builder: QueueItemBuilder, today: date) -> Iterator[Queue
         if not one.is_signed:
             start = one.act.from_trade_date
             yield builder.without_trade(
-                datetime.combine(start - timedelta(days=1), time(12), ZoneInfo(view.network.time_zone)),
+                datetime.combine(start - timedelta(days=1), time(12), view.zone),
                 QueueCause.RULES,
                 key=f"rules-{one.id}",
                 reference=one.id,

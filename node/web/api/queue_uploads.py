@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
-from zoneinfo import ZoneInfo
 
 from canonical.message import Cancellation
 from node.consortium.network_state.ledger_time import from_microseconds
@@ -45,7 +44,7 @@ class UnsentUploadItems:
     def list_items(self, builder: QueueItemBuilder) -> Iterator[QueueItem]:
         """Yield each upload until its trades are sent or proposed again, or it is dismissed."""
         view, institution = builder.view, builder.institution
-        first = builder.at.astimezone(ZoneInfo(view.network.time_zone)).date() - timedelta(days=DAYS_BACK)
+        first = builder.at.astimezone(view.zone).date() - timedelta(days=DAYS_BACK)
         rows = fetch_all(view.connection, _UNSENT, institution, first.isoformat())
         keys, proposed = [build_item_key("upload", row[0]) for row in rows], set[str]()
         dismissed = filter_dismissed(view.connection, institution, keys)

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import Annotated, Any, Final
-from zoneinfo import ZoneInfo
 
 from pydantic import ConfigDict, Field
 
@@ -110,7 +109,7 @@ def build_requests(changes: Sequence[StandingDetail]) -> Iterator[dict[str, Any]
 
 
 def _today(view: StoreReader) -> date:
-    return current_time(ZoneInfo(view.network.time_zone)).date()
+    return current_time(view.zone).date()
 
 
 def _load(view: StoreReader, lei: str) -> FirmSsis:

@@ -1,8 +1,7 @@
 """Build a page of the audit trail: each action with its decision, its outcome, and the values it changed."""
 
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Any, Final
-from zoneinfo import ZoneInfo
 
 from adapters.clock import epoch_microseconds
 from canonical.message import Cancellation
@@ -66,7 +65,7 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
             action=record.saying.value,
             outcome=AuditOutcome.DONE if position is not None else AuditOutcome.SENDING,
             by=AuditStep(
-                name=record.person, at=_time(view, record.at), comment=record.text, position=position
+                name=record.person, at=view.market_time(record.at), comment=record.text, position=position
             ),
             **_describe_trade(view, institution, record.trade),
         )
@@ -245,11 +244,7 @@ def _step(
     return AuditStep(
         name=record.full_name,
         login=record.person,
-        at=_time(view, record.at),
+        at=view.market_time(record.at),
         comment=record.words if isinstance(record, UserAction) else "",
         position=position,
     )
-
-
-def _time(view: StoreReader, at: int) -> datetime:
-    return from_microseconds(at).astimezone(ZoneInfo(view.network.time_zone))

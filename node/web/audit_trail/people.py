@@ -21,7 +21,7 @@ _OUTCOMES: Final = {
 
 def list_people_entries(view: StoreReader, lei: str) -> Iterator[tuple[int, AuditEntry, list[PeopleStep]]]:
     """Yield each entry with its ledger position and the steps of all who took part, the latest first."""
-    records, zone = list_people_records(view.connection, lei), ZoneInfo(view.network.time_zone)
+    records, zone = list_people_records(view.connection, lei), view.zone
     changes = {one.id: one for one in list_people_changes(records)}
     passwords = {one.password for one in changes.values()}
     for record in reversed(records):

@@ -107,7 +107,7 @@ def iter_records(
     view: StoreReader, index: TradeIndex, institution: str, search: AuditSearch
 ) -> Iterator[AuditRecord]:
     """Yield the records that match, those not yet on the ledger first. Raises TooManyTradesError."""
-    wanted = _Filter(search, ZoneInfo(view.network.time_zone))
+    wanted = _Filter(search, view.zone)
     reference = INVISIBLE.sub("", search.trade).strip()
     trades = _find_trades(view, index, institution, reference) if reference else None
     before = _LAST if search.before is None else search.before

@@ -7,11 +7,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 from urllib.parse import urlencode
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query, see_other
 from node.consortium.setup.page_settings import Act
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights, Permission
@@ -79,11 +78,6 @@ class AcceptPage:
     def offers(self) -> str:
         """The form value that names each trade and its action."""
         return "_".join(f"{one.row.trade}.{one.offer.name}" for one in self.trades)
-
-
-def accept_url(cause: str, day: date) -> str:
-    """Return the URL of the bulk-accept screen for one kind of break and one day."""
-    return f"{PATH}?{urlencode({'cause': cause, 'day': day})}"
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -156,7 +150,7 @@ async def _act(asking: ActionClient | None, call: HttpRequest, reader: Viewer, f
         "changed": ",".join(more.get("changed", ())[:CHANGED_MAX]),
     }
     place = f"{PATH}?{urlencode({name: value for name, value in values.items() if value})}"
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return see_other(place)
 
 
 def _chosen(form: Form) -> Iterator[tuple[str, str]]:

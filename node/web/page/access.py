@@ -5,11 +5,10 @@ import hmac
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import aclosing
 from dataclasses import replace
-from http import HTTPStatus
 from urllib.parse import parse_qsl, quote
 
 from adapters.address_rules import normalize_address
-from adapters.links.http.call import FORM, HttpError, HttpRequest, HttpResponse, Route, http_error
+from adapters.links.http.call import FORM, HttpError, HttpRequest, HttpResponse, Route, http_error, see_other
 from adapters.links.http.streams import EVENT_STREAM, encode_event
 from adapters.messages import LANGUAGES
 from node.consortium.setup.page_settings import PageSettings
@@ -86,7 +85,7 @@ class PageAccess:
         if not cookie and headers.get("Sec-Fetch-Site") == "cross-site":
             raise HttpError(redirect_page(path, self.choose_language(headers, None)))
         place = f"{SIGN_IN_PATH}?to={quote(path, safe='')}"
-        raise HttpError(HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place}))
+        raise HttpError(see_other(place))
 
     def rate_limit_key(self, headers: Mapping[str, str], peer: str) -> str:
         """Return the browser's IP address or network, for rate limits. See BrowserPolicy."""

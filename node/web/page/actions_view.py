@@ -3,11 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from http import HTTPStatus
 from types import MappingProxyType
 from urllib.parse import quote, urlencode
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from canonical.contracts.facade import block_values, figures_of, terms_values
 from canonical.settlement.conditions import adopt_conditions, flatten_settlement
 from canonical.trade import FundFigures
@@ -193,7 +192,7 @@ def redirect_to_trade(trade: str, form: Form, **status: str) -> HttpResponse:
     """Redirect to a trade's screen with an action's status, and keep the way back to the queue."""
     back = read_back(form)
     place = f"/trades/{quote(trade, safe='')}?{urlencode({BACK: back, **status} if back else status)}"
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return see_other(place)
 
 
 def read_back(values: Mapping[str, str]) -> str:

@@ -4,10 +4,8 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from decimal import Decimal
 from functools import partial
-from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
-from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
@@ -83,13 +81,13 @@ def find_unsent_proposal(view: StoreReader, reader: Viewer, trade: str, seen: in
         return None
     for _, approval in list_lapses(view, reader.rights.institution, trade=trade):
         return UnsentProposal(
-            approval.full_name or approval.person, _time_of(view, approval), has_lapsed=True
+            approval.full_name or approval.person, view.market_time(approval.at), has_lapsed=True
         )
     known = [one.deed for one in iter_user_actions(view.connection, reader.rights.institution, trade=trade)]
     if not known or (known[-1].did, known[-1].position) != (UserActionKind.TURNED_DOWN, seen):
         return None
     last = known[-1]
-    return UnsentProposal(last.full_name or last.person, _time_of(view, last))
+    return UnsentProposal(last.full_name or last.person, view.market_time(last.at))
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,17 +117,13 @@ def list_lapse_notices(view: StoreReader, reader: Viewer, today: date) -> tuple[
             if proposal.trade == WHOLE_UPLOAD
             else in_language(_security_in(view, proposal), reader.language),
             person=approval.full_name or approval.person,
-            at=_time_of(view, approval),
+            at=view.market_time(approval.at),
         )
         for proposal, approval in list_lapses(
             view, rights.institution, first=today - timedelta(days=DAYS_BACK)
         )
         if any(deed.is_by(person.name, person.full_name) for deed in (proposal, approval))
     )
-
-
-def _time_of(view: StoreReader, deed: UserAction) -> datetime:
-    return from_microseconds(deed.at).astimezone(ZoneInfo(view.network.time_zone))
 
 
 def _security_in(view: StoreReader, deed: UserAction) -> Words:
@@ -146,7 +140,7 @@ def _shown(view: StoreReader, reader: Viewer, one: ActionProposal) -> ProposalCa
         security=_security_in(view, deed),
         act=one.offer.act,
         person=deed.full_name or deed.person,
-        at=_time_of(view, deed),
+        at=view.market_time(deed.at),
         effect=describe_action(one.standing, one.offer),
         reference=own_reference(stored.summary, deed.institution) if stored is not None else "",
         can_answer=_may_approve(reader.rights) and not deed.is_by(person.name, person.full_name),

@@ -5,11 +5,10 @@ from collections.abc import AsyncIterator, Iterator, Mapping
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 from urllib.parse import urlencode
 
-from adapters.links.http.call import HttpRequest, HttpResponse
+from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.fund_amounts import FUND_AMOUNTS
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.values import in_percent
@@ -71,7 +70,7 @@ def views(sources: PageData) -> tuple[PageView, ...]:
 async def _audit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult | HttpResponse:
     asked = _read_search_fields(call)
     if asked != call.query:  # drop empty fields, so that the address is fit to share
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+        return see_other(_address(PATH, asked))
     try:
         return _show(reader, asked, await _load(sources, reader, _parse(asked), reader.language))
     except InvalidAuditSearchError as error:

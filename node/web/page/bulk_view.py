@@ -7,11 +7,10 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 from urllib.parse import parse_qsl, urlencode
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error, parse_query
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error, parse_query, see_other
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.models import Words
@@ -153,7 +152,7 @@ class _BulkForms:
         told = {"status": answer.told, **values, "skipped": len(changed), "back": read_back(form)}
         told["trades"] = ",".join(one[:NAME_CHARACTERS_MAX] for one in changed[:CHANGED_MAX])
         place = f"{PATH}?{urlencode({name: value for name, value in told.items() if value})}"
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+        return see_other(place)
 
     def _authorize(self, call: HttpRequest, form: Form) -> str:
         """Check the right that the form's action needs, and return the action."""

@@ -7,7 +7,6 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from functools import partial
 from itertools import groupby
-from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
 from canonical.amounts import difference, total
@@ -233,7 +232,7 @@ def build_cash_page(
 ) -> CashPage:
     """Build an institution's cash screen: one day in detail, and the coming days in summary."""
     filled = index.catch_up(store, SECONDS_MAX)
-    now = at.astimezone(ZoneInfo(store.network.time_zone))
+    now = at.astimezone(store.zone)
     today = now.date()
     ahead = DateRange(today, today + timedelta(days=DAYS_AHEAD))
     every = _by_day(store, rights, index, ahead)

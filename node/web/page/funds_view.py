@@ -2,13 +2,12 @@
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from http import HTTPStatus
 from typing import Annotated, Any, Final
 from zoneinfo import ZoneInfo
 
 from pydantic import ConfigDict, Field
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query, see_other
 from adapters.messages import CodedText, render
 from canonical.identifiers import AccountScheme, FundAccount
 from node.pipeline.clients.code_lookup import try_validate
@@ -213,4 +212,4 @@ async def _answer(node: ActionClient | None, _call: HttpRequest, reader: Viewer,
 
 
 def _redirect(status: ActionStatus) -> HttpResponse:
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}?told={status}"})
+    return see_other(f"{PATH}?told={status}")

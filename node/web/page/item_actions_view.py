@@ -1,11 +1,10 @@
 """Dismiss or assign selected items of the work queue: the screens that ask why or to whom, and send."""
 
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 from urllib.parse import parse_qsl
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.queue_models import QueueItem
 from node.web.action_handlers.assignments import list_assignees
@@ -56,7 +55,7 @@ async def _dismiss(
                 reader.person.name, "dismiss", {"items": named, "reason": form["reason"]}
             )
         if status is ActionStatus.DONE:
-            return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": back})
+            return see_other(back)
     values = {
         "items": items,
         "excluded": [one for one in selected if not one.dismissible],
@@ -86,7 +85,7 @@ async def _assign(
         what = {"items": named, "assignee": form.get("assignee", "")}
         status = (await asking.ask(reader.person.name, "assign", what)).told if asking else ActionStatus.LATER
         if status is ActionStatus.DONE:
-            return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": back})
+            return see_other(back)
     values = {"items": items, "gone": gone, "back": back, "path": back, "failure": status}
     assignees = list_assignees(sources.settings.data_folder, reader.rights.institution)
     return framed(ViewResult("assign.html", {**values, "assignees": assignees}), call, reader)

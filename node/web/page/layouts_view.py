@@ -2,11 +2,10 @@
 
 import asyncio
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
@@ -41,5 +40,4 @@ async def _reset(asking: ActionClient | None, call: HttpRequest, reader: Viewer,
     result: str = ActionStatus.LATER
     if asking is not None:
         result, _ = await asking.ask(reader.person.name, "reset layout", {"layout": call.names["name"]})
-    place = PATH if result == ActionStatus.DONE else f"{PATH}?failed=1"
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return see_other(PATH if result == ActionStatus.DONE else f"{PATH}?failed=1")

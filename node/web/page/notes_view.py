@@ -6,10 +6,8 @@ from datetime import datetime
 from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
-from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
-from node.consortium.network_state.ledger_time import from_microseconds
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.trade_note import TEXT_CHARACTERS, Saying, TradeNoteRecord
 from node.reporting.breaks.assignments import find_assignments, is_in_force
@@ -96,7 +94,7 @@ def build_notes_panel(view: StoreReader, rights: AccessRights, trade: str) -> No
 
 def build_note_line(view: StoreReader, reader: str, word: TradeNoteRecord) -> NoteLine:
     """Prepare a note for display to the users of the institution `reader`."""
-    at = from_microseconds(word.at).astimezone(ZoneInfo(view.network.time_zone))
+    at = view.market_time(word.at)
     firm = "" if word.institution == reader else view.name_of(word.institution)
     return NoteLine(word.id, word.saying, at, word.person, firm, word.text)
 
@@ -122,5 +120,4 @@ async def _post_note(
         place = f"/trades/{quote(trade, safe='')}"  # the target of the language switch
         kept = {"trade": trade, "noted": told, "characters": TEXT_CHARACTERS, "path": place, **what}
         return framed(ViewResult("unsent_note.html", kept, HTTPStatus.CONFLICT), call, reader)
-    place = f"/trades/{quote(trade, safe='')}?noted={told}#notes"
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return see_other(f"/trades/{quote(trade, safe='')}?noted={told}#notes")

@@ -133,7 +133,7 @@ async def _node(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRes
 async def _refused(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
     asked = parse_query(call, RejectionQuery)
     found = await sources.ask(partial(_refused_lines, visible_institutions(reader.rights), asked))
-    zone = await sources.ask(lambda store, _: ZoneInfo(store.network.time_zone))
+    zone = await sources.ask(lambda store, _: store.zone)
     clients = tuple(client.name for client in sources.settings.clients)
     values = {"refused": found, "asked": asked, "clients": clients, "zone": zone, "most": REFUSED_MAX}
     return ViewResult("refused.html", values)
@@ -148,7 +148,7 @@ def visible_institutions(rights: AccessRights) -> AbstractSet[str]:
 def build_node_page(at: datetime, store: StoreReader, index: TradeIndex) -> NodePage:
     """Build the node's status screen."""
     del index
-    zone = ZoneInfo(store.network.time_zone)
+    zone = store.zone
     status = read_node_status(store, list_config_errors(store, _unreadable(store.settings)), is_brief=True)
     morning = at.astimezone(zone).replace(hour=0, minute=0, second=0, microsecond=0)
     days, queues = count_client_traffic(store, morning), {queue.client: queue for queue in status.deliveries}

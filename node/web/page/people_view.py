@@ -1,11 +1,10 @@
 """The People section of Settings: a firm's users, the pending changes, and the forms that propose one."""
 
 from collections.abc import Mapping
-from http import HTTPStatus
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.people_records import PeopleAction
 from node.pipeline.clients.permissions import PageRole, Permission
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus
@@ -90,8 +89,7 @@ class PeoplePages:
         if cause := more.get("cause"):
             return self._framed(self._build(reader, form, cause=cause), call, reader)
         if not more.get("code"):
-            place = f"{PAGE_PATH}?status={status}"
-            return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+            return see_other(f"{PAGE_PATH}?status={status}")
         changes = self._roster.list_changes(reader.rights.institution)
         name = next((one.proposal.name for one in changes if one.id == more["change"]), form.get("name", ""))
         address = f"{call.headers.get('Origin', '')}{JOIN_PATH}"

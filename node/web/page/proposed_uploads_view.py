@@ -1,15 +1,13 @@
-"""Uploads that await approval: listed on Today, and previewed as their proposer saw them."""
+"""Uploads that await approval, previewed as their proposer saw them."""
 
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import datetime
 from functools import partial
 from http import HTTPStatus
 from typing import Final
 from urllib.parse import quote
-from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
-from node.consortium.network_state.ledger_time import from_microseconds
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.store_reader import StoreReader
@@ -39,7 +37,7 @@ class PendingUpload:
     person: str
     at: datetime
     can_answer: bool
-    is_current: bool = True
+    is_current: bool
 
     @property
     def path(self) -> str:
@@ -47,20 +45,13 @@ class PendingUpload:
         return f"{PATH}/{quote(self.id, safe='')}"
 
 
-def list_pending_uploads(store: StoreReader, reader: Viewer, today: date) -> tuple[PendingUpload, ...]:
-    """List the uploads of the user's firm that await approval."""
-    return tuple(
-        _named(store, reader, one) for one in list_upload_proposals(store, reader.rights.institution, today)
-    )
-
-
-def _named(store: StoreReader, reader: Viewer, deed: UserAction, *, is_current: bool = True) -> PendingUpload:
+def _named(store: StoreReader, reader: Viewer, deed: UserAction, *, is_current: bool) -> PendingUpload:
     person = reader.person
     return PendingUpload(
         id=deed.id,
         name=deed.words,
         person=deed.full_name or deed.person,
-        at=from_microseconds(deed.at).astimezone(ZoneInfo(store.network.time_zone)),
+        at=store.market_time(deed.at),
         can_answer=not deed.is_by(person.name, person.full_name),
         is_current=is_current,
     )
@@ -101,6 +92,4 @@ async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer
     """Approve or reject a proposed upload, and redirect to it."""
     name = call.names["name"]
     told = await submit_approval(asking, reader, name, form)
-    return HttpResponse(
-        HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}/{quote(name, safe='')}?answered={told}"}
-    )
+    return see_other(f"{PATH}/{quote(name, safe='')}?answered={told}")

@@ -7,7 +7,6 @@ from decimal import Decimal
 from functools import partial
 from http import HTTPStatus
 from typing import Any
-from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
@@ -91,7 +90,7 @@ def _build(
     now: datetime,
 ) -> ViewResult:
     """Count the period's trades and present them, or say why that cannot be done yet."""
-    firm, today = reader.rights.institution, now.astimezone(ZoneInfo(store.network.time_zone)).date()
+    firm, today = reader.rights.institution, now.astimezone(store.zone).date()
     complete_from = index.catch_up(store, INDEX_SECONDS).complete_from
     latest = index.latest_day(firm, today) or today
     values = _chooser(store, reader, parse_report_address({}, latest))

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.operations.governance.signing_requests import FILE_BYTES_MAX, parse_signed_rules
 from node.pipeline.clients.permissions import Permission
 from node.reporting.inspection.rule_proposals import RuleProposal, list_rule_proposals, load_replaced_rules
@@ -109,7 +109,7 @@ async def _upload(
         return framed(await _build_page(sources, reader, "unsigned"), call, reader)
     response = await _ask(asking, reader, "submit rules", {"file": signed.model_dump_json()})
     if response.told in _SUCCESSES:
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}?result={response.told}"})
+        return see_other(f"{PATH}?result={response.told}")
     page = await _build_page(sources, reader, response.told, response.more.get("reason", ""))
     return framed(page, call, reader)
 

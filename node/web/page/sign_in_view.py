@@ -11,7 +11,7 @@ from typing import Any
 import structlog
 
 from adapters.clock import epoch_microseconds
-from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from node.consortium.setup.page_settings import PageSettings
 from node.web.action_handlers.protocol import ActionStatus
@@ -28,7 +28,7 @@ from node.web.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions,
 
 SECOND_FACTOR_PATH = "/second-factor"
 JOIN_PATH = "/join"
-_TO_FIRST = HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": "/"})
+_TO_FIRST = see_other("/")
 
 log = structlog.get_logger(__name__)
 
@@ -208,7 +208,7 @@ class SignInPages:
         if (proxy := self._guard.proxy) is not None and proxy.user_name(call.headers, call.peer):
             return self._leave_proxy(call, proxy)
         ended = self._guard.session_cookie_header(call.headers, "")
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": SIGN_IN_PATH}, cookies=(ended,))
+        return see_other(SIGN_IN_PATH, cookies=(ended,))
 
     def _leave_proxy(self, call: HttpRequest, proxy: AuthProxy) -> HttpResponse:
         """Delete the cookie and go to the proxy's sign-out; if it has none, say its session remains.
@@ -231,7 +231,7 @@ class SignInPages:
             return replace(
                 redirect_page(to, self._guard.choose_language(call.headers, None)), cookies=cookies
             )
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": to}, cookies=cookies)
+        return see_other(to, cookies=cookies)
 
     def _form(
         self,

@@ -13,7 +13,7 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
 from adapters.messages import LANGUAGES
 from node.web.api.query_worker import UNREADABLE_DAY
@@ -137,7 +137,7 @@ class PageSite:
     def _served(self, view: PageView) -> Callable[[HttpRequest], Awaitable[HttpResponse]]:
         async def answer(call: HttpRequest) -> HttpResponse:
             if view.path == "/" and (first := self._first_of(self._guard.authorize(call, None))) != "/":
-                return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": first})
+                return see_other(first)
             reply = await self.shown(view, call, self._guard.authorize(call, view.right))
             return self._guard.while_signed_in(reply, call)
 
@@ -227,9 +227,7 @@ async def _choose(call: HttpRequest) -> HttpResponse:
     if language not in LANGUAGES:
         return HttpResponse(HTTPStatus.NOT_FOUND, b"", "text/plain")
     cookie = f"language={language}; Path=/; Max-Age={LANGUAGE_SECONDS}; SameSite=Lax"
-    return HttpResponse(
-        HTTPStatus.SEE_OTHER, b"", headers={"Location": safe_local_path(to)}, cookies=(cookie,)
-    )
+    return see_other(safe_local_path(to), cookies=(cookie,))
 
 
 @cache

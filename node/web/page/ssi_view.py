@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
 from functools import partial
-from http import HTTPStatus
 from pathlib import Path
 from typing import Annotated, Any, Final
 from zoneinfo import ZoneInfo
@@ -14,7 +13,7 @@ from pydantic import Field, TypeAdapter, ValidationError
 
 from adapters.errors import YakujoError
 from adapters.formats.delimited.cells import normalize_cell
-from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error, see_other
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network_state.ledger_time import from_microseconds
@@ -310,4 +309,4 @@ async def _answer(
 
 
 def _redirect(status: str) -> HttpResponse:
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}?told={status}"})
+    return see_other(f"{PATH}?told={status}")

@@ -158,7 +158,7 @@ async def _today(
             )
         with index.with_pending(store, 0):
             halves, beside = index.list_open_halves(), _adjacent_days(store, index, found)
-        today = found.at.astimezone(ZoneInfo(store.network.time_zone)).date()
+        today = found.at.astimezone(store.zone).date()
         return _DayFacts(
             found,
             list_assignments(store, institution, halves, {one.key for one in queue.items}),
@@ -280,7 +280,7 @@ def build_progress_bar(found: Today) -> Iterator[ProgressSegment]:
 def _adjacent_days(store: StoreReader, index: TradeIndex, shown: Today) -> tuple[date, date]:
     """Return the previous and the next trade date, skipping days without trades."""
     institution, day = shown.institution_lei, shown.day
-    now = shown.at.astimezone(ZoneInfo(store.network.time_zone)).date()
+    now = shown.at.astimezone(store.zone).date()
     before = index.latest_day(institution, day - timedelta(days=1))
     until = min(now, day + timedelta(days=DAYS_AHEAD))
     after = next(index.days(institution, day + timedelta(days=1), until), None)

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import chain, groupby, islice
-from zoneinfo import ZoneInfo
 
 from canonical.message import Kind
 from canonical.problems import Problem
@@ -80,7 +79,7 @@ def build_timeline(
         if client.institution == rights.institution and rights.client in ("", client.name)
     ]
     own.append(staff_name(rights.institution))
-    zone = ZoneInfo(view.network.time_zone)
+    zone = view.zone
     messages = list_trade_messages(view, trade, tuple(references))
     authors = _find_colleagues(view, rights.institution, trade, messages, own[:-1])
     said = (

@@ -6,11 +6,9 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime
 from decimal import Decimal
 from functools import lru_cache, partial
-from http import HTTPStatus
 from urllib.parse import urlencode
-from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import HttpRequest, HttpResponse
+from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.breaks.action_required import find_action_required
@@ -106,7 +104,7 @@ async def _trades(
 ) -> ViewResult | HttpResponse:
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     if asked != call.query:  # drop empty fields, so that the URL is fit to share
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+        return see_other(_address(PATH, asked))
     found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept), reader.language)
     return await _show(sources, found, asked, reader)
 
@@ -151,7 +149,7 @@ def _page(
 ) -> TradeSearchPage:
     meant = SearchQuery()
     try:
-        meant = build_search(asked, at.astimezone(ZoneInfo(store.network.time_zone)).date())
+        meant = build_search(asked, at.astimezone(store.zone).date())
         filled = index.catch_up(store, SECONDS_MAX)
         if meant.needs_reader:
             known = kept(rights.institution)
@@ -236,7 +234,7 @@ async def _file(
     )
     first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     if first.wrong:
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+        return see_other(_address(PATH, asked))
     return await csv_response(
         "trades", say.texts["trades_columns"].split("|"), _rows(sources, reader.rights, first.meant, say)
     )
@@ -250,7 +248,7 @@ async def _funds(
     say = get_translator(reader.language)
     first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     if first.wrong:
-        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+        return see_other(_address(PATH, asked))
     if file.endswith(".xlsx") and first.found.lines and reader.rights.hears is None:
         rows = first.totals.funds if first.totals is not None else TOTALLED_MAX
         # The index undercounts: it knows neither the funds of an unpaired trade nor a fund's parts.

@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from itertools import islice
 from typing import Final, NamedTuple
-from zoneinfo import ZoneInfo
 
 from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.table import TableColumn, column_letter
@@ -141,7 +140,7 @@ def build_page(
     store: StoreReader, index: TradeIndex, institution: str, preview: Preview, at: datetime
 ) -> PreviewPage:
     """Add the warnings to a preview, and order its trades."""
-    network, today = store.register.now, at.astimezone(ZoneInfo(store.network.time_zone)).date()
+    network, today = store.register.now, at.astimezone(store.zone).date()
     recent = SearchQuery(traded=DateRange(today - timedelta(days=RECENT_DAYS), today + timedelta(days=1)))
     if preview.trades:
         index.catch_up(store, _INDEX_SECONDS)

@@ -5,7 +5,7 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
-from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import include_private_funds
 from node.reporting.inspection.store_reader import StoreReader
@@ -73,12 +73,8 @@ async def _receive(sources: PageData, call: HttpRequest, reader: Viewer, form: F
     found = find_uploaded_file(call)
     upload = Upload(found.file or "", found.content) if found else parse_pasted_rows(form.get("lines", ""))
     if upload is None:
-        return _redirect(f"{PATH}?empty=1")
-    return _redirect(f"{PATH}/{save_upload(sources.settings.data_folder, reader.rights.institution, upload)}")
-
-
-def _redirect(place: str) -> HttpResponse:
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+        return see_other(f"{PATH}?empty=1")
+    return see_other(f"{PATH}/{save_upload(sources.settings.data_folder, reader.rights.institution, upload)}")
 
 
 def _preview(store: StoreReader, institution: str, name: str, more: Form | None = None) -> Preview | None:
@@ -124,7 +120,7 @@ async def _answer(sources: PageData, call: HttpRequest, reader: Viewer, form: Fo
         LayoutFolder(folder, institution).save(layout)
 
     await sources.ask(save)
-    return _redirect(f"{PATH}/{name}")
+    return see_other(f"{PATH}/{name}")
 
 
 def _confirm_all(preview: Preview) -> dict[str, str]:
@@ -145,4 +141,4 @@ async def _send(
         result, more = await asking.ask(reader.person.name, "list", request)
         await asyncio.to_thread(discard_sent, sources.settings.data_folder, institution, name, seen)
         result = "too_large" if more.get("too_large") else result
-    return _redirect(f"{PATH}/{name}?sent={result}")
+    return see_other(f"{PATH}/{name}?sent={result}")

@@ -9,6 +9,7 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final
 
+from adapters.formats.delimited.column_names import normalize_name
 from adapters.mapping.human_input import restore_code
 from canonical.calendar import Calendar, calendar_named
 from canonical.identifiers import FundAccount, is_japan_code
@@ -248,13 +249,8 @@ def _only(found: Iterable[str]) -> str:
     return names.pop() if len(names) == 1 else ""
 
 
-def _plain(name: str) -> str:
-    """Normalize a name: remove punctuation and spaces, and fold width and case."""
-    return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
-
-
 def _without_legal_form(name: str) -> str:
-    return _plain(_LEGAL_FORM.sub(" ", unicodedata.normalize("NFKC", name)))
+    return normalize_name(_LEGAL_FORM.sub(" ", unicodedata.normalize("NFKC", name)))
 
 
 def _short(name: str) -> str:
