@@ -58,14 +58,14 @@ _REJECTED = {
 }
 _PHRASES = {
     "rejected by you": "貴社が否認",
-    **dict.fromkeys(("rejected by the counterparty", "rejected by the other side"), "相手方が否認"),
+    "rejected by the other side": "相手方が否認",
     **dict.fromkeys(("needs you", "need you", "貴社の対応待ち", "貴社の対応が必要"), _NEEDS_READER),
-    **dict.fromkeys(("waits for the counterparty", "waits for the other side"), "相手方待ち"),
+    "waits for the other side": "相手方待ち",
     "you have sent nothing": "貴社分が未送信",
     "one thing differs": "一点のみ相違",
     "something is missing": "一部未着",
     "funds do not add up": "ファンド合計が不一致",
-    **dict.fromkeys(("a change is requested", "a change is asked for"), "変更の同意待ち"),
+    "a change is asked for": "変更の同意待ち",
     "cancellation is requested": "取消の同意待ち",
     "cancelled by both": "取消済",
     "両社合意のうえ取消済": "取消済",

@@ -111,7 +111,7 @@ ALL = [LONG_NAME, "B-100%_7", "B-77", "B-ALPHA-014"]
         (">100,000円 <1,000,000円", ["B-77"]),
         ("B−ALPHA‐014", ["B-ALPHA-014"]),
         ("BーALPHAー014", ["B-ALPHA-014"]),
-        ("Waits for the counterparty", [LONG_NAME, "B-100%_7", "B-77"]),
+        ("Waits for the other side", [LONG_NAME, "B-100%_7", "B-77"]),
         ("貴社分が未送信", []),
         (make_alias(LONG_NAME), [LONG_NAME]),
         (make_alias(LONG_NAME, 12), [LONG_NAME]),

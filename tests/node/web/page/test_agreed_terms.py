@@ -75,7 +75,7 @@ async def test_a_request_to_cancel_is_not_called_a_change(tmp_path: Path):
     async with viewing(scene.sp2) as seen:
         rows = await read_csv(seen, "/trades.csv?words=needs+you", INVESTOR)
         assert {row["Your references"]: row["State"] for row in rows} == {
-            "A1": "A change is requested",
+            "A1": "A change is asked for",
             "A2": "Cancellation is requested",
         }
         who = person("reader", INVESTOR)

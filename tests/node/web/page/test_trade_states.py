@@ -70,7 +70,7 @@ async def test_a_rejected_trade_leaves_the_rejecting_firms_cash_and_totals(
     await firm.press(name, "Reject this trade", reason="Unknown")
     assert (await read(firm, cash), await read(other, cash)) == (without, senders)
     assert "1 rejected by you, not in the totals" in await read(firm, f"/trades?reference={name}")
-    assert "Rejected by the counterparty" in (await export(other, name))[0].values()
+    assert "Rejected by the other side" in (await export(other, name))[0].values()
     assert firm.trade(name).rejected_by == role
     searches = [(one, by) for one in (firm, other) for by in ("you", "the+counterparty")]
     lists = [await read(one, f"/trades?words=Rejected+by+{by}") for one, by in searches]
@@ -276,7 +276,7 @@ async def test_the_other_sides_cancellation_does_not_show_ones_own_trade_as_canc
     await desks[BROKER].press(f"B{number}", "Cancel this trade")
     rows = await export(firm, f"A{number}")
     assert {one["Trade state"] for one in rows if one["Your reference"] == f"A{number}"} == {
-        "Waits for the counterparty"
+        "Waits for the other side"
     }
     assert f"did not cancel yours: search for A{number}" in await read(firm, f"/trades/{cancelled}")
     assert "Nobody has to act" in await read(desks[BROKER], f"/trades/{cancelled}")
