@@ -143,6 +143,11 @@ def _print(console: Console, network: Network, found: AuditReport) -> None:
         console.print(f"! {_place(one)}{one.text}", style="bold red", soft_wrap=True)
     if found.found > len(found.findings):
         console.print(f"! and {found.found - len(found.findings):,} more", style="bold red")
+    if found.found:
+        console.print(
+            "Keep a copy of the store as evidence, and have another member run `yakujo audit`. If only this "
+            "store has the findings, run `yakujo restore --full`. Otherwise contact the member concerned."
+        )
     end = format_count(found.found, "finding") if found.found else "nothing found"
     count = found.size if found.first_sequence == 1 else sum(found.entries.values())
     console.print(

@@ -75,7 +75,10 @@ class AmqpSession:
         if (connection := self._connection) is None:
             raise ClientUnreachableError(self._fault or "not connected yet")
         if delivery.resumes and not connection.is_unconfirmed(delivery.id):
-            raise DeliveryInDoubtError("the connection ended before the broker confirmed the message")
+            raise DeliveryInDoubtError(
+                "the connection ended before the AMQP broker confirmed the message: the node sends it again, "
+                "or raises the alarm `in doubt`"
+            )
         from adapters.links.amqp.messages import write_answer  # noqa: PLC0415 - it needs the extra
 
         encoded = write_answer(delivery, self._origins.correlation_id(delivery.answers), self._settings)

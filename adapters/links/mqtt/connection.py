@@ -34,11 +34,11 @@ _ANSWER_SECONDS: Final = 30.0
 _NOBODY_LISTENS: Final = 16
 _REFUSED_FROM: Final = 128  # lowest failure code in all MQTT 5 packets, and in SUBACK of any version
 _ADVICE: Final = {
-    "Not authorized": "check `user` and `password_file`, and what the broker lets this user do",
+    "Not authorized": "check `user` and `password_file`, and what the MQTT broker lets this user do",
     "Bad user name or password": "check `user` and `password_file`",
     "Session taken over": "another program uses the same `identifier`: give each its own",
     "Unsupported protocol version": 'set version = "3.1.1"',
-    "Packet too large": "raise the broker's maximum message size",
+    "Packet too large": "raise the MQTT broker's maximum message size",
 }
 
 
@@ -112,7 +112,7 @@ class MqttConnection:
         except MqttError as error:
             why = error.__cause__
             raise MqttBrokerError(
-                _reason(why) if isinstance(why, MqttError) else "the broker closed the connection"
+                _reason(why) if isinstance(why, MqttError) else "the MQTT broker closed the connection"
             ) from error
 
     def acknowledge(self, message: MqttMessage) -> None:

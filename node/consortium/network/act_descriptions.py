@@ -61,7 +61,7 @@ def describe_act(act: Canonical) -> str:
         case AdmitInstitution(institution=institution):
             sides = [side for one in act.relationships for side in (one.broker, one.investor)]
             others = ", ".join(lei for lei in sides if lei != institution.lei)
-            return f"admit {institution.lei}, {institution.name}, with {others or 'nobody yet'}"
+            return f"admit {institution.lei}, {institution.name}, with {others or 'no counterparty yet'}"
         case ListSecurities(securities=securities):
             return f"{_LIST}{', '.join(map(_describe_security, securities))}"
         case SetCalendar(calendar=calendar):

@@ -98,7 +98,7 @@ class ExternalWatchdog:
         elif (damaged := look.damage or look.corruption) is not None:
             await self._fence(damaged, look)
         elif look.off:
-            text = "JetStream is off, as after a full disk: free disk space, and restart the server"
+            text = "JetStream is off, as after a full disk: free disk space, and restart your nats-server"
             self._report.say(ServerCondition.NEEDS_A_PERSON, text)
         elif self._is_gone():
             self._report_unhealthy(describe_lost_stream(self._settings.stream), now)

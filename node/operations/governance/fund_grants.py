@@ -21,5 +21,8 @@ def build_grant_entry(view: StoreReader, grant: FundGrant) -> DocumentEntry:
     if not is_signed(state, grant, size):
         raise SetupError("not signed for this network by the firm's identity key: sign it again")
     if (known := read_grant(view.connection, lei)) is not None and known.at > grant.at:
-        raise SetupError("the firm has signed a later statement about its funds: sign a new one")
+        raise SetupError(
+            "the firm has signed a later statement on whether its staff may manage funds: to change that, "
+            "run `yakujo propose fund-management` again"
+        )
     return build_list_entry(state, FundList(grant=grant, signed=size), [own])

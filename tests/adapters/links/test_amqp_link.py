@@ -343,7 +343,7 @@ async def test_answers_wait_in_order_while_their_queue_is_full(broker: RabbitMq,
 async def test_an_answer_over_the_brokers_limit_leaves_the_connection_up(broker: RabbitMq, tmp_path: Path):
     async with running(tmp_path, a=broker.link()) as node:
         await node.deliver("1", bytes(ANSWER_BYTES_MAX - 1_000))
-        with pytest.raises(ClientUnreachableError, match=f"the broker accepts at most {ANSWER_BYTES_MAX}"):
+        with pytest.raises(ClientUnreachableError, match=f"AMQP broker accepts at most {ANSWER_BYTES_MAX}"):
             await node.link.send(Delivery("2", "a", "result", bytes(ANSWER_BYTES_MAX)))
         assert node.link.status()[0].connected
 
@@ -449,6 +449,6 @@ async def test_an_answer_whose_confirmation_is_lost_is_in_doubt(broker: RabbitMq
         with pytest.raises(DeliveryUnfinishedError):
             await sending
         await until(lambda: relay.connections > 1 and node.link.status()[0].connected)
-        with pytest.raises(DeliveryInDoubtError, match="ended before the broker confirmed"):
+        with pytest.raises(DeliveryInDoubtError, match="ended before the AMQP broker confirmed"):
             await node.link.send(replace(delivery, resumes=True))
     assert [answer.id for answer in take(link)] == ["one"]
