@@ -41,10 +41,13 @@ def change_first(funds: Funds, quantity: int = 0, commission: int = 0) -> Funds:
 
 
 class Script:
-    """Both parties' systems, which know only their own messages. A key is a party, or a fund."""
+    """Both parties' systems, which know only their own messages. A key is a party, or a fund.
 
-    def __init__(self, style: str, correction: str) -> None:
-        self.style, self.correction = style.split(), correction
+    cites: the allocation that the broker names, as in FIX tag 70: the "first", the "latest", or none.
+    """
+
+    def __init__(self, style: str, correction: str, cites: str = "") -> None:
+        self.style, self.correction, self.cites = style.split(), correction, cites
         self.replica, self.accepted = Replica(stored=True, contract="matching/6"), []
         self.sent: dict[str, tuple[str, Funds]] = {}
         self.funds = {"A": Fund(600), "B": Fund(500), "C": Fund(400), "D": Fund(700)}
@@ -54,6 +57,7 @@ class Script:
             self.send(notice("N", quantity="2200", links={"client_order": "O1", "execution": "E"}))
         keys = [*(["broker"] if "AS" in style else []), *(self.funds if self.is_single else ())]
         keys.insert(1 if "late" in style else len(keys), "manager")
+        self.first_allocation = f"M{len(self.log) + keys.index('manager')}"
         for key in keys:
             self.state(key, self.funds)
 
@@ -91,6 +95,13 @@ class Script:
         }
         build = {"broker": report, "manager": figures}.get(key, mt515 if "MT515" in self.style else single)
         more |= {"replaces": old} if old else {}
+        if self.cites and key != "manager":
+            latest = self.sent.get("manager") if self.cites == "latest" else None
+            more["links"] = {
+                "client_order": "O1",
+                "investor_block": latest[0] if latest else self.first_allocation,
+            }
+            more["links"] |= {"broker_block": "M"} if "MT515" in self.style else {}
         self.sent[key] = (
             self.send(build(f"M{len(self.log)}", lines[0] if key in funds else lines, **more)),
             funds,
@@ -132,16 +143,16 @@ class Script:
         assert not due or self.nets == due, "wrong amounts"
 
 
-SCRIPTS = list(product(STYLES, ("replace", "cancel and new")))
+SCRIPTS = list(product(STYLES, ("replace", "cancel and new"), ("", "first", "latest")))
 
 
-@pytest.mark.parametrize(("style", "correction"), SCRIPTS)
-def test_the_record_is_what_both_parties_last_meant(style: str, correction: str):
+@pytest.mark.parametrize(("style", "correction", "cites"), SCRIPTS)
+def test_the_record_is_what_both_parties_last_meant(style: str, correction: str, cites: str):
     scripts = list(product(MOVES, repeat=3))
-    for moves in random.Random(style + correction).sample(
+    for moves in random.Random(style + correction + cites).sample(
         scripts, int(os.environ.get("YAKUJO_SCRIPTS", "2"))
     ):
-        script = Script(style, correction)
+        script = Script(style, correction, cites)
         for move in moves:
             if script.funds:
                 script.move(*move)
@@ -357,3 +368,52 @@ def test_new_confirmations_do_not_keep_a_trade_that_both_have_cancelled(
         script.send(answer("manager", one, agreed=False))
     script.state("manager", {})
     assert script.status == status
+
+
+def cite(allocation: str) -> dict[str, str]:
+    return {"client_order": "O1", "investor_block": allocation}
+
+
+FREE = ["A 600 commission=0", "B 400"]
+J1, J2, J3 = figures("J1"), figures("J2", FREE, replaces="J1"), figures("J3", FREE, replaces="J2")
+S1, S2 = report("S1", links=cite("J1")), report("S2", FREE, replaces="S1", links=cite("J1"))
+RENAMED = {
+    "open trade": [J1, report("S1", FREE, links=cite("J1")), J2],
+    "replaced twice": [
+        J1,
+        report("S1", FREE, links=cite("J1")),
+        figures("J2", ["A 1000"], replaces="J1"),
+        J3,
+    ],
+    "late report": [J1, J2, J3, report("S1", FREE, links=cite("J1"))],
+    "both references": [
+        J1,
+        single("K1", "B 400", links=cite("J1")),
+        J2,
+        single("K2", FREE[0], links=cite("J2")),
+    ],
+    "consent": [J1, S1, J2, answer("broker", "J2")],
+    "broker first": [J1, S1, S2, J2],
+    "cited only by the amendment": [J1, report("S1"), J2, S2],
+    "new order": [
+        J1,
+        S1,
+        figures("J2", FREE, replaces="J1", links={"client_order": "O2"}),
+        answer("broker", "J2"),
+    ],
+    "the broker's reference": [
+        report("S1"),
+        figures("J1", FREE, links={"broker_block": "S1"}),
+        report("S2", FREE, replaces="S1"),
+    ],
+}
+
+
+@pytest.mark.parametrize("name", RENAMED)
+def test_a_replaced_reference_still_names_its_block(name: str):
+    replica, results = Replica(stored=True, contract="matching/6"), []
+    for step in RENAMED[name]:
+        sender = BROKER if step.party == "broker" else INVESTOR
+        results += replica.apply(submission(sender, *map(message, step.messages)))[1:]
+    assert len({one.trade for one in results}) == 1
+    assert sorted(one.figures.net.amount for one in results[-1].agreed.parts) == [400_440, 600_000]

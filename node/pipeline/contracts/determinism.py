@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "6bf10cc03c521b8000834afb292dd06519720062605f5f5c517f0f5e9aeaa138"
+JUDGED = "8ae8c7b666c8785aff3cd17b63e1d1606314adabb90f5cb29f82a4b78a74d4b8"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

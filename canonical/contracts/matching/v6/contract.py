@@ -23,6 +23,7 @@ from canonical.contracts.matching.v6.disclosure import update_disclosure
 from canonical.contracts.matching.v6.lapses import lapse_after_pairing
 from canonical.contracts.matching.v6.pairing import pair_sides
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
+from canonical.contracts.matching.v6.references import link_known_references
 from canonical.contracts.matching.v6.reminders import note_markets, remind
 from canonical.contracts.matching.v6.results import Reporter
 from canonical.contracts.matching.v6.single_funds import (
@@ -74,7 +75,7 @@ def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
 
 
 def _decide(book: Book, context: Context) -> Decision:
-    messages, effects = admit_entry(context.entry), Effects()
+    messages, effects = link_known_references(book, admit_entry(context.entry)), Effects()
     is_request = ChangeHandler(book, context, effects).request_implicitly(messages)
     if not is_request and (agreed := _process(book, context, effects, messages)) is not None:
         book, effects = context.open_book(book.state.view), Effects()

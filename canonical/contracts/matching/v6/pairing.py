@@ -10,6 +10,7 @@ from typing import Final
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import Card, LinksByKind, Standing
 from canonical.identifiers import Instrument, LinkKind
@@ -116,8 +117,11 @@ def iter_open_counterparts(book: Book, side: TradeSide, cards: Iterable[Card]) -
 
 
 def _rank_current(book: Book, side: TradeSide) -> Rank:
+    """Rank a side's present pair. An agreed amendment may change its links without separating it."""
     other = book.find(side.counterpart)
-    return Rank.NONE if other is None or contradict(side.names, other.names) else rank_pair(side, other)
+    if other is None or (side.phase is not Phase.AMENDING and contradict(side.names, other.names)):
+        return Rank.NONE
+    return rank_pair(side, other)
 
 
 def rank_pair(side: TradeSide, other: TradeSide) -> Rank:

@@ -1,9 +1,9 @@
-"""Keep a replacement in its trade when the counterparty knows only the replaced message's reference."""
+"""Keep a replacement in its trade when the counterparty cites the replaced message's reference."""
 
 import sqlite3
 from collections.abc import Iterator
 
-from canonical.contracts.facade import OWN_BLOCK, link_text, links_of, relationship
+from canonical.contracts.facade import OWN_BLOCK, relationship
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Message, Role
 from canonical.submission import Submission
@@ -24,14 +24,12 @@ def _named(connection: sqlite3.Connection, message: Message, sender: str) -> Mes
         return message
     role = Role.BROKER if sender == message.broker.lei else Role.INVESTOR
     between = relationship(message.broker.lei or "", message.investor.lei or "")
-    given = {link_text(link.kind, link.value) for link in message.links}
-    found = list[Link]()
-    for name in dict.fromkeys(_names_before(connection, message, sender, OWN_BLOCK[role])):
-        for half in find_linked_sides(connection, between, OWN_BLOCK[role], name):
-            if half.role is not role:
-                if given.intersection(links_of(half)):
-                    return message
-                found.append(Link(kind=OWN_BLOCK[role], value=name))
+    kind = OWN_BLOCK[role]
+    found = [
+        Link(kind=kind, value=name)
+        for name in dict.fromkeys(_names_before(connection, message, sender, kind))
+        if any(one.role is not role for one in find_linked_sides(connection, between, kind, name))
+    ]
     links = tuple(dict.fromkeys((*message.links, *found)))[:LINKS_MAX]
     return message.model_copy(update={"links": links})
 

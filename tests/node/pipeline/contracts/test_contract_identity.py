@@ -18,7 +18,7 @@ OWN_MODULES = {
     "matching/3": "c2feadf2ef6f5a157b5bba9e53992e9987b533e39686aba219b038a988cb609e",
     "matching/4": "6a0d2521a43244ce952382336bfa20d6c06dc5a8f3200865afbd99eb03d1bbe8",
     "matching/5": "5c3d1293a61b36d31ea477305754fe9e0c96e7acc0b630ebbaa63c106dd33735",
-    "matching/6": "34502a13fcd0ef4b6632565a3acae14e0be92d4a6a7c7d8a30eb6aa927d694df",
+    "matching/6": "033021d502088b10e1f51f023559de67dcdfa3ec167591dd5363a5a56bf60c94",
 }
 
 

@@ -1,0 +1,67 @@
+"""Keeps a trade together when a message is replaced, and the counterparty cites its old or new reference.
+
+Any reference of a side's messages names its block. A statement therefore also gets the link by which
+the two sides know that block already.
+"""
+
+from collections.abc import Iterator
+
+from canonical.contracts.matching.v6.admission import COUNTERPARTY, AdmittedMessage, StatementMessage
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.pending import list_withdrawn
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import OWN_BLOCK
+from canonical.identifiers import LINKS_MAX, Link
+from canonical.message import Role
+
+
+def link_known_references(book: Book, messages: list[AdmittedMessage]) -> list[AdmittedMessage]:
+    """Add to an entry's statements the known names of the blocks that it replaces or cites."""
+    author, linked = messages[0].source.author, list[AdmittedMessage]()
+    withdrawn = dict.fromkeys(list_withdrawn(one.message for one in messages))
+    kept = [link for reference in withdrawn for link in _iter_aliases(book, author, reference)]
+    for one in messages:
+        message, added = one.message, list[Link]()
+        if isinstance(message, StatementMessage):
+            added = [*kept, *_iter_cited_names(book, COUNTERPARTY[author], message)]
+        if added:
+            links = tuple(dict.fromkeys((*message.links, *added)))[:LINKS_MAX]
+            message = message.model_copy(update={"links": links})
+        linked.append(one._replace(message=message))
+    return linked
+
+
+def _iter_cited_names(book: Book, role: Role, message: StatementMessage) -> Iterator[Link]:
+    """Yield the names in use of the counterparty's blocks that a message cites."""
+    for link in (one for one in message.links if one.kind is OWN_BLOCK[role]):
+        side = _find_side(book, role, link.value)
+        if side is not None and link.value not in (names := side.names.get(link.kind, frozenset[str]())):
+            yield from (
+                Link(kind=link.kind, value=one) for one in (_list_cited(book, side) or sorted(names))[:1]
+            )
+        else:
+            yield from _iter_aliases(book, role, link.value)
+
+
+def _iter_aliases(book: Book, role: Role, reference: str) -> Iterator[Link]:
+    """Yield the references by which the counterparty cites a message's block, but no other statement's."""
+    if (side := _find_side(book, role, reference)) is not None:
+        others = {one.reference for one in side.sources} - {reference}
+        yield from (
+            Link(kind=OWN_BLOCK[role], value=one) for one in _list_cited(book, side) if one not in others
+        )
+
+
+def _find_side(book: Book, role: Role, reference: str) -> TradeSide | None:
+    sides = (book.find(one.half) for one in book.register.list_records(role, reference))
+    return next((one for one in sides if one is not None and one.role is role), None)
+
+
+def _list_cited(book: Book, side: TradeSide) -> list[str]:
+    """List the references of a side's messages, in force or not, that link it to its counterpart."""
+    kind, other = OWN_BLOCK[side.role], book.find(side.counterpart)
+    if other is None or kind not in other.names:
+        return []
+    mentions = set(side.mentions)
+    shared = other.names[kind].intersection(side.names.get(kind, ()))
+    return sorted(one for one in shared if f"{side.role}/{one}" in mentions)
