@@ -172,6 +172,10 @@ class FormatSettings(BaseModel):
         """The settings of the SWIFT interface that the client's messages pass through, if there is one."""
         return None
 
+    def get_transport_fields(self, message: NativeMessage) -> Mapping[str, Any]:  # noqa: ARG002 - for subclasses
+        """Return the fields in which a resend of this message may differ."""
+        return self.transport_fields
+
     def mark_duplicates(self, raw: bytes) -> bytes:
         """Mark each message of an encoded file as a possible duplicate, if the format has such a mark."""
         return raw

@@ -126,6 +126,7 @@ class Conversation(NamedTuple):
     def _fix(self, step: Step, serial: int) -> bytes:
         action = f"{1 if step.quantity else 2}|72={step.target}|796=99" if step.target else "0"
         head = f"35=J|49=A|56=Y|34={serial + 1}|{'97=Y|' * bool(serial)}52=20261120-06:00:00|70={step.name}"
+        head += f"|60=20261120-06:00:00.{serial:03}"
         party = "448=BRKAJPJT|447=B|452=1"
         return self._allocate(f"{head}|71={action}|626=1|857=0", party, step.quantity or 1, step.part)
 

@@ -48,6 +48,11 @@ class FixSettings(FormatSettings):
         return {"trade_identifiers": "Y" if self.trade_identifiers else ""}
 
     @override
+    def get_transport_fields(self, message: NativeMessage) -> Mapping[str, Any]:
+        """Add TransactTime (60), unless it stands in for the trade date (75)."""
+        return {**self.transport_fields, "60": None} if "75" in message.fields else self.transport_fields
+
+    @override
     def mark_duplicates(self, raw: bytes) -> bytes:
         """Set PossResend (97=Y) in the one message of `raw`. In a session, the engine does that."""
         if self.in_session or (found := _FRAMED.fullmatch(raw)) is None:

@@ -16,7 +16,9 @@ _LINE: Final = re.compile(r'"@line": "[0-9]+"')  # a trade may be resent in anot
 def fingerprint(settings: FormatSettings, parts: Iterable[NativeMessage]) -> str:
     """Return the fingerprints of a message's parts. Only those under one reference are ever compared."""
     texts = (
-        json.dumps([_without(one.fields, settings.transport_fields), len(one.problems), len(one.doubts)])
+        json.dumps(
+            [_without(one.fields, settings.get_transport_fields(one)), len(one.problems), len(one.doubts)]
+        )
         for one in parts
     )
     return " ".join(hashlib.sha256(_LINE.sub("", text).encode()).hexdigest()[:16] for text in texts)

@@ -1,7 +1,7 @@
 """Recognise a resend from the record of what was received, before any other step can interpret it.
 
     submitted before     the recorded submission is repeated; matching finds a duplicate, and gives its status
-    ended while waiting  it is answered as cancelled or superseded
+    ended while waiting  it is answered as cancelled or superseded; rejected if its reference has new content
     rejected, or new     it takes the usual route
 
 Resent parts are held apart from new ones, so that a whole set is repeated on the ledger only once.
@@ -11,17 +11,20 @@ import sqlite3
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
+from adapters.bounded_problem import build_problem
+from adapters.mapping.mapping import MappingResult
 from adapters.mapping.multipart import own_reference
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
 from canonical.contracts.facade import account_key, relationship
 from canonical.message import Cancellation, Kind, Message, Role
+from canonical.problems import Rule
 from canonical.result import Source
 from node.core.store import part_table
 from node.core.store.part_table import PartGroup, PartPosition
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.departed_firms import check_counterparty
-from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.direct_replies import DirectReply, build_rejection
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.message_parser import (
     MessageParser,
@@ -47,6 +50,7 @@ from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import build_status_answer, build_status_reply
 from node.pipeline.inbound.steps.correction import is_reference_known
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
+from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 from node.pipeline.inbound.unknown_codes.supersession import find_ended
 from node.pipeline.outbound.after_consent import CONSENTS
 from node.pipeline.publishing.outbox import serialize_submission
@@ -101,13 +105,18 @@ class ResendDetector:
         if old.is_overwritten and client.restates(item.name):
             return None
         text = CodedText("waiting_overwritten" if old.is_overwritten else "waiting_superseded", by=old.by)
+        echo = _echo(client, item)
+        if old.is_overwritten and old.by == sent.reference:  # a correction back must not get a receipt
+            said = MappingResult((), (), sent.reference, old.outline.trade_date, old.outline.kinds)
+            problem = build_problem(field="message", rule=Rule.NOT_ALLOWED, text=text)
+            return build_rejection(client, item.name, said, sent.source, echo, (problem,))
         if old.outline.is_cancellation and old.is_cancelled:
-            text = CodedText("waiting_cancelled", reference=old.outline.target)
+            text, echo = CodedText("waiting_cancelled", reference=old.outline.target), echo | REQUESTED
         role, kind = client.institution.role, old.outline.kinds[0]
         to = Source(author=role, kind=kind, reference=sent.reference, raw=sent.source)
         status = AnswerStatus.CANCELLED if old.is_cancelled else AnswerStatus.RECEIVED
         answer = build_status_answer(to, status, text, old.outline.trade_date)
-        return DirectReply(item.name, _echo(client, item), answer)
+        return DirectReply(item.name, echo, answer)
 
     def _find(
         self, connection: sqlite3.Connection, client: Client, sent: MessageIdentity, item: SentItem

@@ -41,7 +41,7 @@ from node.pipeline.inbound.unknown_codes.relations import (
     is_resend,
     must_follow,
 )
-from node.pipeline.inbound.unknown_codes.replies import answer_waiting, reject_waiting
+from node.pipeline.inbound.unknown_codes.replies import REQUESTED, answer_waiting, reject_waiting
 from node.pipeline.inbound.unknown_codes.supersession import (
     find_original,
     find_repeated,
@@ -251,7 +251,7 @@ class WaitingGate:
             self._remember(connection, one, old)
             text = CodedText("waiting_cancelled", reference=one.outline.target)
             return DirectReply(
-                one.mapping, one.echo, answer_waiting(client, one, AnswerStatus.CANCELLED, text)
+                one.mapping, one.echo | REQUESTED, answer_waiting(client, one, AnswerStatus.CANCELLED, text)
             )
         if item is None:
             return reject_waiting(client, one, CodedText("waiting_unreadable"))
@@ -447,7 +447,7 @@ class WaitingGate:
         client = self._clients[one.client]
         # Every host gives this wait the same id; the same bytes sent again get another.
         answer = answer.model_copy(update={"id": f"{answer.id}-w{one.deadline:x}"})
-        queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)
+        queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo | REQUESTED)
 
 
 def _cancels_waiting(one: WaitingMessage) -> bool:

@@ -28,8 +28,9 @@ def must_follow(new: MessageOutline, waiting: WaitingMessage) -> bool:
         return False
     if not {old.reference, old.group, waiting.original, *old.cited, *old.funds}.isdisjoint(new.cited):
         return True
-    is_linked = new.reference == old.reference or not set(new.links).isdisjoint(old.links)
-    return is_linked and _may_share_trade(new, old)
+    if new.reference == old.reference:  # on any day, since matching accepts only the first
+        return True
+    return not set(new.links).isdisjoint(old.links) and _may_share_trade(new, old)
 
 
 def _is_sibling(new: MessageOutline, old: MessageOutline) -> bool:

@@ -1,6 +1,7 @@
 """Build the answers to messages that wait, or have waited."""
 
 from dataclasses import replace
+from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
@@ -14,6 +15,9 @@ from node.pipeline.history.waiting_messages import WaitingMessage
 from node.pipeline.inbound.unknown_codes.inspection import (
     is_unknown_code,
 )
+
+REQUESTED: Final = {"@requested": "Y"}
+"""An echo for the status that a cancellation asked for. Without it, FIX rejects a cancelled message."""
 
 
 def _summarize(one: WaitingMessage) -> MappingResult:

@@ -168,10 +168,37 @@ async def test_an_old_message_does_not_undo_its_replacement_under_the_same_refer
     csv, mt = start("csv", LATE), start("mt", price=101)
     async with running(scene):
         await play(scene, csv, Step("a", 100), Step("a", 700), Step("a", 100))
+        assert "not_allowed" in await play(scene, csv, Step("a", 100))
         await play(scene, mt, FIRST, FIRST._replace(quantity=700), FIRST, SECOND)
         await change_reference_data(scene)
         assert allocated(scene, csv) == [("F2", 700), ("F9", 700)]
         assert allocated(scene, mt) == [("F1", 700), ("F2", 100)]
+        await play(scene, csv, Step("a", 100), Step("b", 100, 0, "a"))
+        assert allocated(scene, csv) == [("F2", 100), ("F9", 100)]
+
+
+async def test_fix_accepts_the_cancellation_of_a_waiting_message(scene: Scene):
+    talk, new, cancel = start("fix", LATE), Step("a", 100), Step("x", 0, 0, "a")
+    async with running(scene):
+        for step, codes in ((new, ["3"]), (cancel, ["0", "0"]), (cancel, ["0"]), (new, ["1"])):
+            expected = [*list_fix_statuses(scene), *codes]
+            await play(scene, talk, step)
+            await until(lambda expected=expected: list_fix_statuses(scene) == expected)
+
+
+def list_fix_statuses(scene: Scene) -> list[str]:
+    return re.findall(r"\x0187=(.)", "".join(one.raw.decode() for one in scene.sp2.link.to(FORMS["fix"])))
+
+
+async def test_a_reference_that_is_reused_on_another_day_does_not_overtake(scene: Scene):
+    talk, later = start("csv", LATE), start("csv").encode(Step("a", 700), 0).replace(b"11/20", b"11/24")
+    async with running(scene):
+        await play(scene, talk, Step("a", 100))
+        await scene.sp2.arrives(FORMS["csv"], later)
+        await scene.settled()
+        await change_reference_data(scene)
+        assert allocated(scene, talk) == [("F2", 100), ("F9", 100)]
+        assert [name for name, _ in rejected(scene, talk)] == ["100a"]
 
 
 @pytest.mark.parametrize("form", ["fragments", "mt"])
