@@ -149,7 +149,7 @@ REWORDED = {
     "side of this trade": "manager of the trade",
     "done once: nothing to do": "processed: no action is needed",
     "say it again, give it a new reference": "send it again, give it a new reference",
-    "each message its own": "message its own reference",
+    "each message its own": "only a different trade as new",
     "them, then ask again": "then request the calculation",
     "or confirms with its own figures": "too, or send its own figures",
     "interest: the broker confirms with its own figures": "interest: the broker must send its own figures",

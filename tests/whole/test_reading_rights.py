@@ -299,9 +299,9 @@ def test_copies_for_the_holder_of_one_fund_tell_nothing_of_others(scene: Scene, 
 WORDS = {
     "C1 F1 F2 investor": "both sides' figures",
     "C2 investor": "both sides' figures",
-    "C1 F1 F2": "the other side's figures",
-    "C2": "the other side's figures",
-    "C1 F1": "the other side's figures of these funds",
+    "C1 F1 F2": "the counterparty's figures",
+    "C2": "the counterparty's figures",
+    "C1 F1": "the counterparty's figures of these funds",
 }
 TOLD = {
     "client of the broker or of the asset manager": ("broker", "manager"),
