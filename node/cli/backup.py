@@ -167,7 +167,15 @@ def restore(
     if as_json:
         print_json(restored)
     else:
-        _print(restored, _next_steps(folder))
+        members = _count_members(folder)
+        _print(restored, _next_steps(folder, members))
+        if members == 1:
+            print_prose(
+                "Warning: no other member has the ledger, so everything after this backup is lost. Trades "
+                "may be instructed twice, under new references. Before you start the node, ask each "
+                "custodian what it has received since the backup, and have it hold new instructions until "
+                "you have compared them."
+            )
     raise typer.Exit(FOUND if restored.findings else 0)
 
 
@@ -192,17 +200,20 @@ def _span(days: Sequence[str]) -> str:
     return days[0] if len(days) == 1 else f"{len(days):,}, from {days[0]} to {days[-1]}"
 
 
-def _next_steps(folder: Path) -> tuple[str, ...]:
-    """Return the steps that bring the node up to date; a sole member has nobody to fetch from."""
+def _count_members(folder: Path) -> int:
     with closing(read_store(folder / "data" / STORE_FILE)) as connection:
-        members = load_network_state(connection, load_network(folder / NETWORK_FILE)).now.members
-    if len(members) > 1:
+        return len(load_network_state(connection, load_network(folder / NETWORK_FILE)).now.members)
+
+
+def _next_steps(folder: Path, members: int) -> tuple[str, ...]:
+    """Return the steps that bring the node up to date; a sole member has nobody to fetch from."""
+    if members > 1:
         return (
             f"yakujo restore {folder}    fetches the ledger blocks since the backup",
             f"yakujo run {folder}",
         )
     return (
-        f"yakujo rebuild {folder} --propose statement.toml    no other member has the ledger",
+        f"yakujo rebuild {folder} --propose statement.toml",
         f"yakujo rebuild {folder} --apply statement.toml",
         f"yakujo run {folder}",
     )

@@ -18,6 +18,7 @@ from node.daemon.preflight import CheckSeverity, PreflightCheck, run_preflight
 from node.pipeline.clients.settings_files import read_loaded_settings
 
 ON_RELOAD = "on reload"
+LABELS = {"old days": "archived days"}  # --json keeps the released subject
 COLOURS = {CheckSeverity.OK: "green", CheckSeverity.WARNING: "yellow", CheckSeverity.ERROR: "red"}
 
 
@@ -35,7 +36,8 @@ def check(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
         for name in ("", "what", "finding"):
             table.add_column(name, overflow="fold")
         for one in found:
-            table.add_row(one.verdict.value, one.subject, one.text, style=COLOURS[one.verdict])
+            label = LABELS.get(one.subject, one.subject)
+            table.add_row(one.verdict.value, label, one.text, style=COLOURS[one.verdict])
         make_console().print(table)
     raise typer.Exit(FOUND if any(one.verdict is CheckSeverity.ERROR for one in found) else 0)
 

@@ -15,6 +15,7 @@ from node.reporting.audit.scrub import ScrubReport
 from node.reporting.inspection.archive_status import ArchivedDaysStatus
 from node.reporting.inspection.config_errors import list_config_errors
 from node.reporting.inspection.disk_forecast import DiskStatus
+from node.reporting.inspection.processes import MATCH_WORKER
 from node.reporting.inspection.status import NodeStatus, read_node_status
 from node.reporting.inspection.store_reader import open_reader
 
@@ -134,7 +135,8 @@ def _forecast(disk: DiskStatus) -> str:
 
 
 def _processes(found: NodeStatus) -> str:
-    return ", ".join(f"{one.name} {one.memory_bytes / 1_000_000:.0f} MB" for one in found.processes) or "-"
+    text = ", ".join(f"{one.name} {one.memory_bytes / 1_000_000:.0f} MB" for one in found.processes)
+    return text.replace(MATCH_WORKER, "match worker") or "-"
 
 
 def _time(found: NodeStatus, clock: MarketClock) -> str:

@@ -25,8 +25,10 @@ from node.cli.today import (
     terminal_language,
 )
 from node.reporting.breaks.break_groups import DAYS
+from node.reporting.breaks.break_texts import for_screen
 from node.reporting.breaks.day_summary import explain_trade
 from node.reporting.breaks.models import FigurePair, TradeExplanation
+from node.reporting.breaks.reasons import Kind
 from node.reporting.breaks.values import format_price, format_value
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.trade_trace import TraceNotFoundError, escape_non_utf8
@@ -134,7 +136,8 @@ def _print_rows(found: Sequence[TradeExplanation]) -> None:
 
 def _sides(one: TradeExplanation, language: str) -> str:
     """Name the viewing institution and each side's reference."""
-    nothing = render(language, "terminal_nothing_sent")
+    is_near_match = (one.cause or "").startswith(Kind.NEARLY)
+    nothing = render(language, "terminal_not_paired" if is_near_match else "terminal_nothing_sent")
     own, theirs = one.yours[:1] or (nothing,), one.theirs[:1] or (nothing,)
     return escape_controls(f"{one.institution}: {own[0]}; {one.counterparty}: {theirs[0]}")
 
@@ -166,7 +169,7 @@ def _figures(one: TradeExplanation, language: str) -> Table:
 
 
 def _name(figure: FigurePair, language: str) -> str:
-    name = choose_translation(figure.name, language)
+    name = choose_translation(for_screen(figure.name), language)
     if figure.account is None:
         return name
     return render(language, "terminal_fund_figure", field=name, account=escape_controls(figure.account))

@@ -288,7 +288,10 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[PreflightChe
         server = server_settings(settings, chosen, network)
         binary = await find_nats_binary(server)
         stored = NatsStoreFiles(server.directory, str(server.stream)).read_replicas()
-        checks.append(_ok("ledger", f"embedded, {binary}, {_many(stored or network.replicas, 'replica')}"))
+        replicas = _many(stored or network.replicas, "replica")
+        if not stored and network.lone_founder and chosen.routes:  # grown: the founding count is outdated
+            replicas = "no replica on this host"
+        checks.append(_ok("ledger", f"embedded, {binary}, {replicas}"))
         checks += [_error("ledger", problem) for problem in settings_problems(server)]
         checks += _routes(settings, network, server)
     except (SecretFileError, NatsServerError) as error:

@@ -174,9 +174,11 @@ class SftpMailbox:
             inbox.expire()
             sizes = [one.st_size for box in (IN, RECEIVED) for one in list_files(self._folder / box).values()]
             if len(inbox.uploads) >= OPEN_UPLOADS_MAX:
-                raise OSError(errno.EMFILE, f"{OPEN_UPLOADS_MAX} uploads are open already")
+                raise OSError(errno.EMFILE, f"{OPEN_UPLOADS_MAX} uploads are open already: finish one first")
             if len(sizes) >= WAITING_FILES_MAX * (2 if is_trigger(self.settings.trigger, name) else 1):
-                raise OSError(errno.EDQUOT, f"{WAITING_FILES_MAX} files are already waiting in /in")
+                raise OSError(
+                    errno.EDQUOT, f"{WAITING_FILES_MAX} files are already waiting in /in: try again later"
+                )
             self._waiting_bytes = sum(sizes)
             return inbox.open(name, mode)
 
@@ -203,7 +205,7 @@ class SftpMailbox:
             one.size for one in tuple(self._inbox.uploads) if one is not upload
         )
         if others + end > max(WAITING_BYTES_MIN, 2 * size_max):
-            raise OSError(errno.EDQUOT, "the files waiting in /in use too much disk space")
+            raise OSError(errno.EDQUOT, "the files waiting in /in use too much disk space: try again later")
 
     async def finish_upload(self, upload: StagedUpload) -> None:
         """Keep an upload that the client has closed, if it is complete."""

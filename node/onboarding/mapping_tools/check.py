@@ -153,6 +153,9 @@ def _open(rules: RuleLevel, place: str = "") -> Iterator[MappingDiagnostic]:
     """Report a draft's rules that still have the FILL_IN placeholder."""
     for rule in rules.field:
         if FILL_IN in rule.at:
-            yield MappingDiagnostic(f"name the field that has {place}{rule.to[0]}", FILL_IN, rule.to[0])
+            text = f"name the field that has {place}{rule.to[0]}"
+            if rule.to[0] in ("broker/local", "investor/local"):
+                text += ", the client's code for its counterparty"
+            yield MappingDiagnostic(text, FILL_IN, rule.to[0])
     for group in rules.group:
         yield from _open(group, f"{place}{group.to}/")

@@ -47,7 +47,10 @@ def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> 
     """
     record = find_instruction(view.connection, reference)
     if record is None:
-        raise SetupError(f"no custodian was instructed with the reference {reference}")
+        raise SetupError(
+            f"no custodian was instructed with the reference {reference}: `yakujo trace --full` shows the "
+            "references of a trade's instructions"
+        )
     lei, standing, taken_back = record.institution, record.standing, taking_back(record.instruction).reference
     inherited = find_inherited(view.connection, record.instruction.reference)
     if standing not in (Standing.CANCELLING, Standing.KEPT) and not (inherited and inherited.changes):

@@ -172,13 +172,14 @@ def verify_signers(generation: Generation, network: Network, source: Path) -> tu
     if generation.statement.network != network.id.hex():
         raise GenerationError(
             f"{source} belongs to another network, with the id {generation.statement.network}. This node's "
-            f"network has the id {network.id.hex()}"
+            f"network has the id {network.id.hex()}. Get the file from the member that proposed it"
         )
     members = members_at(generation, network)
     for one in generation.signatures:
         if one.sp not in members:
             raise GenerationError(
-                f"{source} is signed by {one.sp}, which is not a member at the statement's last block"
+                f"{source} is signed by {one.sp}, which is not a member at the statement's last block. "
+                "Run `yakujo rebuild --propose` again, and have only members sign the new file"
             )
         if not _is_signature(one, generation.statement, members[one.sp]):
             raise GenerationError(

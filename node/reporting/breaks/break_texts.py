@@ -86,6 +86,13 @@ def field_name(field: str) -> Words:
     return name if key == field else words("field_total", field=name)
 
 
+def for_screen(name: Words) -> Words:
+    """Adapt a field's name for the page and terminal. JSON and exports keep the released "investor agent"."""
+    first, _, rest = name.en.partition(" ")
+    owner = {"investor": "asset manager's", "Investor": "Asset manager's"}.get(first)
+    return Words(en=f"{owner} {rest}", ja=name.ja) if owner and rest else name
+
+
 def _security(trade: OpenTrade) -> Words:
     return Words(en=trade.english_security or trade.security, ja=trade.security)
 

@@ -262,6 +262,7 @@ def explain_trade(
     correction = suggest_correction(group) if group is not None and group.parted else None
     other = reader.counterparty(trade)
     reason = told.title if told is not None else _describe_end(view, found[0], reader.role)
+    details = _details(told) if group is None or group.are_pairs else ()
     return TradeExplanation(
         trade=trade.id,
         status=trade.status,
@@ -277,7 +278,7 @@ def explain_trade(
         acts=told.acts if told is not None else None,
         whose=told.whose if told is not None else None,
         step=told.step if told is not None else None,
-        figures=(*list_differing_figures(trade, reader.role), *(_details(told) if group is None else ())),
+        figures=(*list_differing_figures(trade, reader.role), *details),
         rows=build_correction_rows(view, institution, correction) if correction is not None else (),
         yours=own,
         theirs=theirs,
@@ -313,7 +314,7 @@ def _failing(
 
 
 def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
-    """Yield the mismatched settlement details of an agreed trade."""
+    """Yield the mismatched settlement details of an agreed trade, or the terms of a near match."""
     for row in cause.rows if cause is not None else ():
         if row.field is not None:
             name = field_name(row.field)

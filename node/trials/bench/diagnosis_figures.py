@@ -188,7 +188,7 @@ class _Sheet:
             fits = tariff.order_format in (None, deal.order_format) and tariff.venue in (None, deal.venue)
             if fits if name is None else name == f"{tariff.order_format or 'any'} {tariff.venue or 'any'}":
                 return tariff
-        raise AssertionError("the last tariff of all rules drawn fits every order")
+        raise AssertionError("a bug in the benchmark: no generated tariff fits this order. Please report it")
 
     def _charge(self, tariff: Tariff, band: str) -> Callable[[Fraction, Fraction], Fraction]:
         def of_amount(gross: Fraction, quantity: Fraction) -> Fraction:

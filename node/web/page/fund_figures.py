@@ -19,7 +19,7 @@ from canonical.message import Kind, Role
 from canonical.result import Difference, is_told_alone, parting
 from canonical.rules import SETTLEMENT_FIELDS
 from canonical.trade import FundFigures
-from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.break_texts import field_name, for_screen
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_trade import OTHER
 from node.reporting.breaks.values import format_value, in_percent
@@ -305,7 +305,7 @@ def build_figure_row(
     )
     return FigureRow(
         field=name,
-        name=field_label(name, is_bond=is_bond),
+        name=for_screen(field_label(name, is_bond=is_bond)),
         yours=pieces[0],
         theirs=pieces[1],
         differs=differs,

@@ -8,7 +8,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from functools import cache
 from typing import NamedTuple
 
-from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.break_texts import field_name, for_screen
 from node.reporting.stats.period_figures import (
     BREAKS,
     PeriodFigures,
@@ -148,7 +148,7 @@ class ReportWording:
             return self.say(_REJECTIONS[cause.field])
         if not _FIELD.fullmatch(cause.field):
             return ""
-        field = in_language(field_name(cause.field), self.say.language)
+        field = in_language(for_screen(field_name(cause.field)), self.say.language)
         field = field[:1].upper() + field[1:]
         texts = self.say.texts
         how = texts.get(f"reports_step_{cause.parts_at}") or texts.get(f"reports_kind_{cause.kind}")

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from adapters.messages import CodedText, render
 from node.core.rules.description import describe_rules, diff_rules
 from node.core.rules.document import RulesDocument
-from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.break_texts import field_name, for_screen
 from node.web.page.renderer import Translator, in_language
 
 _COMPARED_FIELD = 2  # its place in compare.fund.net
@@ -47,7 +47,7 @@ def label_rule(key: str, say: Translator) -> str:
     for place, step in enumerate(steps):
         name, _, number = step.removesuffix("]").partition("[")
         if steps[0] == "compare" and place == _COMPARED_FIELD:
-            label = in_language(field_name(name), say.language)
+            label = in_language(for_screen(field_name(name)), say.language)
         else:
             label = say.texts.get(f"rule_key_{parent}_{name}") or say.texts.get(f"rule_key_{name}", name)
         labels.append(f"{label[:1].upper()}{label[1:]} {number}".rstrip())

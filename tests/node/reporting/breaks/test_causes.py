@@ -22,7 +22,7 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.trade import Side
-from node.reporting.breaks.break_texts import field_name, format_headline
+from node.reporting.breaks.break_texts import field_name, for_screen, format_headline
 from node.reporting.breaks.causes import list_breaks
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.open_trade import (
@@ -272,6 +272,11 @@ def test_each_kind(known: dict[str, Any], acts: str, en: str, ja: str):
     assert (sides[1].title.en, sides[1].title.ja) == (en, ja)
     for side in sides:
         assert (side.step is None) is (side.acts is Acts.THEY), "who must act is told how"
+
+
+def test_screens_say_asset_manager_where_exports_say_investor():
+    name = field_name("investor_agent")
+    assert (name.en, for_screen(name).en) == ("investor agent", "asset manager's agent")
 
 
 def test_what_a_side_refuses_has_a_japanese_name():

@@ -251,6 +251,11 @@ async def test_two_trades_that_are_probably_one_are_told_together(tmp_path: Path
         assert [(row.reference, row.yours, row.theirs) for row in cause.rows] == [
             ("A1", "ORDER-71", "ORDER-17")
         ]
+        for reference in ("A1", "B1"):
+            with viewed(scene.sp2) as view:
+                why = explain_trade(view, INVESTOR, reference, AT)
+            assert why is not None
+            assert [(one.yours, one.theirs) for one in why.figures] == [("ORDER-71", "ORDER-17")]
 
 
 async def test_why_has_both_figures_and_what_to_do(scene: Scene):
