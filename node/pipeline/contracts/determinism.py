@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "8ae8c7b666c8785aff3cd17b63e1d1606314adabb90f5cb29f82a4b78a74d4b8"
+JUDGED = "ef113a1da6f4b393108187e76afa9e2645667bc187c0f84c60c24e6cb2bcdc92"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

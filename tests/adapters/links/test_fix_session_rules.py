@@ -92,7 +92,7 @@ def changed(raw: bytes, fields: dict[int, bytes]) -> bytes:
         (98, b"", "no tag 98"),
         (108, b"", "no tag 108"),
         (108, b"108=often", "a wrong tag 108"),
-        (56, b"56=ELSE", "calls us ELSE"),
+        (56, b"56=ELSE", "is addressed to ELSE"),
     ],
 )
 async def test_a_logon_that_the_engine_cannot_read(

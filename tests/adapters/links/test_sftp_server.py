@@ -129,7 +129,7 @@ async def test_a_close_after_a_failed_write_delivers_nothing(client: Client, mon
 
     node = RecordingNode()
     async with serving(node, client, bytes_max=10) as link, logged_in(client) as sftp:
-        for block, cause in ((b"more than ten", "may have 10 bytes"), (b"two", "No space left")):
+        for block, cause in ((b"more than ten", "may have at most 10 bytes"), (b"two", "No space left")):
             file = await sftp.open("in/a.csv", "wb")
             await file.write(b"one")
             with monkeypatch.context() as patch, pytest.raises(asyncssh.SFTPError, match=cause):  # noqa: PT012 - the disk fills

@@ -18,12 +18,13 @@ from canonical.contracts.matching.v6.pending import (
     list_sources,
     list_withdrawn,
 )
+from canonical.contracts.matching.v6.references import find_confirmed_side
 from canonical.contracts.matching.v6.repetition import is_repetition
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import find_cancelled_fund, find_fund, is_confirmed_singly
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement, collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import Line, Standing, group_links
-from canonical.message import Role
+from canonical.message import Confirmation, Kind, Message, Role
 from canonical.problems import Rule
 
 
@@ -61,6 +62,20 @@ def find_amended(book: Book, sides: Sequence[TradeSide], new: Statement) -> Clai
         text = "this message could correct the fund in several trades: add the reference of its block"
         raise reject("reference", new.source.reference, Rule.UNKNOWN_REFERENCE, text)
     return best
+
+
+def find_outdated_report(book: Book, messages: Sequence[Message]) -> Claim | None:
+    """Find the report that a new one replaces: it cites an allocation to which the broker has consented."""
+    is_report = isinstance(last := messages[-1], Confirmation) and last.block is not None
+    side = find_confirmed_side(book, messages) if is_report else None
+    if side is None or side.superseded is None:
+        return None
+    old = next((one.reference for one in side.superseded.messages if one.kind is Kind.CONFIRMATION), None)
+    own = (one for one in list_requests(book, side) if one.change.cancels and one.change.by is side.role)
+    request = next(
+        (one for one in own if old in list_withdrawn(one.change.messages) and not one.suspended), None
+    )
+    return Claim(side, Priority.REQUESTED, old, request) if old else None
 
 
 def _select_best(book: Book, claims: Sequence[Claim], new: Statement) -> list[Claim]:

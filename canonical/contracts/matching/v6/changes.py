@@ -15,7 +15,12 @@ from canonical.contracts.matching.v6.admission import (
     is_acceptance,
     reject,
 )
-from canonical.contracts.matching.v6.attribution import anticipates_consent, find_amended, is_misattributed
+from canonical.contracts.matching.v6.attribution import (
+    anticipates_consent,
+    find_amended,
+    find_outdated_report,
+    is_misattributed,
+)
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, list_in_force
@@ -46,6 +51,7 @@ from canonical.contracts.matching.v6.single_changes import (
     find_cancelled_fund,
     follow_funds,
     is_outdated,
+    is_reconfirming,
     note_contested,
     renew_repetition,
 )
@@ -70,16 +76,18 @@ class ChangeHandler:
     effects: Effects
 
     def request_implicitly(self, messages: list[AdmittedMessage]) -> bool:
-        """File a new message about a cancelled fund as an amendment. Return False for other entries."""
+        """File a new message that corrects an agreed trade as an amendment. Return False for any other."""
         book, stated = self.book, [one.message for one in messages]
-        role = messages[0].source.author
+        role, claim = messages[0].source.author, find_outdated_report(book, stated)
         sides = list_agreed_sides(book, role, stated)
-        if not sides or any(book.register.list_records(role, one.reference) for one in stated):
+        if not (sides or claim) or any(book.register.list_records(role, one.reference) for one in stated):
             return False
-        if not isinstance(last := stated[-1], StatementMessage) or len(collect_accounts(stated)) > 1:
+        if not isinstance(last := stated[-1], StatementMessage) or (
+            sides and len(collect_accounts(stated)) > 1
+        ):
             return False
         new = read_statement(last, messages[-1].source)
-        if (claim := find_amended(book, sides, new)) is None:
+        if (claim := claim or find_amended(book, sides, new)) is None:
             if len(sides) == 1 and anticipates_consent(book, sides[0], new):
                 raise _reject_unanswered(last.reference, "amend")
             return False
@@ -379,6 +387,8 @@ class ChangeHandler:
     def _accept(self, side: TradeSide, changes: list[Change], consent: Source) -> None:
         change = merge_changes(changes)
         before = self._read_funds(side, change.by)
+        if side.role is change.by and is_reconfirming(side, change):
+            self.effects.reconfirming.append(side.id)
         if self._carry_out(side, changes, consent):
             changed = collect_changed(before, self._read_funds(side, change.by))
             accept_amendment(read_trade(self.book, self.context, side), change, consent, changed)

@@ -10,7 +10,7 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
 from canonical.contracts.matching.v6.figures import format_block, parse_conditions, parse_price
-from canonical.contracts.matching.v6.pairing import name_securities
+from canonical.contracts.matching.v6.pairing import ORDER_LINKS, name_securities
 from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
 from canonical.contracts.matching.v6.restatement import collect_changed, digest_details, read_funds
@@ -69,7 +69,9 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     kept = {one.source for one in affirmations}
     book.register.retire(*(one for one in list_in_force(own) if one not in kept))
     own.content.summed_quantity = None
-    header = Header(source=consent, terms=terms, block=block, funds=len(lines), links=own.links)
+    header = Header(
+        source=consent, terms=terms, block=block, funds=len(lines), links=_accept_links(own, theirs.side)
+    )
     added = (line.account for line in lines if line.account not in ours.parts)
     own.content.superseded = supersede(book, own, consent, added, details)
     book.restate(own, (Statement(header, lines),))
@@ -77,6 +79,13 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     total_investor_block(book, own)
     after = read_funds(read_trade(book, trade.context, own), own.role)
     mark_outdated(own, changed & collect_changed(before, after))
+
+
+def _accept_links(own: TradeSide, requester: TradeSide) -> tuple[str, ...]:
+    """Return a party's links, with the requester's order numbers of the kinds that both state."""
+    kinds = [kind for kind in ORDER_LINKS if kind in own.names]
+    orders = (link for link in requester.links if link.partition("/")[0] in kinds)
+    return tuple(dict.fromkeys((*own.links, *orders)))
 
 
 def _awaits_funds(trade: Trade, requester: TradeSide, change: Change) -> bool:

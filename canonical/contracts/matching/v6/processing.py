@@ -18,6 +18,7 @@ from canonical.contracts.matching.v6.figures import format_line
 from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account
 from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
+from canonical.contracts.matching.v6.references import check_unconfirmed
 from canonical.contracts.matching.v6.repetition import (
     Singles,
     carry_repetitions,
@@ -91,6 +92,7 @@ class Effects:
     restatements: dict[str, list[Statement]] = field(default_factory=dict)
     requests: list[tuple[str, CalculationRequest, Source]] = field(default_factory=list)
     continued: list[str] = field(default_factory=list)
+    reconfirming: list[str] = field(default_factory=list)  # their consent stays for new confirmations
     # By trade:
     changes: dict[str, list[tuple[Change, ChangeState]]] = field(default_factory=dict)
     amendments: dict[str, set[str]] = field(default_factory=dict)  # the funds with other amounts
@@ -143,7 +145,9 @@ class Processor:
             book.restate(side, statements)
         if side is None:
             search = SideSearch(book, new, given, self._messages)
-            side = search.find_side() or book.open_side(incoming, message.terms)
+            if (side := search.find_side()) is None:
+                check_unconfirmed(book, self._messages)
+                side = book.open_side(incoming, message.terms)
             if search.continues_block:
                 self._effects.continued.append(side.id)
         self._join(side, message, new)
@@ -361,7 +365,8 @@ class Processor:
         if self._singles is not None and not any(one.is_report for one in side.statements):
             dependent.add(Kind.CONFIRMATION)  # the single ones only repeat the cancelled report
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
-        is_spent = side.superseded is not None and not (side.lines or has_own_block(side))
+        is_kept = side.lines or side.id in self._effects.reconfirming
+        is_spent = side.superseded is not None and not (is_kept or has_own_block(side))
         if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):
             self._book.register.retire(*side.sources, *side.restatements)
             self._book.restate(side, ())

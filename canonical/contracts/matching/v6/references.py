@@ -4,15 +4,17 @@ Any reference of a side's messages names its block. A statement therefore also g
 the two sides know that block already.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from canonical.contracts.matching.v6.admission import COUNTERPARTY, AdmittedMessage, StatementMessage
+from canonical.contracts.matching.v6.admission import COUNTERPARTY, AdmittedMessage, StatementMessage, reject
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pending import list_withdrawn
+from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
 from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.statement import OWN_BLOCK
-from canonical.identifiers import LINKS_MAX, Link
-from canonical.message import Role
+from canonical.contracts.matching.v6.statement import OWN_BLOCK, collect_accounts
+from canonical.identifiers import LINKS_MAX, Link, LinkKind
+from canonical.message import Cancellation, Confirmation, Message, Role
+from canonical.problems import Rule
 
 
 def link_known_references(book: Book, messages: list[AdmittedMessage]) -> list[AdmittedMessage]:
@@ -65,3 +67,32 @@ def _list_cited(book: Book, side: TradeSide) -> list[str]:
     mentions = set(side.mentions)
     shared = other.names[kind].intersection(side.names.get(kind, ()))
     return sorted(one for one in shared if f"{side.role}/{one}" in mentions)
+
+
+def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | None:
+    """Find the broker's agreed side whose allocation a new confirmation cites, with its deal and a fund.
+
+    The reference of a pending amendment counts too, also as the broker's name of the block, as in SWIFT MT.
+    """
+    if not isinstance(new := messages[-1], Confirmation) or list_withdrawn(messages):
+        return None
+    for link in (one for one in new.links if one.kind in OWN_BLOCK.values()):
+        side = _find_side(book, Role.INVESTOR, link.value)
+        if side is None or not side.is_locked or not is_same_deal(side.terms, new.terms):
+            continue
+        asked = [each for one in list_requests(book, side) for each in one.change.messages]
+        is_cited = link.kind is LinkKind.INVESTOR_BLOCK or any(one.reference == link.value for one in asked)
+        if is_cited and collect_accounts(messages) & (side.accounts | collect_accounts(asked)):
+            return book.find(side.counterpart)
+    return None
+
+
+def check_unconfirmed(book: Book, messages: Sequence[Message]) -> None:
+    """Raise RejectedError if a new side would confirm an agreed allocation again without a cancellation."""
+    if (side := find_confirmed_side(book, messages)) is not None:
+        changes = [one.change for one in list_requests(book, side)]
+        if not any(isinstance(each, Cancellation) for one in changes for each in one.messages):
+            is_asked = any(one.by is Role.INVESTOR for one in changes)
+            remedy = "first answer its amendment" if is_asked else "send a correction as a replacement"
+            text = f"the allocation that this cites is agreed already: {remedy}"
+            raise reject("reference", messages[-1].reference, Rule.NOT_ALLOWED, text)

@@ -18,7 +18,7 @@ from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement, collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import Change
 from canonical.contracts.matching.v6.trade import Trade, read_trade
-from canonical.message import Cancellation, Confirmation, Role
+from canonical.message import Cancellation, Confirmation, Kind, Role
 from canonical.source import Source
 
 
@@ -63,6 +63,12 @@ def is_outdated(side: TradeSide, change: Change) -> bool:
     """Return whether a change withdraws a confirmation that a consent has outdated."""
     parts, withdrawn = side.superseded.parts if side.superseded else (), list_withdrawn(change.messages)
     return any(one.is_outdated and one.source.reference in withdrawn for one in parts)
+
+
+def is_reconfirming(side: TradeSide, change: Change) -> bool:
+    """Return whether a broker has accepted a new allocation, and withdraws an outdated confirmation."""
+    kind = side.superseded.consent.kind if side.superseded else None
+    return kind is Kind.ALLOCATION_RESPONSE and is_outdated(side, change)
 
 
 def renew_repetition(book: Book, side: TradeSide, messages: Sequence[AdmittedMessage]) -> Statement | None:

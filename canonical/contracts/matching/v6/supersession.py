@@ -164,7 +164,6 @@ def select_added(side: TradeSide, new: Statement) -> dict[int, Line]:
     if len(new.lines) != 1 or not new.has_amounts or side.superseded is None:
         return {}
     [line] = new.lines.values()
-    parts = [one for one in side.superseded.parts if one.account == line.account]
     taken = _select_confirmed(side, line.account)
     is_added = line.account in side.superseded.added
     return {
@@ -172,7 +171,7 @@ def select_added(side: TradeSide, new: Statement) -> dict[int, Line]:
         for number, one in select_consented(side, [get_part_key(line)]).items()
         if number not in taken
         and one.figures.quantity == line.figures.quantity
-        and (is_added or (parts and new.is_single and is_repetition(one, line)))
+        and (is_added or (new.is_single and is_repetition(one, line)))
     }
 
 

@@ -53,8 +53,9 @@ async def test_today_says_what_is_open_and_who_must_act(seen: PageViewer):
 
 
 async def test_the_arrows_lead_past_days_without_trades(seen: PageViewer):
-    for day in ("2026-11-25", "2026-11-12"):  # after the holiday on Monday 23, and before a quiet week
-        assert 'href="/?day=2026-11-20" aria-label="The trade date' in await seen.text(f"/?day={day}")
+    # After the holiday on Monday 23, and before a quiet week.
+    for day, arrow in (("2026-11-25", "Previous"), ("2026-11-12", "Next")):
+        assert f'href="/?day=2026-11-20" aria-label="{arrow} trade date' in await seen.text(f"/?day={day}")
     last = await seen.text("/")
     assert 'href="/?day=2026-11-19"' in last
     assert 'href="/?day=2026-11-23"' in last

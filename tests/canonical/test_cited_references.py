@@ -1,0 +1,121 @@
+"""A broker that cites its allocation, as in FIX tag 70, stays in one trade through all corrections."""
+
+import pytest
+from amended_trades import FUNDS, Step, answer, cancel, figures, mt515, report, single
+from release_checks import iter_agreements
+from trades import BROKER, INVESTOR, Replica, message, submission
+
+
+def cite(allocation: str) -> dict[str, str]:
+    return {"client_order": "O1", "investor_block": allocation}
+
+
+FREE = ["A 600 commission=0", "B 400"]
+J1, J2, J3 = figures("J1"), figures("J2", FREE, replaces="J1"), figures("J3", FREE, replaces="J2")
+S1, S2 = report("S1", links=cite("J1")), report("S2", FREE, replaces="S1", links=cite("J1"))
+RENAMED = {
+    "open trade": [J1, report("S1", FREE, links=cite("J1")), J2],
+    "replaced twice": [
+        J1,
+        report("S1", FREE, links=cite("J1")),
+        figures("J2", ["A 1000"], replaces="J1"),
+        J3,
+    ],
+    "late report": [J1, J2, J3, report("S1", FREE, links=cite("J1"))],
+    "both references": [
+        J1,
+        single("K1", "B 400", links=cite("J1")),
+        J2,
+        single("K2", FREE[0], links=cite("J2")),
+    ],
+    "consent": [J1, S1, J2, answer("broker", "J2")],
+    "broker first": [J1, S1, S2, J2],
+    "cited only by the amendment": [J1, report("S1"), J2, S2],
+    "new order": [
+        J1,
+        S1,
+        figures("J2", FREE, replaces="J1", links={"client_order": "O2"}),
+        answer("broker", "J2"),
+    ],
+    "the broker's reference": [
+        report("S1"),
+        figures("J1", FREE, links={"broker_block": "S1"}),
+        report("S2", FREE, replaces="S1"),
+    ],
+}
+
+
+ACCEPT = Step("broker", [{"allocation_response": "P", "answers": "J2", "agreed": True}])
+NEW_ORDER = {"client_order": "O2"}
+
+
+def confirm(number: int, funds: list[str], build=single, **links: str) -> list[Step]:
+    return [build(f"{one[0]}{number}", one, links=cite(f"J{number}") | links) for one in funds]
+
+
+AMENDED = [J1, *confirm(1, FUNDS), J2, ACCEPT]
+CANCELS = [cancel("broker", "A1"), cancel("broker", "B1")]
+CONSENTS = [answer("manager", "XA1"), answer("manager", "XB1")]
+NEW_REPORT = report("S2", FREE, links=cite("J2"))
+RENAMED |= {
+    "first confirmations after the consent": [J1, S1, J2, ACCEPT, *confirm(2, FREE)],
+    "new report": [J1, S1, J2, ACCEPT, NEW_REPORT, *confirm(2, FREE)],
+    "cancelled and new report": [
+        J1,
+        S1,
+        J2,
+        ACCEPT,
+        cancel("broker", "S1"),
+        NEW_REPORT,
+        answer("manager", "XS1"),
+    ],
+    "cancellations answered early": [*AMENDED, *CANCELS, *CONSENTS, *confirm(2, FREE)],
+    "the same in MT515": [
+        J1,
+        *confirm(1, FUNDS, mt515, broker_block="M"),
+        J2,
+        ACCEPT,
+        *CANCELS,
+        *CONSENTS,
+        *confirm(2, FREE, mt515, broker_block="M"),
+    ],
+    "confirmations with the new order": [
+        *AMENDED[:3],
+        figures("J2", FREE, replaces="J1", links=NEW_ORDER),
+        ACCEPT,
+        *CANCELS,
+        *confirm(2, FREE, **NEW_ORDER),
+        *CONSENTS,
+    ],
+}
+
+
+def play(steps: list[Step]) -> list:
+    """Return the outcomes. Each agreement must pass the release check."""
+    replica, accepted, outcomes = Replica(stored=True, contract="matching/6"), [], []
+    for step in steps:
+        entry = submission(BROKER if step.party == "broker" else INVESTOR, *map(message, step.messages))
+        outcomes += (new := replica.apply(entry))
+        assert not any(one.check() for one in iter_agreements(replica, accepted, entry, new))
+    return outcomes
+
+
+@pytest.mark.parametrize("name", RENAMED)
+def test_a_replaced_reference_still_names_its_block(name: str):
+    results = [one for one in play(RENAMED[name]) if one.kind != "receipt"]
+    assert [one.problems for one in results if one.kind == "rejection"] == []
+    assert (len({one.trade for one in results}), results[-1].status) == (1, "MAGR")
+    record = [one.agreed for one in results if one.agreed][-1]
+    assert sorted(one.figures.net.amount for one in record.parts) == [400_440, 600_000]
+
+
+@pytest.mark.parametrize(
+    ("steps", "remedy"),
+    [
+        ([report("S2", FREE, links=cite("J1"))], "send a correction as a replacement"),
+        ([J2, NEW_REPORT], "first answer its amendment"),
+        ([J2, mt515("K", FREE[0], links={"broker_block": "J2"})], "first answer its amendment"),
+    ],
+)
+def test_an_agreed_allocation_is_not_confirmed_as_a_second_trade(steps: list[Step], remedy: str):
+    assert play([J1, S1, *steps])[-1].problems[0].text.endswith(remedy)
