@@ -7,6 +7,7 @@ from canonical.amounts import plain
 from canonical.contracts.facade import Half, Line, account_key, account_of, relationship
 from canonical.identifiers import LinkKind
 from canonical.message import Role
+from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.pipeline.history.pending_submissions import has_pending_cancellation, list_fund_lines
 from node.pipeline.history.sides import find_linked_sides, iter_fund_lines
@@ -47,8 +48,25 @@ def find_corrected_fund(connection: sqlite3.Connection, submission: Submission) 
     return None
 
 
-def _lines(connection: sqlite3.Connection, submission: Submission) -> Iterator[tuple[Half, Line, str]]:
-    """Yield the sender's earlier fund lines for the same unagreed block, with side and reference."""
+def check_fund_not_agreed(connection: sqlite3.Connection, submission: Submission) -> Problem | None:
+    """Return a problem if a new message states a fund that is still agreed in its sender's block."""
+    first = submission.messages[0]
+    accounts = {account_key(one.account) for one in list_fund_lines(first)}
+    terms = getattr(first, "terms", None)
+    if first.replaces or terms is None:
+        return None
+    for half, line, name in _lines(connection, submission, agreed=True):
+        if line.account in accounts and half.terms.trade_date == terms.trade_date:
+            text = f"this fund is agreed in {name}: resend once the counterparty has consented to cancel that"
+            code, path = account_of(line.account).code, "account.code"
+            return Problem(field="account", value=code, rule=Rule.DUPLICATE, text=text, path=path)
+    return None
+
+
+def _lines(
+    connection: sqlite3.Connection, submission: Submission, *, agreed: bool = False
+) -> Iterator[tuple[Half, Line, str]]:
+    """Yield the sender's earlier fund lines for the same open or agreed block, with side and reference."""
     first = submission.messages[0]
     role = Role.BROKER if submission.sender == first.broker.lei else Role.INVESTOR
     between = relationship(first.broker.lei or "", first.investor.lei or "")
@@ -61,7 +79,7 @@ def _lines(connection: sqlite3.Connection, submission: Submission) -> Iterator[t
             else ()
         )
         for half in halves:
-            if half.role is not role or half.agreed:
+            if half.role is not role or bool(half.agreed) is not agreed:
                 continue
             for statement in half.statements:
                 for line in iter_fund_lines(connection, half, statement.source):

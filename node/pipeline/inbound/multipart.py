@@ -5,12 +5,14 @@ import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 
 from adapters.format import NativeMessage
+from adapters.mapping.mapping import MappingResult
 from adapters.mapping.multipart import is_head
 from adapters.mapping.parts_rule import PartsRule
 from node.core.store import raw_table
 from node.core.store.part_table import PARTS_MAX, HeldPart, PartGroup, PartPosition, awaits_head, list_held
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import UnresolvedMessage, decode_with_sources, text_at
+from node.pipeline.history.by_reference import find_submissions, has_block
 
 _DIGITS_MAX = len(str(PARTS_MAX))
 HELD, ANSWERED = "held", "answered"
@@ -103,6 +105,14 @@ def locate_flagged_part(
     digest = raw_table.read_column(connection, raw, "digest")
     number = next((part.number for part in held if part.digest == digest), len(held))
     return PartPosition(*which, number, number if is_last else 0)
+
+
+def is_late_block(connection: sqlite3.Connection, client: Client, key: str, said: MappingResult) -> bool:
+    """Return whether a block message repeats a block that its funds already submitted."""
+    return any(
+        messages[0].reference == key and has_block(messages, said.document)
+        for messages in find_submissions(connection, key, client.institution.lei)
+    )
 
 
 def list_missing_parts(held: Sequence[HeldPart]) -> tuple[int, ...] | None:

@@ -34,7 +34,7 @@ from node.pipeline.clients.message_parser import (
     UnresolvedMessage,
 )
 from node.pipeline.history.by_reference import find_submissions, has_block, has_funds, with_unused_reference
-from node.pipeline.history.earlier_fund_messages import find_corrected_fund
+from node.pipeline.history.earlier_fund_messages import check_fund_not_agreed, find_corrected_fund
 from node.pipeline.history.message_state import link_parts
 from node.pipeline.history.pending_submissions import has_pending_cancellation
 from node.pipeline.history.waiting_messages import has_waiting_part
@@ -43,6 +43,7 @@ from node.pipeline.inbound.multipart import (
     DecodedPartCache,
     describe_missing_parts,
     digest_parts,
+    is_late_block,
     list_missing_parts,
     locate_flagged_part,
     locate_numbered_part,
@@ -53,6 +54,7 @@ from node.pipeline.inbound.part_replies import (
     assign_problems,
     build_status_answer,
     build_status_reply,
+    reject_fund,
     reject_part,
     reject_repeated_fund,
 )
@@ -214,7 +216,7 @@ class PartAssembler:
                     yield replace(
                         one, item=build_status_reply(client, item, said, f"received; {group[2]} is complete")
                     )
-                elif not number and self._is_late(connection, client, group[2], said):
+                elif not number and is_late_block(connection, client, group[2], said):
                     part_table.drop(connection, group, [number])
                     text = f"received; {group[2]} is complete, and is the trade's reference"
                     yield replace(one, item=build_status_reply(client, item, said, text))
@@ -325,13 +327,6 @@ class PartAssembler:
                 return messages
         return ()
 
-    def _is_late(self, connection: sqlite3.Connection, client: Client, key: str, said: MappingResult) -> bool:
-        """Return whether a block message repeats a block that its funds already submitted."""
-        return any(
-            messages[0].reference == key and has_block(messages, said.document)
-            for messages in find_submissions(connection, key, client.institution.lei)
-        )
-
     def _repeated_trade(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
     ) -> Iterator[PartOutcome]:
@@ -378,6 +373,14 @@ class PartAssembler:
         if not held or not _parts_rule(client, group[1]).head_lacks:
             return
         if is_headless and (list_missing_parts(held) != (0,) or part_table.awaits_head(connection, group)):
+            for part in held:  # the correction of an agreed fund would wait in vain for the other funds
+                fund = self.decoded.open(connection, client, group[1], part)
+                one, said = next(self._items_alone(client, fund), None), self.read_alone(client, fund).said
+                if isinstance(one, ParsedSubmission):
+                    if problem := check_fund_not_agreed(connection, one.submission):
+                        part_table.drop(connection, group, [part.number])
+                        reply = reject_fund(client, fund, said, problem.value, problem.text)
+                        yield PartOutcome(part.raw, part.item, reply)
             return
         decoded = [self.decoded.open(connection, client, group[1], part).decoded for part in held]
         for item in self._parser().read(client, group[1], decoded, digest_parts(held), None):

@@ -30,6 +30,13 @@ def reject_repeated_fund(
 ) -> DirectReply:
     """Reject a lone part whose fund is already in the submitted trade."""
     text = f"this fund is already in {earlier}: to correct that, cancel it first, and send this again"
+    return reject_fund(client, item, said, account, text)
+
+
+def reject_fund(
+    client: Client, item: UnresolvedMessage, said: MappingResult, account: str, text: str
+) -> DirectReply:
+    """Reject a part, pointing at the native field of its account."""
     place = "allocations" if client.institution.role is Role.INVESTOR else "funds"
     path = f"{place}.0.account.code"
     problem = Problem(field=path, value=account, rule=Rule.NOT_ALLOWED, text=text, path=path)

@@ -16,7 +16,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import decode_with_sources
 from node.pipeline.clients.native_fields import find_native_field, strip_selectors
 from node.pipeline.history.by_reference import find_ledger_submissions
-from node.pipeline.history.earlier_fund_messages import find_earlier_fund_message
+from node.pipeline.history.earlier_fund_messages import check_fund_not_agreed, find_earlier_fund_message
 
 _ANSWERS = "answers"  # the canonical field that names a message of the other side
 _UNDECIDED = ("or no such fund in it", "this reference and fund")  # before matching/6, and since
@@ -69,6 +69,8 @@ def _naming_the_other(
         if earlier is not None and (advice := _how_to_correct(mapping, earlier)):
             text = f"this fund is already in {earlier}. {advice}"
             return problem.model_copy(update={"text": text, "path": "account.code"})
+        if not any(rule.reads and rule.to[0] == _REPLACES for rule in mapping.field):
+            return check_fund_not_agreed(connection, said) or problem
     return problem
 
 

@@ -36,6 +36,7 @@ from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
 from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.implied_block import with_implied_block
+from node.pipeline.inbound.steps.part_answers import answer_whole_request
 from node.pipeline.inbound.steps.repeated_confirmation import check_repeated_date
 from node.pipeline.inbound.steps.reuploads import rewrite_reupload
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
@@ -87,6 +88,10 @@ def _shared_block_names(sent: RewriteContext, said: Submission) -> RewriteResult
 
 def _only_funds_held(sent: RewriteContext, said: Submission) -> RewriteResult:
     return check_funds_held(sent.connection, sent.client, said) or said
+
+
+def _answer_whole_request(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return answer_whole_request(sent.connection, sent.ready, said)
 
 
 def _affirmable(sent: RewriteContext, said: Submission) -> RewriteResult:
@@ -181,6 +186,7 @@ REWRITES: Final[tuple[Step, ...]] = (
     _accounts_affirmed,
     _shared_block_names,
     _only_funds_held,
+    _answer_whole_request,
     _affirmable,
     _consenting_for_all_funds,
     _keeping_own_block,

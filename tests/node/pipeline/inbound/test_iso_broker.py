@@ -218,6 +218,29 @@ async def test_one_fund_is_cancelled_and_sent_again(tmp_path: Path):
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
 
 
+@pytest.mark.parametrize("cancels", ["K1-0", "K1-2"])
+async def test_a_correction_before_consent_is_rejected_with_advice_that_works(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cancels: str
+):
+    monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
+    scene, whole = iso_scene(tmp_path), split("block-and-two-funds")
+    new = whole.replace(b">K1-", b">K2-")
+    if cancels == "K1-2":
+        [new] = [one for one in re.findall(rb"<Document.*?</Document>", new, re.DOTALL) if b">K2-2<" in one]
+    async with running(scene):
+        await scene.sp1.arrives("broker-iso", said("B1"))
+        await scene.sp2.arrives("iso", whole)
+        await scene.settled()
+        await scene.sp2.arrives("iso", cancellation("X1", cancels))
+        await scene.sp2.arrives("iso", new, "too early")
+        await until(lambda: "resend once the counterparty has consented" in "".join(heard(scene.sp2, "iso")))
+        await scene.settled()
+        await scene.sp1.arrives("broker-iso", cancelled("X2", cancels.replace("K", "B")))
+        await scene.settled()
+        await scene.sp2.arrives("iso", new, "after consent")
+        await until(lambda: ">K2-" in "".join(heard(scene.sp1, "broker-iso")))
+
+
 async def test_a_fund_is_affirmed_by_the_brokers_own_message(tmp_path: Path):
     """The asset manager may know it from elsewhere: the copy calls it by its place in the block."""
     scene = iso_scene(tmp_path)

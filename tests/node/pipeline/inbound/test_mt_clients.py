@@ -7,7 +7,7 @@ import pytest
 from memory_ledger import MemoryLedger
 from messages import report
 from mt_messages import affirmation, allocation, cancelled, confirmation, execution, status, told
-from native_messages import heard, response, split, statuses
+from native_messages import cancellation, heard, response, split, statuses
 from network_setup import INVESTOR, OPEN_FIGURES, SERVED, founded
 from scene import Scene, in_folder, running
 from store_reader import seen
@@ -142,6 +142,23 @@ async def test_a_broker_without_a_notice_needs_no_common_name(scene: Scene, *, b
         await scene.sp2.arrives("iso", response("Y-1", "AFFI", ExctgPtyTxId="C-5"))
         await scene.settled()
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+
+
+@pytest.mark.parametrize(("code", "at_once"), [("MTCH//MACH", True), ("CPRC//CAND", False)])
+async def test_a_broker_consents_by_answering_each_copy(scene: Scene, code: str, *, at_once: bool):
+    async with running(scene):
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        await scene.sp1.arrives("mt-broker", confirmation("C-1", "F1") + b"$" + confirmation("C-2", "F2"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", cancellation("X1", "K1-0"))
+        await scene.settled()
+        answers = [status(f"Y-{number}", f"X1/{number}", code) for number in (1, 2)]
+        for one in [b"$".join(answers)] if at_once else answers:
+            await scene.sp1.arrives("mt-broker", one)
+            await scene.settled()
+        assert statuses(scene.sp2)[-2:] == ["CREQ", "CANA"]
+        assert found("25D::IPRC", about("Y-2", told(scene.sp1, "mt-broker"))) == ["PACK"]
 
 
 async def test_the_block_of_single_funds_has_their_average_price(scene: Scene):
