@@ -93,6 +93,7 @@ READERS = {
     "node/trials/drill/*": "checks stores, also of earlier releases, independently of the code under test",
     "node/trials/demo/ledger_view.py": "the same",
     "node/trials/bench/*": "measures from the rows that a run has left",
+    "node/pipeline/history/received_messages.py": "the sender's own message that a resend repeats",
     "node/pipeline/history/trade_results.py": "the results by which a trade stands",
     "node/reporting/inspection/trades.py": "lists and counts of trades, joined with the matching state",
     "node/reporting/trade_index/store_snapshot.py": "follows the outcomes row by row",

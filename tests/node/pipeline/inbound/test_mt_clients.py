@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from memory_ledger import MemoryLedger
-from messages import report
+from messages import block, file, report
 from mt_messages import affirmation, allocation, cancelled, confirmation, execution, status, told
 from native_messages import cancellation, heard, response, split, statuses
 from network_setup import INVESTOR, OPEN_FIGURES, SERVED, founded
@@ -142,6 +142,32 @@ async def test_a_broker_without_a_notice_needs_no_common_name(scene: Scene, *, b
         await scene.sp2.arrives("iso", response("Y-1", "AFFI", ExctgPtyTxId="C-5"))
         await scene.settled()
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+
+
+@pytest.mark.parametrize(("code", "is_amended"), [("MTCH//MACH", True), ("MTCH//NMAT", False)])
+async def test_consent_to_the_first_copy_does_not_amend_the_other_funds(
+    tmp_path: Path, code: str, *, is_amended: bool
+):
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["investor"]})
+    amended = file(block("A2", order="B1", commission="1")).decode("cp932")
+    amended = amended.replace("処理区分", "処理区分,元参照番号").replace("新規", "訂正,A1").encode("cp932")
+    async with running(scene):
+        for node, client, raw in (
+            (scene.sp1, "broker", report("B1")),
+            (scene.sp2, "investor", file(block("A1", order="B1"))),
+            (scene.sp2, "investor", amended),
+            (scene.sp1, "mt-broker", status("Y-1", "A2/1", "MTCH//MACH")),
+        ):
+            await node.arrives(client, raw)
+            await scene.settled()
+        assert statuses(scene.sp2)[-1] == "CREQ"
+        await scene.sp1.arrives("mt-broker", status("Y-2", "A2/2", code))
+        await scene.settled()
+        stored = scene.sp2.rows("SELECT * FROM outcome WHERE kind = 'result' ORDER BY position")
+        assert (statuses(scene.sp2)[-1], str(56_910_000 + 1 + 5691) in str(stored[-1])) == (
+            "MAGR",
+            is_amended,
+        )
 
 
 @pytest.mark.parametrize(("code", "at_once"), [("MTCH//MACH", True), ("CPRC//CAND", False)])
