@@ -47,6 +47,7 @@ class MessageOutline(BaseModel, frozen=True):
     is_fragment: bool = False
     total: int = 0  # the last part's number
     content: str = ""  # its fingerprint, and those of the fragments before it
+    order: str = ""  # of a cumulative report: the link to the order whose totals it states
 
     @property
     def is_cancellation(self) -> bool:

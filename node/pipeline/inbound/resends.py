@@ -112,6 +112,8 @@ class ResendDetector:
             return build_rejection(client, item.name, said, sent.source, echo, (problem,))
         if old.outline.is_cancellation and old.is_cancelled:
             text, echo = CodedText("waiting_cancelled", reference=old.outline.target), echo | REQUESTED
+        elif old.is_cancelled:
+            text = CodedText("waiting_resent_cancelled", by=old.by)
         role, kind = client.institution.role, old.outline.kinds[0]
         to = Source(author=role, kind=kind, reference=sent.reference, raw=sent.source)
         status = AnswerStatus.CANCELLED if old.is_cancelled else AnswerStatus.RECEIVED

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from urllib.parse import urlencode
 
+from node.pipeline.history.waiting_messages import list_waiting
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
@@ -12,6 +13,8 @@ from node.reporting.inspection.unknown_codes import list_awaited_codes
 
 def list_waiting_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
     """Yield an item for each unknown code. That of a fund leads to the form that adds it."""
+    waiting = list_waiting(builder.view.connection, builder.institution)
+    in_corrections = {code.code for message in waiting if message.original for code in message.codes}
     for one in list_awaited_codes(builder.view, builder.institution):
         if one.kind == "security":
             title, link = words("waiting_security", code=one.code, count=one.count), None
@@ -23,6 +26,9 @@ def list_waiting_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
             if one.investor != builder.institution:
                 step = words("waiting_add_alias", investor=builder.view.name_of(one.investor))
         references = ", ".join(one.references) + (", …" if one.count > len(one.references) else "")
+        note = words("waiting_references", references=references) if one.count > 1 else None
+        if one.code in in_corrections:
+            note = words("waiting_original_in_force", references=references)
         key = build_item_key("waiting", one.kind, one.investor, one.scheme, one.code)
         yield builder.without_trade(
             one.since,
@@ -32,7 +38,7 @@ def list_waiting_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
             reference=one.references[0],
             title=title,
             step=step,
-            note=words("waiting_references", references=references) if one.count > 1 else None,
+            note=note,
             deadline=one.deadline,
             link=link,
         )

@@ -40,9 +40,11 @@ from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, drop_par
 from node.pipeline.inbound.unknown_codes.relations import (
     is_resend,
     must_follow,
+    reuses_reference,
 )
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, answer_waiting, reject_waiting
 from node.pipeline.inbound.unknown_codes.supersession import (
+    find_cancelled_notice,
     find_original,
     find_repeated,
     find_successor,
@@ -52,6 +54,7 @@ from node.pipeline.inbound.unknown_codes.supersession import (
     list_ended,
     list_former,
     list_withdrawn_groups,
+    may_overtake,
     retarget,
 )
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -178,8 +181,12 @@ class WaitingGate:
         related: Sequence[WaitingMessage],
         former: Sequence[SupersededMessage],
     ) -> DirectReply | None:
-        """Answer a message that would double or revive a trade. former: what became of its target."""
+        """Answer a message that would double, revive or overwrite a trade. former: its superseded target."""
         client, outline = self._clients[new.client], new.outline
+        if not client.restates(new.mapping) and any(
+            reuses_reference(outline, one.outline) for one in related
+        ):
+            return reject_waiting(client, new, CodedText("waiting_other_order"), Rule.NOT_ALLOWED)
         if not outline.target and (early := list_early_corrections(connection, new, related)):
             old = SupersededMessage(source=new.source, outline=outline, by=early[0].outline.reference)
             self._remember(connection, new, old)
@@ -216,7 +223,7 @@ class WaitingGate:
         """End the messages that a new one supersedes; return what to process, or None if it waits."""
         client = self._clients[new.client]
         if ended := list_ended(connection, new, related):
-            new = self._supersede(connection, new, ended, is_whole=found.is_sound and not found.is_partial)
+            new = self._supersede(connection, new, ended, found)
             if new.outline.is_fragment:  # it was inspected with the superseded message's fragments
                 found = self._inspector.inspect(connection, client, item)
         is_request = (
@@ -225,7 +232,7 @@ class WaitingGate:
             else is_agreed(connection, client.institution.role, new, or_queued=True)
         )
         new = new.model_copy(update={"codes": found.codes, "is_request": is_request})
-        ahead = self._find_ahead(new, [one for one in related if one not in ended])
+        ahead = self._find_ahead(connection, new, [one for one in related if one not in ended])
         self._note_parts(connection, new, related)
         if not found.is_sound or not (found.codes or ahead or _cancels_waiting(new)):
             return _retarget(found.item, new)
@@ -262,7 +269,7 @@ class WaitingGate:
             if one.outline.is_fragment:
                 drop_parts(connection, one)
             return reject_waiting(client, one, CodedText("waiting_too_late"))
-        ahead = self._find_ahead(one, self._list_related(connection, client, one.outline.names))
+        ahead = self._find_ahead(connection, one, self._list_related(connection, client, one.outline.names))
         if not found.codes and ahead is None:
             return _retarget(found.item, one)
         if found.codes != one.codes:
@@ -308,26 +315,27 @@ class WaitingGate:
             related = waiting_messages.list_named(connection, client.institution.lei, names | groups)
         return [one for one in related if one.client in self._clients]
 
-    def _find_ahead(self, new: WaitingMessage, related: Sequence[WaitingMessage]) -> WaitingMessage | None:
+    def _find_ahead(
+        self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+    ) -> WaitingMessage | None:
         """Return the last waiting message that a message must not overtake."""
         may_wait = self._clients[new.client].settings.unknown_code_wait_seconds
         earlier = (one for one in related if one.turn < new.turn and (may_wait or one.client == new.client))
-        return next((one for one in reversed(list(earlier)) if must_follow(new.outline, one)), None)
+        ahead = (one for one in reversed(list(earlier)) if must_follow(new.outline, one))
+        return next((one for one in ahead if not may_overtake(connection, new, one)), None)
 
     def _supersede(
         self,
         connection: sqlite3.Connection,
         new: WaitingMessage,
         ended: Sequence[WaitingMessage],
-        *,
-        is_whole: bool,
+        found: Inspection,
     ) -> WaitingMessage:
-        """End waiting messages, and return the new one with the turn and the target that it inherits.
-
-        is_whole: it is valid, together with the fragments that are held under its reference.
-        """
+        """End waiting messages, and return the new one with the turn and the target that it inherits."""
+        is_whole = found.is_sound and not found.is_partial  # with the fragments held under its reference
         outline, role = new.outline, self._clients[new.client].institution.role
         original = find_original(connection, role, new, ended)
+        original = original or find_cancelled_notice(connection, found.item, ended[0])
         whole = list_withdrawn_groups(connection, new, ended)
         is_cancelled = outline.is_cancellation and not original
         for one in ended:
@@ -432,6 +440,8 @@ class WaitingGate:
             codes = ", ".join(code.code for code in one.codes[:_CODES_NAMED])
             until = f"{from_microseconds(one.deadline).astimezone(UTC):%Y-%m-%d %H:%M} UTC"
             text = CodedText("waiting_pending", codes=codes, until=until)
+            if one.original and is_submitted(connection, one, one.original):
+                text = CodedText("waiting_correction", codes=codes, until=until, original=one.original)
         else:
             assert ahead is not None
             self._behind.setdefault(ahead.source, set()).add(one.raw)

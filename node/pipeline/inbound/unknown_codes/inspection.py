@@ -10,7 +10,7 @@ from adapters.format import NativeMessage
 from adapters.mapping.mapping import MEANT, MappingResult
 from adapters.messages import code_of
 from canonical.contracts.facade import relationship
-from canonical.identifiers import Party
+from canonical.identifiers import LinkKind, Party
 from canonical.message import Kind, Role, whole_reference
 from canonical.problems import Problem, Rule
 from node.core.store.part_table import list_held
@@ -36,6 +36,7 @@ _BY_SECURITY: Final = frozenset(
 """The fields that cannot be derived or checked without a security's kind and market."""
 _CITING: Final = ("replaces", "cancels", "answers", "about")
 _FUND_LISTS: Final = ("allocations", "funds")
+_RESPONSES: Final = frozenset((Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE, Kind.AFFIRMATION))
 _Document = dict[str, Any]
 
 
@@ -149,7 +150,9 @@ class MessageInspector:
             if isinstance(item, UnresolvedMessage)
             else item.echo.get(CONTENT, "")
         )
-        outline = outline.model_copy(update={"content": content})
+        order = next((one for one in outline.links if one.startswith(f"{LinkKind.BROKER_ORDER}=")), "")
+        order = order if order and client.is_cumulative(item.name) else ""
+        outline = outline.model_copy(update={"content": content, "order": order})
         if other is not None and (answers := documents[0].get("answers")):
             outline = _with_answered_trade(connection, client, outline, str(answers))
         investor = outline.counterparty if own.role is Role.BROKER else own.lei
@@ -220,11 +223,14 @@ def _list_links(documents: Sequence[_Document]) -> tuple[str, ...]:
 def _with_answered_trade(
     connection: sqlite3.Connection, client: Client, outline: MessageOutline, answers: str
 ) -> MessageOutline:
-    """Add to a response the links of the answered message, and the sender's references in its trade."""
+    """Add to a response the links of the answered message, and the sender's references in its trade.
+
+    Once the sender has a side there, the references suffice: links would add other trades of the order.
+    """
     own, other = client.institution, outline.counterparty
     is_broker = own.role is Role.BROKER
     between = relationship(own.lei, other) if is_broker else relationship(other, own.lei)
-    cited, links = set(outline.cited), set(outline.links)
+    cited, links = set[str](), set(outline.links)
     for name in {answers, whole_reference(answers)[0]}:
         for messages in find_submissions(connection, name, other):
             links.update(_list_links([one.model_dump(include={"links"}) for one in messages]))
@@ -232,6 +238,9 @@ def _with_answered_trade(
         for theirs in find_sides_by_reference(connection, between, role, name):
             if (ours := load_side(connection, theirs.other)) is not None:
                 cited.update(one.source.reference for one in ours.statements)
+    if cited and _RESPONSES.issuperset(outline.kinds):
+        links.clear()
+    cited.update(outline.cited)
     return outline.model_copy(update={"cited": tuple(sorted(cited)), "links": tuple(sorted(links))})
 
 

@@ -1,5 +1,6 @@
 """Tell from their references whether a message supersedes a waiting one, or must stay behind it."""
 
+from canonical.identifiers import LinkKind
 from node.pipeline.history.waiting_messages import MessageOutline, WaitingMessage
 
 
@@ -21,16 +22,37 @@ def is_withdrawn_by(new: MessageOutline, waiting: WaitingMessage) -> bool:
     return is_named and (new.is_cancellation or _has_same_kind(new, old))
 
 
+def is_later_report(new: MessageOutline, old: MessageOutline) -> bool:
+    """Return whether a cumulative report restates or cancels the order of an earlier one."""
+    return new.order == old.order != "" and not old.is_cancellation and _may_share_trade(new, old)
+
+
+def reuses_reference(new: MessageOutline, old: MessageOutline) -> bool:
+    """Return whether a new message has another's reference, but is for other orders."""
+    if new.target or new.reference != old.reference or not is_resend(new, old):
+        return False
+    kinds = (f"{LinkKind.CLIENT_ORDER}=", f"{LinkKind.BROKER_ORDER}=")
+    shared = tuple(kind for kind in kinds if any(link.startswith(kind) for link in old.links))
+    orders = {link for link in new.links if link.startswith(shared)}
+    return bool(orders) and orders.isdisjoint(old.links)
+
+
 def must_follow(new: MessageOutline, waiting: WaitingMessage) -> bool:
     """Return whether a message is about the trade of a waiting one. The parts of a message have no order."""
     old = waiting.outline
     if not may_share_counterparty(new, old) or _is_sibling(new, old):
         return False
-    if not {old.reference, old.group, waiting.original, *old.cited, *old.funds}.isdisjoint(new.cited):
+    if not list_references(waiting).isdisjoint(new.cited):
         return True
     if new.reference == old.reference:  # on any day, since matching accepts only the first
         return True
     return not set(new.links).isdisjoint(old.links) and _may_share_trade(new, old)
+
+
+def list_references(waiting: WaitingMessage) -> set[str]:
+    """Return the references that a waiting message has or names."""
+    old = waiting.outline
+    return {old.reference, old.group, waiting.original, *old.cited, *old.funds}
 
 
 def _is_sibling(new: MessageOutline, old: MessageOutline) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from canonical.contracts.facade import relationship
-from canonical.message import Cancellation, Role
+from canonical.message import Cancellation, ExecutionNotice, Kind, Role
 from node.core.store.part_table import PartGroup, find_groups, list_held
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedSubmission
@@ -24,7 +24,14 @@ from node.pipeline.history.waiting_messages import (
     list_named,
 )
 from node.pipeline.inbound.steps.correction import is_reference_known
-from node.pipeline.inbound.unknown_codes.relations import is_resend, is_withdrawn_by, may_share_counterparty
+from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
+from node.pipeline.inbound.unknown_codes.relations import (
+    is_later_report,
+    is_resend,
+    is_withdrawn_by,
+    list_references,
+    may_share_counterparty,
+)
 
 
 def find_ended(
@@ -177,6 +184,35 @@ def is_submitted(connection: sqlite3.Connection, new: WaitingMessage, reference:
     )
 
 
+def may_overtake(connection: sqlite3.Connection, new: WaitingMessage, waiting: WaitingMessage) -> bool:
+    """Return whether a message changes a submitted one that a waiting message is not about.
+
+    If it waited, the figures that it withdraws could be agreed and instructed.
+    """
+    outline, old = new.outline, waiting.outline
+    if outline.reference == old.reference:
+        return False
+    if outline.order:  # it changes its order's notice, whatever it names
+        return not old.order and Kind.EXECUTION_NOTICE not in old.kinds
+    targets = [new.original] if new.original else outline.cited if outline.is_cancellation else ()
+    return list_references(waiting).isdisjoint(targets) and any(
+        is_submitted(connection, new, name) for name in targets
+    )
+
+
+def find_cancelled_notice(connection: sqlite3.Connection, item: object, ended: WaitingMessage) -> str:
+    """Return the submitted notice that a cancellation withdraws with a waiting cumulative report."""
+    if not ended.outline.order or not isinstance(item, ParsedSubmission):
+        return ""
+    linked = link_earlier_report(connection, item.submission)
+    if linked is None or not isinstance(first := linked.messages[0], Cancellation):
+        return ""
+    for notice, *_ in find_submissions(connection, first.cancels, ended.institution, first):
+        if isinstance(notice, ExecutionNotice) and notice.terms.trade_date == ended.outline.trade_date:
+            return first.cancels
+    return ""
+
+
 def list_ended(
     connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
 ) -> list[WaitingMessage]:
@@ -186,12 +222,16 @@ def list_ended(
     ]:
         return same  # a resend ends nothing that has come since
     whole = list_withdrawn_groups(connection, new, related)
+    reports = [one for one in related if is_later_report(new.outline, one.outline)]
+    if any(one.outline.reference == new.outline.target for one in reports):
+        reports.clear()  # the others are of other days
     return [
         one
         for one in related
         if one.raw <= new.raw  # a retried message is older
         and (
             is_withdrawn_by(new.outline, one)
+            or one in reports[-1:]
             or (one.group in whole and one.outline.target != new.outline.target)
             or (one.raw != new.raw and is_resend(new.outline, one.outline))
         )

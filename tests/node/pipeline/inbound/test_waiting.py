@@ -417,3 +417,66 @@ async def test_only_a_complete_and_valid_correction_supersedes(scene: Scene, ste
         await add_fund(scene, node)
         assert submitted(node) == live
         assert bool(node.rows("SELECT 1 FROM part")) == (steps == "first")
+
+
+@pytest.mark.parametrize("change", [broker_cancellation, amended])
+async def test_a_change_of_an_accepted_message_does_not_wait_behind_its_order(scene: Scene, change):
+    async with running(scene):
+        for raw in (report("B-1"), in_new_fund(report("B-2", order="B-1"))):
+            await scene.sp1.arrives("broker", raw)
+        ordered = change("B-3", "B-1").replace(b"857=0\x0154", b"857=0\x0173=1\x0111=B-1\x0154")
+        await scene.sp1.arrives(
+            "broker", fix(*(one.split("=") for one in ordered.decode().split("\x01")[2:-2]))
+        )
+        await until_waiting(scene, scene.sp1, 1)
+        assert submitted(scene.sp1) == ["B-1", "B-3"]
+
+
+async def test_consent_does_not_wait_behind_another_trade_of_the_order(scene: Scene):
+    async with running(scene):
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        for raw in (report("B-1"), amended("B-2", "B-1")):
+            await scene.sp1.arrives("broker", raw)
+            await scene.settled()
+        await scene.sp2.arrives("investor", file(block("A-2", order="B-1", fund="F9")))
+        await scene.sp2.arrives("fix", taken("B-2", "0"))
+        await until_waiting(scene, scene.sp2, 1)
+        assert (len(submitted(scene.sp2)), rejected(scene.sp2)) == (2, [])
+
+
+@pytest.mark.parametrize(
+    ("reports", "expected"),
+    [
+        (["F|55=9433|14=100", "G|19=E0|55=7203|14=200"], ["E1"]),
+        (["F|55=7203|14=100", "G|19=E0|55=9433|14=200", "H|19=E1|55=9433|14=0"], ["E0", "E2"]),
+    ],
+)
+async def test_a_later_execution_report_supersedes_the_waiting_one(scene: Scene, reports, expected):
+    async with running(scene):
+        for number, own in enumerate(reports):
+            fields = (
+                f"35=8|49=B|56=Y|34=1|52=20261120-06:31:00|37=O1|17=E{number}|150={own}|39=2|54=1"
+                "|151=0|6=900|75=20261120|64=20261125|453=1|448=ASMGJPJT|447=B|452=9"
+            )
+            await scene.sp1.arrives("broker", fix(*(tuple(one.split("=")) for one in fields.split("|"))))
+            await until_waiting(scene, scene.sp1, int("9433" in own and own[0] != "H"))
+        assert (submitted(scene.sp1), rejected(scene.sp1)) == (expected, [])
+
+
+async def test_a_waiting_correction_warns_that_its_original_is_in_force(scene: Scene):
+    async with running(scene):
+        for raw in (report("B-1"), in_new_fund(amended("B-2", "B-1"))):
+            await scene.sp1.arrives("broker", raw)
+        await until_waiting(scene, scene.sp1, 1)
+        assert any(b"B-1 stays in force" in one.raw for one in scene.sp1.link.to("broker"))
+        assert "original stays in force" in str(queue_of(scene.sp1, BROKER))
+
+
+async def test_another_order_cannot_take_a_waiting_reference(scene: Scene):
+    async with running(scene):
+        for raw in (in_new_fund(report("B-1")), report("B-1", order="O-2")):
+            await scene.sp1.arrives("broker", raw)
+        await until_waiting(scene, scene.sp1, 1)
+        assert any(re.search(rb"87=1.*another order", one.raw) for one in scene.sp1.link.to("broker"))
+        await add_fund(scene, scene.sp1)
+        assert submitted(scene.sp1) == ["B-1"]
