@@ -70,14 +70,25 @@ RENAMED |= {
         answer("manager", "XS1"),
     ],
     "cancellations answered early": [*AMENDED, *CANCELS, *CONSENTS, *confirm(2, FREE)],
-    "the same in MT515": [
-        J1,
-        *confirm(1, FUNDS, mt515, broker_block="M"),
-        J2,
-        ACCEPT,
-        *CANCELS,
-        *CONSENTS,
-        *confirm(2, FREE, mt515, broker_block="M"),
+    "last fund cancelled while another is added": [
+        *AMENDED,
+        CANCELS[0],
+        CONSENTS[0],
+        *confirm(2, FREE[:1]),
+        CANCELS[1],
+        answer("manager", "A2"),
+        CONSENTS[1],
+        *confirm(2, FREE[1:]),
+        answer("manager", "B2"),
+    ],
+    "fund added while the last is cancelled": [
+        *AMENDED,
+        CANCELS[0],
+        CONSENTS[0],
+        CANCELS[1],
+        *confirm(2, FREE),
+        CONSENTS[1],
+        answer("manager", "A2"),
     ],
     "confirmations with the new order": [
         *AMENDED[:3],
@@ -113,9 +124,19 @@ def test_a_replaced_reference_still_names_its_block(name: str):
     ("steps", "remedy"),
     [
         ([report("S2", FREE, links=cite("J1"))], "send a correction as a replacement"),
+        (
+            [J2, cancel("manager", "J2"), mt515("K", FREE[0], links={"broker_block": "J2"})],
+            "as a replacement",
+        ),
         ([J2, NEW_REPORT], "first answer its amendment"),
         ([J2, mt515("K", FREE[0], links={"broker_block": "J2"})], "first answer its amendment"),
     ],
 )
 def test_an_agreed_allocation_is_not_confirmed_as_a_second_trade(steps: list[Step], remedy: str):
     assert play([J1, S1, *steps])[-1].problems[0].text.endswith(remedy)
+
+
+@pytest.mark.parametrize(("build", "status"), [(single, "PEND"), (mt515, "CANA")])
+def test_cancelled_confirmations_of_an_amended_allocation_leave_no_break(build, status: str):
+    first = confirm(1, FUNDS, build, broker_block="M")
+    assert play([J1, *first, J2, ACCEPT, *CANCELS, *CONSENTS])[-1].status == status

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "ef113a1da6f4b393108187e76afa9e2645667bc187c0f84c60c24e6cb2bcdc92"
+JUDGED = "abf0248de896296455ad7b937f9e9321c281dbcb83eeb0d718a01ee73c046568"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

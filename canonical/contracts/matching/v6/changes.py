@@ -52,6 +52,7 @@ from canonical.contracts.matching.v6.single_changes import (
     follow_funds,
     is_outdated,
     is_reconfirming,
+    limit_cancellations,
     note_contested,
     renew_repetition,
 )
@@ -118,8 +119,8 @@ class ChangeHandler:
             if instead_of is not None:
                 self._settle(side, pending)
             return
-        change = replace(change, cancels=_is_emptied(trial, side, change.by))
         account = find_cancelled_fund(book, side, change)
+        change = replace(change, cancels=_is_emptied(trial, side, change.by))
         if is_crossing:
             if self._take_as_consent(side, pending, change, trial):
                 return
@@ -134,7 +135,7 @@ class ChangeHandler:
             else ()
         )
         new = Request(change=change, account=None if is_final else account, suspended=suspended)
-        self._file(side, [*pending, new])
+        self._file(side, limit_cancellations(book, side, [*pending, new]))
 
     def _take_as_consent(self, side: TradeSide, pending: list[Request], change: Change, trial: Book) -> bool:
         """Let a request answer the counterparty's. Return False if it cancels a trade that those amend."""
@@ -387,7 +388,7 @@ class ChangeHandler:
     def _accept(self, side: TradeSide, changes: list[Change], consent: Source) -> None:
         change = merge_changes(changes)
         before = self._read_funds(side, change.by)
-        if side.role is change.by and is_reconfirming(side, change):
+        if side.role is change.by and is_reconfirming(self.book, side, change):
             self.effects.reconfirming.append(side.id)
         if self._carry_out(side, changes, consent):
             changed = collect_changed(before, self._read_funds(side, change.by))

@@ -370,6 +370,9 @@ class Processor:
         if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):
             self._book.register.retire(*side.sources, *side.restatements)
             self._book.restate(side, ())
+        elif is_kept and not side.lines:  # the whole block awaits new confirmations
+            side.content.summed_quantity = None
+            self._book.restate(side, side.statements)
         elif side.superseded is not None:
             total_consented_block(self._book, side)
 

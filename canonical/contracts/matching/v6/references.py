@@ -12,7 +12,7 @@ from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, collect_accounts
-from canonical.identifiers import LINKS_MAX, Link, LinkKind
+from canonical.identifiers import LINKS_MAX, Link
 from canonical.message import Cancellation, Confirmation, Message, Role
 from canonical.problems import Rule
 
@@ -72,7 +72,7 @@ def _list_cited(book: Book, side: TradeSide) -> list[str]:
 def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | None:
     """Find the broker's agreed side whose allocation a new confirmation cites, with its deal and a fund.
 
-    The reference of a pending amendment counts too, also as the broker's name of the block, as in SWIFT MT.
+    The reference of an amendment counts too, also as the broker's name of the block, as in SWIFT MT.
     """
     if not isinstance(new := messages[-1], Confirmation) or list_withdrawn(messages):
         return None
@@ -81,8 +81,7 @@ def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | 
         if side is None or not side.is_locked or not is_same_deal(side.terms, new.terms):
             continue
         asked = [each for one in list_requests(book, side) for each in one.change.messages]
-        is_cited = link.kind is LinkKind.INVESTOR_BLOCK or any(one.reference == link.value for one in asked)
-        if is_cited and collect_accounts(messages) & (side.accounts | collect_accounts(asked)):
+        if collect_accounts(messages) & (side.accounts | collect_accounts(asked)):
             return book.find(side.counterpart)
     return None
 
