@@ -186,7 +186,8 @@ def bench(
     asked: dict[str, Any] = {"messages": messages, "pairs": pairs, "seed": seed, "members": members}
     asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades}
     asked |= {"table": table, "older": older, "funds": funds, "beside": beside, "processes": processes}
-    given = {name: value for name, value in (asked | {"days": days}).items() if value is not None}
+    asked["days"] = days
+    given = {name: value for name, value in asked.items() if value is not None}
     _check(subject, given)
     is_comparison = subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given)
     _measure("beside" if is_comparison else subject, BenchOptions(runs, quick, **given), as_json=as_json)

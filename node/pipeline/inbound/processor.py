@@ -76,6 +76,7 @@ _NO_ROOM = Problem(
     rule=Rule.UNAVAILABLE,
     text="the provider has no capacity now: send the message again later, or through another provider",
 )
+_ReviewStep = Callable[[sqlite3.Connection, Client, Sequence[PartOutcome]], Iterator[PartOutcome]]
 
 
 class MessageProcessor:
@@ -123,8 +124,9 @@ class MessageProcessor:
                 if len(new) < len(items):
                     states.add("ordered")  # its state before a part was lost
                 _save_state(connection, raw.id, states)
+                self._review(connection, raw, new, self._resends.join_changed, isolate=isolate)
             for raw, _ in read:
-                self._review(connection, raw, unknown[raw.id], isolate=isolate)
+                self._review(connection, raw, unknown[raw.id], self._gathering.review, isolate=isolate)
             raw_table.release_held(connection, ANSWERED)
             self.gate.end_batch(connection)
             self._known, self._retried = {}, {}
@@ -173,7 +175,8 @@ class MessageProcessor:
                         ended |= own
                 if ended or not waiting_messages.list_in_arrival(connection, raw.id):
                     _save_state(connection, raw.id, states)
-                    self._review(connection, raw, list(ended.items()), isolate=isolate)
+                    for step in (self._resends.join_changed, self._gathering.review):
+                        self._review(connection, raw, list(ended.items()), step, isolate=isolate)
             raw_table.release_held(connection, ANSWERED)
 
     def _resume(
@@ -234,20 +237,17 @@ class MessageProcessor:
         connection: sqlite3.Connection,
         raw: StoredArrival,
         new: Sequence[tuple[int, ReadItem]],
+        step: _ReviewStep,
         *,
         isolate: bool,
     ) -> None:
-        """Answer the parts in an arrival that wait for others."""
+        """Apply a step to the parts in an arrival that wait for others."""
         parts = {number: item for number, item in new if isinstance(item, UnresolvedMessage)}
         arrived = [PartOutcome(raw.id, number, item) for number, item in parts.items()]
         held = {n: item for n, item in parts.items() if isolate and find_held(connection, raw.id, n)}
         with self._isolated(connection, raw, held) if isolate else nullcontext():
-            if joined := list(
-                self._resends.join_changed(connection, self._clients[raw.client], parts.values())
-            ):
-                self._keep_taken(connection, raw, joined)
-            if told := list(self._gathering.review(connection, self._clients[raw.client], arrived)):
-                self._keep_taken(connection, raw, told)
+            if arrived and (outcomes := list(step(connection, self._clients[raw.client], arrived))):
+                self._keep_taken(connection, raw, outcomes)
 
     @contextmanager
     def _isolated(

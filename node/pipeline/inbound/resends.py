@@ -165,14 +165,15 @@ class ResendDetector:
             yield from self.repeat_held(connection, client, place.group)
 
     def join_changed(
-        self, connection: sqlite3.Connection, client: Client, arrived: Iterable[UnresolvedMessage]
+        self, connection: sqlite3.Connection, client: Client, arrived: Iterable[PartOutcome]
     ) -> Iterator[PartOutcome]:
         """Assemble a set that was sent again under its old reference with some parts changed.
 
         Matching rejects it. By themselves, the changed parts would wait for ever or become a second trade.
         """
         lei = client.institution.lei
-        for group in dict.fromkeys(_get_group(client, one) for one in arrived):
+        items = (one.item for one in arrived if isinstance(one.item, UnresolvedMessage))
+        for group in dict.fromkeys(_get_group(client, one) for one in items):
             resent = part_table.find_groups(connection, client.name, RESENT + group[2]) if group[2] else []
             if (
                 not resent

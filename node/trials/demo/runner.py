@@ -77,7 +77,7 @@ class Demo:
     ) -> None:
         self.scenario = scenario
         self.folder = folder
-        self.firms = (*FIRMS, *guests, *listeners)
+        self.firms: tuple[DemoFirm, ...] = (*FIRMS, *guests, *listeners)
         self._listeners = listeners
         self.verdict = AnswerChecker({**scenario.expected, **list_expected_copies(scenario, listeners)})
         self.providers = {provider.sp: provider for provider in prepared(folder)}
