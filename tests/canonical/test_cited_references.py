@@ -1,9 +1,11 @@
 """A broker that cites its allocation, as in FIX tag 70, stays in one trade through all corrections."""
 
 import pytest
-from amended_trades import FUNDS, Step, answer, cancel, figures, mt515, report, single
+from amended_trades import AUTOMATIC, FUNDS, Step, answer, cancel, figures, mt515, report, single
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
+
+from canonical.rules import Rules
 
 
 def cite(allocation: str) -> dict[str, str]:
@@ -101,9 +103,13 @@ RENAMED |= {
 }
 
 
-def play(steps: list[Step]) -> list:
+def play(steps: list[Step], **rules: object) -> list:
     """Return the outcomes. Each agreement must pass the release check."""
-    replica, accepted, outcomes = Replica(stored=True, contract="matching/6"), [], []
+    replica, accepted, outcomes = (
+        Replica(stored=True, contract="matching/6", rules=Rules.model_validate(rules)),
+        [],
+        [],
+    )
     for step in steps:
         entry = submission(BROKER if step.party == "broker" else INVESTOR, *map(message, step.messages))
         outcomes += (new := replica.apply(entry))
@@ -128,6 +134,10 @@ def test_a_replaced_reference_still_names_its_block(name: str):
             [J2, cancel("manager", "J2"), mt515("K", FREE[0], links={"broker_block": "J2"})],
             "as a replacement",
         ),
+        (
+            [J2, cancel("manager", "J2"), mt515("K", "C 400", links={"broker_block": "J2"})],
+            "as a replacement",
+        ),
         ([J2, NEW_REPORT], "first answer its amendment"),
         ([J2, mt515("K", FREE[0], links={"broker_block": "J2"})], "first answer its amendment"),
     ],
@@ -140,3 +150,12 @@ def test_an_agreed_allocation_is_not_confirmed_as_a_second_trade(steps: list[Ste
 def test_cancelled_confirmations_of_an_amended_allocation_leave_no_break(build, status: str):
     first = confirm(1, FUNDS, build, broker_block="M")
     assert play([J1, *first, J2, ACCEPT, *CANCELS, *CONSENTS])[-1].status == status
+
+
+def test_the_consent_ends_with_its_allocation():
+    outcomes = play([*AMENDED, *CANCELS, *CONSENTS, cancel("manager", "J2"), figures("J9")])
+    assert (outcomes[-2].status, outcomes[-1].kind) == ("CANC", "receipt"), "J9 finds no counterpart"
+
+
+def test_the_calculation_does_not_undo_a_cancellation():
+    assert play([*AMENDED, *CANCELS, *CONSENTS], **AUTOMATIC)[-1].status == "CANA"

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "abf0248de896296455ad7b937f9e9321c281dbcb83eeb0d718a01ee73c046568"
+JUDGED = "46ab69a1604f9e8b197a2696252f6c41bbd2d9611be56430708592d006bb9160"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -388,7 +388,9 @@ class ChangeHandler:
     def _accept(self, side: TradeSide, changes: list[Change], consent: Source) -> None:
         change = merge_changes(changes)
         before = self._read_funds(side, change.by)
-        if side.role is change.by and is_reconfirming(self.book, side, change):
+        if side.role is change.by and is_reconfirming(
+            read_trade(self.book, self.context, side), side, change
+        ):
             self.effects.reconfirming.append(side.id)
         if self._carry_out(side, changes, consent):
             changed = collect_changed(before, self._read_funds(side, change.by))

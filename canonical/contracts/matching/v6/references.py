@@ -72,7 +72,7 @@ def _list_cited(book: Book, side: TradeSide) -> list[str]:
 def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | None:
     """Find the broker's agreed side whose allocation a new confirmation cites, with its deal and a fund.
 
-    The reference of an amendment counts too, also as the broker's name of the block, as in SWIFT MT.
+    An amendment that is not in force counts with any fund. In SWIFT MT, the broker's block name may cite it.
     """
     if not isinstance(new := messages[-1], Confirmation) or list_withdrawn(messages):
         return None
@@ -80,8 +80,8 @@ def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | 
         side = _find_side(book, Role.INVESTOR, link.value)
         if side is None or not side.is_locked or not is_same_deal(side.terms, new.terms):
             continue
-        asked = [each for one in list_requests(book, side) for each in one.change.messages]
-        if collect_accounts(messages) & (side.accounts | collect_accounts(asked)):
+        is_in_force = link.value in side.names.get(OWN_BLOCK[side.role], ())
+        if not is_in_force or collect_accounts(messages) & side.accounts:
             return book.find(side.counterpart)
     return None
 

@@ -44,6 +44,7 @@ from canonical.contracts.matching.v6.storage import (
     report_key,
     revision_key,
 )
+from canonical.contracts.matching.v6.supersession import is_empty_consent
 from canonical.contracts.matching.v6.trade import Trade, find_security, merge_terms, read_trade
 from canonical.contracts.matching.v6.trust_bank import include_trust_bank
 from canonical.encoding import canonical_bytes, digest_of_bytes
@@ -104,6 +105,9 @@ class Reporter:
                 cancelled_by=side.role,
                 cancellations=self._list_cancellations((side,)) or (by,),
             )
+            if other is not None and is_empty_consent(other):
+                book.register.retire(*other.sources)
+                book.remove(other)
 
     def _list_cancellations(self, sides: Iterable[TradeSide]) -> tuple[Source, ...]:
         return tuple({one: None for side in sides for one in self.effects.cancellations.get(side.id, ())})

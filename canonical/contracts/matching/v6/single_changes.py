@@ -80,14 +80,15 @@ def is_outdated(side: TradeSide, change: Change) -> bool:
     return any(one.is_outdated and one.source.reference in withdrawn for one in parts)
 
 
-def is_reconfirming(book: Book, side: TradeSide, change: Change) -> bool:
+def is_reconfirming(trade: Trade, side: TradeSide, change: Change) -> bool:
     """Return whether a broker has accepted a new allocation, and withdraws an outdated confirmation.
 
     One that came with a notice, as an MT515 does, needs no allocation: an affirmation agrees the next one.
+    If the calculation confirms for the broker, it would undo the cancellation.
     """
-    if any(
-        book.register.find(side.role, one, Kind.EXECUTION_NOTICE) for one in list_withdrawn(change.messages)
-    ):
+    register, withdrawn = trade.book.register, list_withdrawn(change.messages)
+    has_notice = any(register.find(side.role, one, Kind.EXECUTION_NOTICE) for one in withdrawn)
+    if has_notice or trade.rules.agreeing.confirm_by_calculation:
         return False
     kind = side.superseded.consent.kind if side.superseded else None
     return kind is Kind.ALLOCATION_RESPONSE and is_outdated(side, change)

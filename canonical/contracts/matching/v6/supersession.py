@@ -192,6 +192,11 @@ def has_own_block(side: TradeSide) -> bool:
     return any(one.raw not in raws for one in superseded.messages)
 
 
+def is_empty_consent(side: TradeSide) -> bool:
+    """Return whether a side is only a consent without funds, which ends with the counterparty's side."""
+    return side.superseded is not None and len(side.headers) == 1 and not (side.lines or has_own_block(side))
+
+
 def total_consented_block(book: Book, side: TradeSide) -> None:
     """Let the block of a side with a consent follow its funds, if the party sends them singly."""
     if side.superseded is not None and side.superseded.is_summed and side.lines:
