@@ -46,7 +46,10 @@ FILES: dict[str, tuple[str, Callable[[], bytes], tuple[str, ...]]] = {
 # What the broker sends on its FIX session, and what its refusal must say.
 FIX = {
     "no-reference": (b"35=AS\x0171=0\x01794=4\x0187=3\x01", ("755",)),
-    "not-agreed": (b"35=D\x0111=O1\x0155=X\x0154=1\x0160=20261120-06:00:00\x0140=1\x01", ("not agreed",)),
+    "not-agreed": (
+        b"35=D\x0111=O1\x0155=X\x0154=1\x0160=20261120-06:00:00\x0140=1\x01",
+        ("does not accept this message type",),
+    ),
 }
 OWN_TYPE = b"35=U7\x019000=x\x01"  # refused by the FIX engine itself, with 35=3, which is between the engines
 
