@@ -82,7 +82,7 @@ def change_text(result: Result, role: Role) -> str:
         return f"the {ROLE_NAMES[change.by]}'s request {names} is rejected: the trade stays agreed"
     if role is change.by:
         return f"your request to {what} it awaits the counterparty's consent"
-    return f"the {ROLE_NAMES[change.by]} asks to {what} it by {names}: accept or reject"
+    return f"the {ROLE_NAMES[change.by]} asks to {what} it by {names}: consent or reject"
 
 
 def result_text(

@@ -159,3 +159,12 @@ def test_the_consent_ends_with_its_allocation():
 
 def test_the_calculation_does_not_undo_a_cancellation():
     assert play([*AMENDED, *CANCELS, *CONSENTS], **AUTOMATIC)[-1].status == "CANA"
+
+
+@pytest.mark.parametrize("is_allocated", [False, True])
+def test_another_fund_of_an_agreed_block_needs_its_allocation(*, is_allocated: bool):
+    links = cite("J1") | {"broker_block": "J1"}
+    steps = [J1, *confirm(1, FUNDS, mt515, broker_block="J1")]
+    steps += [figures("J9", ["C 400"], quantity="400", links=cite("J1"))] * is_allocated
+    last = play([*steps, mt515("C1", "C 400", links=links)])[-1]
+    assert last.status == "MAGR" if is_allocated else "agreed already" in last.problems[0].text

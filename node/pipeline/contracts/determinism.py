@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "46ab69a1604f9e8b197a2696252f6c41bbd2d9611be56430708592d006bb9160"
+JUDGED = "fd796d2266e85e6bcb47d228b5ab226649158c46b483df331fcf6a97f0b8b471"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -11,7 +11,9 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import allocates_singly
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, collect_accounts
+from canonical.contracts.matching.v6.storage import Standing, encode_link, link_key
 from canonical.identifiers import LINKS_MAX, Link
 from canonical.message import Cancellation, Confirmation, Message, Role
 from canonical.problems import Rule
@@ -70,9 +72,9 @@ def _list_cited(book: Book, side: TradeSide) -> list[str]:
 
 
 def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | None:
-    """Find the broker's agreed side whose allocation a new confirmation cites, with its deal and a fund.
+    """Find the broker's agreed side whose allocation a new confirmation cites, with the same deal.
 
-    An amendment that is not in force counts with any fund. In SWIFT MT, the broker's block name may cite it.
+    An amendment that is not in force counts too. In SWIFT MT, the broker's block name may cite it.
     """
     if not isinstance(new := messages[-1], Confirmation) or list_withdrawn(messages):
         return None
@@ -80,10 +82,20 @@ def find_confirmed_side(book: Book, messages: Sequence[Message]) -> TradeSide | 
         side = _find_side(book, Role.INVESTOR, link.value)
         if side is None or not side.is_locked or not is_same_deal(side.terms, new.terms):
             continue
-        is_in_force = link.value in side.names.get(OWN_BLOCK[side.role], ())
-        if not is_in_force or collect_accounts(messages) & side.accounts:
+        if not _may_continue(book, side, link.value, collect_accounts(messages)):
             return book.find(side.counterpart)
     return None
+
+
+def _may_continue(book: Book, side: TradeSide, name: str, accounts: set[str]) -> bool:
+    """Return whether an investor has more funds open under an agreed block's name, or may yet send these."""
+    kind = OWN_BLOCK[side.role]
+    cards = book.look_up([link_key(book.relationship, encode_link(kind, name))])
+    if any(one.role == side.role and one.standing != Standing.AGREED for one in cards):
+        return True
+    asked = collect_accounts(each for one in list_requests(book, side) for each in one.change.messages)
+    is_single = side.superseded.is_summed if side.superseded else allocates_singly(side.headers)
+    return is_single and name in side.names.get(kind, ()) and accounts.isdisjoint(side.accounts | asked)
 
 
 def check_unconfirmed(book: Book, messages: Sequence[Message]) -> None:

@@ -48,7 +48,7 @@ async def test_an_amendment_holds_with_one_message_of_the_other_side(scene: Scen
         assert "訂正申請中" in heard(scene.sp2, "investor")
         asked = heard(scene.sp1, "broker")
         assert "|87=3|" in asked
-        assert "the asset manager asks to amend it by A-2: accept or reject" in asked
+        assert "the asset manager asks to amend it by A-2: consent or reject" in asked
         await scene.sp1.arrives("broker", answer("A-2", "0"))
         await scene.settled()
         assert ",一致," in heard(scene.sp2, "investor")
