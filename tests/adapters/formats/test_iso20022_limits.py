@@ -71,8 +71,8 @@ def test_files_of_nothing_but_faults_are_given_up() -> None:
     each = PROBLEMS_PER_MESSAGE_MAX + 1
     decoded = Iso20022Format().decode(b"".join(spoilt(FAULTS_MAX // each + 2, each)))
     assert len(decoded) == FAULTS_MAX // each + 2
-    assert "100 faults" in decoded[0].problems[0].text
-    assert f"behind {FAULTS_MAX} faults" in decoded[-1].problems[0].text
+    assert "100 errors" in decoded[0].problems[0].text
+    assert f"after {FAULTS_MAX} errors" in decoded[-1].problems[0].text
 
 
 @pytest.mark.parametrize("count", [MESSAGES_MAX, MESSAGES_MAX + 1])

@@ -35,9 +35,9 @@ async def seen(tmp_path: Path) -> AsyncIterator[PageViewer]:
 
 async def test_an_alarm_is_translated_and_one_without_a_code_stays_english(seen: PageViewer):
     english, japanese = [await seen.text("/node", OPERATOR, language=one) for one in ("en", "ja")]
-    assert "Entry 1234: &lt;sp1&gt;" in english
+    assert "Ledger entry 1234: &lt;sp1&gt;" in english
     assert "台帳1234番の照合結果について、&lt;sp1&gt;の申告" in japanese
-    assert "Entry 1234" not in japanese
+    assert "entry 1234" not in japanese
     assert all('lang="en">The nightly check found 3 faults.' in html for html in (english, japanese))
 
 
