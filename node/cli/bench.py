@@ -184,9 +184,8 @@ def bench(
     first ten minutes with the last ten. Exit code 1: a figure grew, or an answer was missing or wrong.
     """
     asked: dict[str, Any] = {"messages": messages, "pairs": pairs, "seed": seed, "members": members}
-    asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades}
+    asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades, "days": days}
     asked |= {"table": table, "older": older, "funds": funds, "beside": beside, "processes": processes}
-    asked["days"] = days
     given = {name: value for name, value in asked.items() if value is not None}
     _check(subject, given)
     is_comparison = subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given)

@@ -308,7 +308,7 @@ TOLD = {
     "`drop_copy = true`": ("listener",),
     '`drop_copy = "agreed"`': ("bank",),
     '`drop_copy = "agreed"` and `funds`': ("bank F1",),
-    "client of another institution": ("other", "stranger"),
+    "client of another firm": ("other", "stranger"),
 }
 
 
