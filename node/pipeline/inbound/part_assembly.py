@@ -207,6 +207,9 @@ class PartAssembler:
             ).last:
                 group, number = place
                 if group[2].startswith(RESENT):
+                    said = self.read_alone(client, item).said
+                    reply = build_status_reply(client, item, said, "received again")
+                    yield from [] if number else [replace(one, item=reply)]  # the others have had receipts
                     continue
                 said, problems = self.own_faults(connection, client, group, number, item)
                 if problems:

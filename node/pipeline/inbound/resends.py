@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import own_reference
+from adapters.mapping.multipart import is_head, own_reference
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
 from canonical.contracts.facade import account_key, relationship
@@ -153,7 +153,13 @@ class ResendDetector:
                 AnswerStatus.RECEIVED,
                 f"received; {text_at(item.decoded, rule.key)} is complete",
             )
-            if own or sent.reference != found.submission.messages[0].reference:
+            heads = part_table.list_held(connection, (client.name, item.name, RESENT + contents[0]), 0)
+            is_with_head = rule.head_lacks and any(  # the answer to the block in its file covers it
+                is_head(rule, self._parts.decoded.open(connection, client, item.name, one).decoded)
+                for one in heads
+                if one.raw == at[0]
+            )
+            if own or not (is_with_head or sent.reference == found.submission.messages[0].reference):
                 yield PartOutcome(*at, build_status_reply(client, item, said, text, status))
             if own:
                 return
