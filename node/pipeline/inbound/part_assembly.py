@@ -199,9 +199,8 @@ class PartAssembler:
             if (joined := self._joined.get((one.raw, one.number))) is not None:
                 key, said = joined
                 said = said if said.reference else self.read_alone(client, item).said
-                yield replace(
-                    one, item=build_status_reply(client, item, said, f"received; {key} is complete")
-                )
+                text = f"received; {key} is complete"
+                yield replace(one, item=build_status_reply(client, item, said, text))
             elif (place := part_table.find_held(connection, one.raw, one.number)) and not _parts_rule(
                 client, item.name
             ).last:
@@ -216,9 +215,8 @@ class PartAssembler:
                     self._drop_wrong_parts(connection, group, [number])
                     yield replace(one, item=reject_part(client, item, said, problems))
                 elif self._standing_trade(connection, client, item, said):  # process_overdue answers it
-                    yield replace(
-                        one, item=build_status_reply(client, item, said, f"received; {group[2]} is complete")
-                    )
+                    text = f"received; {group[2]} is complete"
+                    yield replace(one, item=build_status_reply(client, item, said, text))
                 elif not number and is_late_block(connection, client, group[2], said):
                     part_table.drop(connection, group, [number])
                     text = f"received; {group[2]} is complete, and is the trade's reference"
