@@ -72,7 +72,7 @@ async def test_a_rejected_trade_leaves_the_rejecting_firms_cash_and_totals(
     assert "1 rejected by you, not in the totals" in await read(firm, f"/trades?reference={name}")
     assert "Rejected by the other side" in (await export(other, name))[0].values()
     assert firm.trade(name).rejected_by == role
-    searches = [(one, by) for one in (firm, other) for by in ("you", "the+counterparty")]
+    searches = [(one, by) for one in (firm, other) for by in ("you", "the+other+side")]
     lists = [await read(one, f"/trades?words=Rejected+by+{by}") for one, by in searches]
     assert [f">{name}<" in one for one in lists] == [True, False, False, True]
     assert "85,458,901" in lists[0]
