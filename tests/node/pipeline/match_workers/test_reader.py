@@ -55,7 +55,9 @@ async def test_a_plain_message_is_rejected_where_there_is_no_room(
         await scene.sp1.arrives("broker", report("B-2"))
         await scene.settled()
         assert plain == [True, True]
-        assert scene.sp1.rows("SELECT reference FROM refused WHERE text LIKE '%no room%'") == [("B-2",)]
+        assert scene.sp1.rows("SELECT reference FROM refused WHERE text LIKE '%has no capacity now%'") == [
+            ("B-2",)
+        ]
         assert scene.sp1.rows("SELECT DISTINCT reference FROM reference WHERE reference LIKE 'B-_'") == [
             ("B-1",)
         ]
