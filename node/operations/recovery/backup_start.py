@@ -29,7 +29,7 @@ from node.core.store.store import STORE_FILE, close_store, open_store, read_sett
 from node.core.store.write_lock import WriteLock
 from node.operations.recovery.restore import StoreRestoreReport, restore_store
 from node.operations.recovery.salvage import ArchivedDayFiles
-from node.pipeline.history.after_restore import mark_delivered_so_far
+from node.pipeline.history.after_restore import mark_delivered_so_far, mark_repeated_so_far
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.possible_loss import record_possible_loss
@@ -96,9 +96,11 @@ def open_backup_store(settings: NodeSettings) -> int:
         with closing(connect(path)) as connection:
             (version,) = connection.execute("PRAGMA user_version").fetchone()
             save_archive_folder(connection, settings)
+        with closing(open_store(path)) as connection:
+            mark_repeated_so_far(connection)  # a sole member starts without the replay that would do this
+            close_store(connection, path)
     except sqlite3.Error as error:
         raise as_store_error(path, "opened", error) from error
-    close_store(open_store(path), path)
     return int(version)
 
 

@@ -18,7 +18,7 @@ from native_messages import split
 from network_setup import INVESTOR, SERVED, founded
 from released_nodes import RELEASED, unpacked
 from running_node import yakujo
-from scene import Node, Scene, in_folder, outcomes, running
+from scene import Node, Scene, in_folder, outcomes, running, until
 
 from adapters.clock import current_time
 from node.core.keys.node_keys import new_encryption_key
@@ -97,6 +97,24 @@ async def test_the_tail_gives_what_a_full_replay_gives(scene: Scene, tmp_path: P
         assert ends[0] == ends[1]
         assert ends[0][:2] == [lost.rows(query) for query in COMPARED[:2]]
         assert len(ends[0][1]) == 6, "three trades of two funds"
+
+
+async def test_queued_instructions_are_marked_even_without_a_replay(scene: Scene, tmp_path: Path):
+    """A sole member starts from its backup directly. The lost host may have sent what was queued then."""
+    lost = scene.sp2
+    lost.link.away.add(CUSTODIAN.name)
+    queued = "SELECT 1 FROM delivery WHERE status = 'new instruction' AND delivered IS NULL"
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await lost.arrives("iso", split("block-and-two-funds", "B-1"))
+        await until(lambda: len(lost.rows(queued)) == 2)
+        await lost.stop()
+        back_up(lost, tmp_path / "vault")
+        node = scene.nodes["sp2"] = await from_backup(lost, tmp_path / "vault", tmp_path / "new")
+        await node.start()
+        await scene.settled()
+        await agree(scene, "B-2")
+        assert [b"{PDE:" in one.raw for one in node.link.to(CUSTODIAN.name)] == [True, True, False, False]
 
 
 async def test_a_message_in_the_backups_outbox_is_published_once(scene: Scene, tmp_path: Path):
