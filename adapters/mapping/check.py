@@ -124,7 +124,10 @@ def _in_level(
 
 def _in_rule(rule: FieldRule, roots: Sequence[Any]) -> Iterator[MappingDiagnostic]:
     if rule.unsigned and not rule.convert.endswith(SIGNED):
-        text = f"unsigned: the converter {rule.convert!r} reads no number, as grouped_decimal does"
+        text = (
+            f"unsigned: the converter {rule.convert!r} reads no number, as grouped_decimal does:"
+            " change convert, or remove unsigned"
+        )
         yield MappingDiagnostic(text, rule.at[0], rule.to[0], "unsigned")
     for to, path in zip(rule.to, rule.to_paths, strict=True):
         if any(step.name.startswith("@") for step in path):

@@ -174,7 +174,9 @@ def _differing(
     """
     if whole.places is None or other.places is None:
         yield build_problem(
-            field=name, rule=Rule.STRUCTURE, text="differs from the first part: read traced to see"
+            field=name,
+            rule=Rule.STRUCTURE,
+            text="differs from the first part: all parts must have the same value",
         )
         return
     for path in sorted({*whole.places, *other.places}):

@@ -158,7 +158,9 @@ def _step(name: str, chooser: str | None) -> PathSegment:
         return PathSegment(name, index=int(chooser))
     tests = [EntryFilter(tuple(_PART.split(m[1])), m[2] == "=", m[3]) for m in _TEST.finditer(chooser)]
     if not tests or _TEST.sub("", chooser):
-        raise ValueError(f"not a choice of entries: [{chooser}]")
+        raise ValueError(
+            f"not a choice of entries: [{chooser}]: write an index or a test, such as [0] or [452=1]"
+        )
     return PathSegment(name, tests=tuple(tests))
 
 

@@ -101,7 +101,10 @@ def audit(
         else:
             found = asyncio.run(audited(path, network, reads, watcher))
     if (first or last) and found.first_sequence > found.sequence:
-        raise SettingsError(f"{path} has no ledger block for those days (time zone {network.time_zone})")
+        raise SettingsError(
+            f"{path} has no ledger block for those days (time zone {network.time_zone}):"
+            " check --from and --to"
+        )
     if as_json:
         print_json(found)
     else:

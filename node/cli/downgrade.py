@@ -19,7 +19,8 @@ def downgrade(folder: Folder = HERE) -> None:
     if is_clustered and load_network(settings.network_file).lone_founder:
         raise SettingsError(
             "cannot downgrade: this network has begun to grow from one member, which earlier releases do "
-            "not support"
+            "not support."
+            " Stay on this release"
         )
     aside = downgraded(settings.data_folder)
     make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)

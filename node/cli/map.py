@@ -101,7 +101,7 @@ def _try_draft(file: str, raw: bytes) -> list[MappingFinding]:
     native = draft.mapping.message
     messages = try_mappings(raw, {native: draft}).messages
     count = sum(one.rejected and one.message == native for one in messages)
-    text = f"it rejects {count} of the sample's messages: `yakujo map try` shows why"
+    text = f"the draft mapping rejects {count} of the sample's messages: `yakujo map try` shows why"
     return [MappingFinding(file=file, line=None, rule="", text=text)] if count else []
 
 

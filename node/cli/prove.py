@@ -158,7 +158,8 @@ def _disclosure(view: StoreReader, ring: KeyRing, found: VerifiedProof) -> bytes
     secret = stored_secret(view.connection, view.network.id, ring, key_id)
     if secret is None:
         raise TraceNotFoundError(
-            f"position {proof.position} cannot be disclosed: this node does not have the key of its day"
+            f"position {proof.position} cannot be disclosed: this node does not have the key of its day."
+            " Ask a provider of either firm, or leave out --disclose"
         )
     try:
         return write_disclosure(disclosed(proof.entry, proof.sp, proof.position, secret))

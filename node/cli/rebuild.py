@@ -101,7 +101,7 @@ def rebuild(
     if len([step for step in (to_propose, to_sign, to_apply) if step is not None]) > 1:
         raise SettingsError("--propose, --sign and --apply are three separate steps: give one of them")
     if to_propose is None and (sizes or number is not None):
-        raise SettingsError("--for-size and --generation are for --propose")
+        raise SettingsError("--for-size and --generation are for --propose: add it, or leave them out")
     if to_propose is not None:
         done = _stated(settings, propose_generation(settings, to_propose, sizes or (), number))
         following = _signing(folder, to_propose, done)

@@ -128,7 +128,8 @@ def _print(found: Found, clock: MarketClock) -> None:
             if isinstance(found, Refutation)
             else "proof is valid, but the disclosure is not"
         )
-        console.print(f"The {what}: {found.text}.", style="red", soft_wrap=True)
+        remedy = "Do not rely on it: check your files, or ask the sender to export it again"
+        console.print(f"The {what}: {found.text}. {remedy}.", style="red", soft_wrap=True)
         return
     if isinstance(found, TermsVerdict):
         print_terms(found, clock)

@@ -437,7 +437,7 @@ def _watches(
         ("divergence", DivergenceFinder(settings.sp, store, ledger).run()),
         ("scrub", scrub_nightly(settings, register.genesis, store)),
         ("old days", archive_nightly(settings, register.genesis.time_zone, store)),
-        ("files of old days", watch_archive_files(settings, store)),
+        ("files of archived days", watch_archive_files(settings, store)),
     )
 
 

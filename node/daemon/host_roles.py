@@ -191,7 +191,7 @@ class HostRoles:
         yield "error reports", collect_reports(settings.data_folder, self.store)
         yield "scrub", scrub_nightly(settings, self.network, self.store)
         yield "old days", archive_nightly(settings, self.network.time_zone, self.store)
-        yield "files of old days", watch_archive_files(settings, self.store)
+        yield "files of archived days", watch_archive_files(settings, self.store)
         if self.guarded is not None:
             yield "growth", self.guarded.growth.run(handlers.register, self.store, replica.caught_up)
         if self.guarded is not None and self.guarded.routes is not None:

@@ -168,7 +168,7 @@ def _sqlite(release: tuple[int, ...]) -> PreflightCheck:
         )
     if has_reset_bug(release):
         reason = (
-            "this release may damage a file that two programs write to at once. Yakujo's own programs "
+            "this SQLite version may damage a file that two programs write to at once. Yakujo's own programs "
             "take turns"
         )
         return _ok("sqlite", f"{shown}. Let no other program write to {STORE_FILE}: {reason}")
@@ -281,7 +281,8 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[PreflightChe
     if (others := network.replicas - 1) > len(chosen.routes):
         text = (
             f"{network.replicas} replicas need routes to {others} other members, and {len(chosen.routes)} "
-            "are set"
+            "are set:"
+            " add their cluster ports to routes under [ledger]"
         )
         checks.append(_error("ledger", text))
     try:

@@ -86,7 +86,7 @@ def test_what_would_not_count_is_told_before_it_is_said(node: Daemon, tmp_path: 
     """Nothing goes on the ledger that every node would pass over."""
     before = as_data("members", node.folder)["history"]
     again = refused("admit", node.folder / "member.toml", node.folder)
-    assert "it would have no effect: sp1 is already a member" in again
+    assert "this change would have no effect: sp1 is already a member" in again
     assert "the last member cannot be removed" in refused("remove", "sp1", node.folder)
     assert "'SP 1' cannot be a provider's name" in refused("remove", "SP 1", node.folder)
     assert "sp9 is not a member" in refused("remove", "sp9", node.folder)

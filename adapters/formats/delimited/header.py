@@ -225,7 +225,10 @@ def _no_header(first: DelimitedRow, layout: DelimitedLayout) -> Problem:
 def _unknown(place: int, name: str, line: int) -> Problem:
     shown = shortened(replace_illegible(name))
     if ILLEGIBLE.search(name):
-        text = f"The name of column {place + 1} holds bytes that are not in the file's character set."
+        text = (
+            f"The name of column {place + 1} holds bytes that are not in the file's character set."
+            " Save the file in the agreed encoding."
+        )
         return build_problem(field=shown, value=shown, rule=Rule.UNDECODABLE, text=text, line=line)
     text = f"Column {place + 1} of the header is not known here; remove it or correct its name."
     return build_problem(

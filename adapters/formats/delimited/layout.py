@@ -98,7 +98,10 @@ class DelimitedLayout(BaseModel):
             ("alike", tuple(self.alike)),
         ):
             if absent := [name for name in names if name not in self.columns]:
-                raise ValueError(f"{setting} names columns that the layout lacks: {', '.join(absent)}")
+                raise ValueError(
+                    f"{setting} names columns that the layout lacks: {', '.join(absent)}."
+                    " Correct them, or add them to columns"
+                )
             if twice := _repeated(names):
                 raise ValueError(f"{setting} names a column twice: {', '.join(twice)}")
         if self.occasional and not self.header:
@@ -106,7 +109,9 @@ class DelimitedLayout(BaseModel):
         if self.shared and not self.group_by:
             raise ValueError("`shared` needs group_by: without groups there is nothing to share")
         if both := sorted(set(self.shared) & set(self.group_by)):
-            raise ValueError(f"these columns are in both group_by and shared: {', '.join(both)}")
+            raise ValueError(
+                f"these columns are in both group_by and shared: {', '.join(both)}. Keep each in only one"
+            )
         return self
 
     def _check_columns(self) -> None:

@@ -123,7 +123,10 @@ class FixedWidthFormat:
             found = self._lines(raw)
         wrong = next((number for number, record in enumerate(found, start=1) if len(record) != size), None)
         if wrong is not None:
-            text = f"Record {wrong} has {len(found[wrong - 1])} bytes; each must have {size}."
+            text = (
+                f"Record {wrong} has {len(found[wrong - 1])} bytes; each must have {size}."
+                " Correct it, and send the file again."
+            )
             raise RecordsRejectedError(Rule.STRUCTURE, text, wrong)
         return found
 
@@ -356,6 +359,7 @@ def build_misplaced_error(role: Role) -> RecordsRejectedError:
     text = (
         f"The {where} record must be the only {role}: the file may be cut off, or several may have been put "
         "together, so none of it was used."
+        " Send each file whole, on its own."
     )
     return RecordsRejectedError(Rule.STRUCTURE, text)
 
@@ -364,6 +368,7 @@ def build_orphan_error(number: int) -> RecordsRejectedError:
     """Build the error for a file in which detail record `number` precedes every parent record."""
     text = (
         f"Record {number} is a detail without a parent before it: records may be missing, so none was used."
+        " Send the whole file again."
     )
     return RecordsRejectedError(Rule.STRUCTURE, text, number)
 

@@ -60,7 +60,10 @@ class RecordLayout(BaseModel):
         if named and self.role not in ("trailer", "parent"):
             raise ValueError(f"counts and totals belong to a trailer or a parent, not to a {self.role}")
         if absent := sorted(named - set(names)):
-            raise ValueError(f"counts and totals name fields that the {self.role} lacks: {', '.join(absent)}")
+            raise ValueError(
+                f"counts and totals name fields that the {self.role} lacks: {', '.join(absent)}."
+                " Correct the names"
+            )
         if self.role == "parent" and {*self.count_fields.values()} - {"detail"}:
             raise ValueError("a parent can count only its details")
         list(self.places())
@@ -79,7 +82,10 @@ class RecordLayout(BaseModel):
         for each in self.fields:
             start = end if each.at is None else each.at - 1
             if start < end:
-                raise ValueError(f"{self.role}: {each.name} begins within the field before it")
+                raise ValueError(
+                    f"{self.role}: {each.name} begins within the field before it:"
+                    " correct `at`, or that field's `bytes`"
+                )
             found.append((each, start))
             end = start + each.bytes
         return found
@@ -146,9 +152,13 @@ class FixedWidthLayout(BaseModel):
             if "parent" in record.count_fields.values() and not self.has_parents:
                 raise ValueError("the trailer counts parents: add a record with that role")
         if absent:
-            raise ValueError(f"the detail has no field {', '.join(sorted(absent))}")
+            raise ValueError(
+                f"the detail has no field {', '.join(sorted(absent))}: correct the name, or add the field"
+            )
         if self.has_parents and (strange := sorted({*self.shared} - self.names("parent"))):
-            raise ValueError(f"the parent has no field {', '.join(strange)}")
+            raise ValueError(
+                f"the parent has no field {', '.join(strange)}: correct `shared`, or add the field"
+            )
 
     @property
     def has_parents(self) -> bool:

@@ -164,7 +164,10 @@ class SectionedFixedWidth(FixedWidthFormat):
         for end in (*sorted(ends, key=len, reverse=True), b""):
             if size % (record + len(end)) in (0, record):
                 return size, end
-        raise RecordsRejectedError(Rule.STRUCTURE, f"Each record must have {record} bytes, and some do not.")
+        raise RecordsRejectedError(
+            Rule.STRUCTURE,
+            f"Each record must have {record} bytes, and some do not. Correct them, and send the file again.",
+        )
 
     def _records(self, file: BinaryIO, size: int, end: bytes) -> Iterator[bytes]:
         """Yield the records without their line ends."""
@@ -177,7 +180,10 @@ class SectionedFixedWidth(FixedWidthFormat):
                 is_torn = not end and not self._is_binary and self._line_end.search(found)
                 if raw[at + record : at + stride] not in (end, b"") or is_torn:
                     number = (start + at) // stride + 1
-                    text = f"Record {number} has the wrong length; each must have {record} bytes."
+                    text = (
+                        f"Record {number} has the wrong length; each must have {record} bytes."
+                        " Correct it, and send the file again."
+                    )
                     raise RecordsRejectedError(Rule.STRUCTURE, text, number)
                 yield found
 

@@ -97,7 +97,9 @@ def _zoned(text: str) -> tuple[str, bool]:
     signed = (_PLUS, _MINUS, _MINUS_OF_COPIES)
     last_digit = next((str(signs.index(last)) for signs in signed if last in signs), last)
     if not (digits + last_digit).isdecimal() or not text.isascii():
-        raise ValueError("not a number whose last digit carries the sign")
+        raise ValueError(
+            "not a number whose last digit carries the sign: check the field against the agreed layout"
+        )
     return digits + last_digit, last in _MINUS + _MINUS_OF_COPIES
 
 

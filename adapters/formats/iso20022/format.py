@@ -116,7 +116,7 @@ class Iso20022Format:
         roots = [self._written(message) for message in messages]
         if not self._wrapper:
             if len(roots) != 1:
-                raise ValueError(f"{len(roots)} messages: a bare Document is one; choose a wrapper")
+                raise ValueError(f"{len(roots)} messages: a bare Document holds only one; choose a wrapper")
             return b"\n".join(_bytes(each, declared=number == 0) for number, each in enumerate(roots[0]))
         if self._wrapper == "Xchg":
             return _bytes(_business_file(messages, roots))
@@ -261,7 +261,10 @@ def _business_file(
     """
     header = messages[0].fields.get("AppHdr") if messages else None
     if not isinstance(header, dict):
-        raise ValueError("a business file takes its reference and time from the first message's AppHdr")
+        raise ValueError(
+            "a business file takes its reference and time from the first message's AppHdr:"
+            " add AppHdr to the mapping, or choose another wrapper"
+        )
     namespace = NAMESPACE + BUSINESS_FILE
     root = etree.Element(f"{{{namespace}}}Xchg", nsmap={None: namespace})
     described = etree.SubElement(root, f"{{{namespace}}}PyldDesc")

@@ -25,7 +25,10 @@ class XsdSchemas:
         # A schema object keeps the errors of its last use.
         self._lock = Lock()
         if not self._schemas:
-            raise ValueError(f"{directory}: no schema such as {next(iter(files.values())).name}")
+            raise ValueError(
+                f"{directory}: no schema such as {next(iter(files.values())).name}:"
+                " put the schemas there, or correct xsd_folder"
+            )
 
     @property
     def messages(self) -> tuple[str, ...]:

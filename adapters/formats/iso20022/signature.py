@@ -47,7 +47,9 @@ class SignatureVerifier:
         try:
             self._certificates = x509.load_pem_x509_certificates(certificates)
         except ValueError as error:
-            raise ValueError(f"signed_by: no certificates in PEM form: {error}") from error
+            raise ValueError(
+                f"signed_by: no certificates in PEM form: {error}. Name a file with the signer's certificate"
+            ) from error
 
     def verify(self, sent: BusinessMessage, *, is_alone: bool) -> BusinessMessage | str:
         """Verify a message's signature; return its signed content, or a text with the reason for failure.

@@ -44,6 +44,6 @@ class XmlLayout(DocumentLayout):
         """Convert a name in a field path to Clark notation. Raises ValueError if it is invalid."""
         prefix, colon, local = name.rpartition(":")
         if colon and prefix not in self.namespaces:
-            raise ValueError(f"{name}: namespaces has no prefix {prefix}")
+            raise ValueError(f"{name}: namespaces has no prefix {prefix}: add it there")
         namespace = "" if is_attribute and not prefix else self.namespaces.get(prefix, "")
         return etree.QName(namespace or None, local).text

@@ -146,7 +146,9 @@ class SessionCommands:
     def _resend(self, number: int) -> str:
         found = list_sent_since(self._book.state_dir, self._book.settings.name, number)
         if not found:
-            raise CommandRejectedError(f"no business message was sent under number {number} or a later one")
+            raise CommandRejectedError(
+                f"no business message was sent under number {number} or a later one: give a lower number"
+            )
         if len(found) > RESENT_MAX:
             text = f"{len(found)} messages were sent since; at most {RESENT_MAX} are sent again at once"
             raise CommandRejectedError(f"{text}: give a later number")
@@ -158,11 +160,12 @@ class SessionCommands:
 
     def _test(self) -> str:
         if not self._session.lookup().isLoggedOn():
-            raise CommandRejectedError("the client is not logged on")
+            raise CommandRejectedError("the client is not logged on: see its session in `yakujo status`")
         began = time.monotonic()
         if not self._answers(ANSWER_SECONDS_MAX):
             raise CommandRejectedError(
-                f"the client has not answered a test request within {ANSWER_SECONDS_MAX:.0f} seconds"
+                f"the client has not answered a test request within {ANSWER_SECONDS_MAX:.0f} seconds:"
+                " ask it to check its FIX engine"
             )
         return f"the client answered a test request after {(time.monotonic() - began) * 1000:.0f} ms"
 

@@ -229,7 +229,10 @@ def check_sessions(sessions: Iterable[FixSession]) -> None:
     seen: set[str] = set()
     for session in sessions:
         if session.data_dictionary is not None and not session.data_dictionary.is_file():
-            raise ValueError(f"client {session.client}: no such data dictionary: {session.data_dictionary}")
+            raise ValueError(
+                f"client {session.client}: no such data dictionary: {session.data_dictionary}."
+                " Correct the path in its file"
+            )
         for word in (f"client {session.client}", f"session {session.name}"):
             if word in seen:
                 raise ValueError(f"{word} occurs twice among the FIX sessions: change one of them")

@@ -98,12 +98,12 @@ def open_complete(file: Path, expected: FileIdentity) -> BufferedReader:
 def check_unchanged(opened: BinaryIO, expected: FileIdentity) -> None:
     """Raise FileChangingError if an open file's inode, size or time differs from `expected`."""
     if _identity(os.fstat(opened.fileno())) != expected:
-        raise FileChangingError("it changed while it was read")
+        raise FileChangingError("the file changed while it was read")
 
 
 def _check_written(descriptor: int) -> None:
     if _is_being_written(descriptor):
-        raise FileChangingError("it is still being written")
+        raise FileChangingError("the file is still being written")
 
 
 def _is_being_written(descriptor: int) -> bool:

@@ -192,7 +192,7 @@ def _clients(clients: Mapping[str, FolderLinkSettings]) -> list[FolderClient]:
 def check_folders(clients: Sequence[FolderClient]) -> None:
     """Raise ValueError if clients share a name or inbound folder, or one's four folders overlap."""
     if len({client.client for client in clients}) != len(clients):
-        raise ValueError("two clients have the same name")
+        raise ValueError("two clients have the same name: rename one")
     owners = dict[Path, str]()
     for client in clients:
         folder = client.in_folder.resolve()

@@ -312,7 +312,9 @@ class HttpServer(Reconfigurable):
             async with asyncio.timeout(self._limits.body_seconds):
                 return await request.read()
         except TimeoutError:
-            raise http_error(408, f"the body did not arrive within {self._limits.body_seconds:g} s") from None
+            raise http_error(
+                408, f"the body did not arrive within {self._limits.body_seconds:g} s: send the request again"
+            ) from None
         except web.HTTPRequestEntityTooLarge:
             raise _too_large(route.bytes_max) from None
 

@@ -55,6 +55,9 @@ def _load(path: Path, load: Callable[[], None]) -> None:
     try:
         load()
     except ssl.SSLError as error:
-        raise MqttCertificateError(f"{path} is not a PEM certificate, or does not match its key") from error
+        raise MqttCertificateError(
+            f"{path} is not a PEM certificate, or does not match its key:"
+            " name the right file in the client's settings"
+        ) from error
     except OSError as error:
         raise MqttCertificateError(describe_read_error(path, error)) from error

@@ -98,7 +98,10 @@ class MqttConnection:
         except MqttError as error:
             raise MqttBrokerError(_reason(error)) from error
         if getattr(granted, "value", granted) >= _REFUSED_FROM:
-            raise MqttBrokerError(f"this user is not allowed to subscribe to {topic}")
+            raise MqttBrokerError(
+                f"this user is not allowed to subscribe to {topic}:"
+                " have the MQTT broker's operator allow it, or correct in_topic"
+            )
 
     async def batches(self) -> AsyncIterator[list[MqttMessage]]:
         """Yield incoming messages in order, in batches of those that are waiting."""
@@ -135,7 +138,7 @@ class MqttConnection:
         finally:
             del self._asked[sent.mid]
         if not done or answer.cancelled():
-            raise UnacknowledgedError("the message was not acknowledged")
+            raise UnacknowledgedError("the message was not acknowledged by the MQTT broker")
         reason = answer.result()
         if reason.value == _NOBODY_LISTENS and not retain:
             raise NoSubscribersError(f"nobody has subscribed to {topic}")

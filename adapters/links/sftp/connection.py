@@ -60,7 +60,7 @@ class SftpConnection:
             found: dict[str, RemoteFile] = {}
             async for entry in self._sftp.scandir(os.fsencode(folder)):
                 if (count := count + 1) > LISTED_MAX:
-                    raise RemoteFileError(f"it has more than {LISTED_MAX:,} entries")
+                    raise RemoteFileError(f"the folder has more than {LISTED_MAX:,} entries")
                 name = os.fsdecode(entry.filename)
                 if entry.attrs.type != FILEXFER_TYPE_DIRECTORY and "/" not in name:
                     found[name] = _remote_file(entry.attrs)

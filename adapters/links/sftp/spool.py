@@ -82,7 +82,8 @@ class DownloadSpool:
         earlier = self.list_downloads()
         if sum(one.name == name for one in earlier) >= COPIES_MAX:
             raise RemoteFileError(
-                f"{COPIES_MAX} possibly incomplete downloads of this file await review in {self.folder}"
+                f"{COPIES_MAX} possibly incomplete downloads of this file await review in {self.folder}:"
+                " see `yakujo status` for what to do with them"
             )
         number = int(earlier[-1].path.stem) + 1 if earlier else 1
         path = self.folder / f"{number:06}.{DownloadState.PART}"

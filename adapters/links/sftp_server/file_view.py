@@ -40,7 +40,7 @@ class ClientFileView(asyncssh.SFTPServer):
     @override
     def map_path(self, path: bytes) -> bytes:
         """Refuse any operation that is inherited from asyncssh: those would use the local file system."""
-        raise asyncssh.SFTPPermissionDenied("this server does not allow that")
+        raise asyncssh.SFTPPermissionDenied("this server does not allow that operation")
 
     @override
     def realpath(self, path: bytes) -> bytes:

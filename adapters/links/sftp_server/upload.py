@@ -55,7 +55,7 @@ class StagedUpload:
     def write(self, offset: int, block: bytes) -> None:
         """Write a block at an offset."""
         if len(self._ahead) >= _GAPS_MAX:
-            raise OSError(errno.EINVAL, "the upload has too many gaps")
+            raise OSError(errno.EINVAL, "the upload has too many gaps: send the file again, in order")
         if offset < self._earlier_bytes:  # the rest must be rewritten too, or old rows would follow the new
             heapq.heappush(self._ahead, (self._earlier_bytes, self._whole_bytes))
             self._whole_bytes = self._earlier_bytes = offset

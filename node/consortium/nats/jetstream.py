@@ -302,7 +302,10 @@ class JetStreamLedger:
             raise
         self.is_gone = False
         if not is_from_leader(info):
-            raise LedgerUnavailableError(f"the stream {self._settings.stream} has no leader that answers")
+            raise LedgerUnavailableError(
+                f"the stream {self._settings.stream} has no leader that answers:"
+                " check that most members' nodes are running"
+            )
         return info
 
     async def _api(self, subject: str, body: dict[str, Any]) -> dict[str, Any]:
@@ -327,7 +330,10 @@ class JetStreamLedger:
         try:
             message = await self._client.request(subject, body, timeout=seconds, headers=headers)
         except nats.errors.TimeoutError as error:
-            raise NatsTimeoutError(f"the ledger has not answered within {seconds:g} seconds") from error
+            raise NatsTimeoutError(
+                f"the ledger has not answered within {seconds:g} seconds."
+                " If this persists, see `yakujo status`"
+            ) from error
         except (nats.errors.Error, OSError) as error:
             raise LedgerUnavailableError(
                 f"the ledger does not answer: {describe_nats_error(error)}"

@@ -135,7 +135,7 @@ async def check_monitoring(url: str | None, stream: str) -> tuple[LedgerFinding,
     if url is None:
         text = (
             "no monitoring URL is set, so this node cannot check that the server syncs each write and has "
-            "all blocks"
+            "all blocks: set `monitoring` under [ledger]"
         )
         return (LedgerFinding(text, refuse=False),)
     try:

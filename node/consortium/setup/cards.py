@@ -49,7 +49,10 @@ class MemberCard(Canonical):
         """Return the delegation that the SP requests from an institution. Raises SetupError."""
         asked = self.delegations.get(lei)
         if asked is None:
-            raise SetupError(f"the card of {self.member.sp} does not ask {lei} for a delegation")
+            raise SetupError(
+                f"the card of {self.member.sp} does not ask {lei} for a delegation:"
+                " have the provider run `yakujo keys add`, and sign its new card"
+            )
         return asked
 
     def delegation_fingerprint(self, lei: str) -> str:

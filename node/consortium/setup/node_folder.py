@@ -23,7 +23,10 @@ def write_node(folder: Path, network: Network, settings: NodeSettings, cluster_s
     write_toml(folder / NETWORK_FILE, network)
     written = load_network(folder / NETWORK_FILE)
     if written.id != network.id:
-        raise NetworkError(f"{folder / NETWORK_FILE} does not read back as it was written")
+        raise NetworkError(
+            f"{folder / NETWORK_FILE} does not read back as it was written:"
+            " check the disk, and repeat the command"
+        )
     tree = settings.model_dump(mode="json", exclude_none=True, exclude={"clients"})
     write_toml_data(folder / NODE_FILE, tree)
     write_private(folder / "keys" / "cluster.secret", cluster_secret.encode())

@@ -85,5 +85,7 @@ async def _prepared(settings: NatsServerSettings) -> NatsProcess:
 
 def _examination(jetstream: Mapping[str, Any], stream: str) -> StoreExamination:
     if is_jetstream_off(jetstream):
-        raise ServerStartError("JetStream has switched itself off while its store was examined")
+        raise ServerStartError(
+            "JetStream has switched itself off while its store was examined: check the free disk space"
+        )
     return StoreExamination(find_stream_copy(jetstream, stream))

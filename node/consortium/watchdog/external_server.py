@@ -67,7 +67,10 @@ class ExternalWatchdog:
         """
         self._disk.poll()
         if self._monitoring is None:
-            text = "no monitoring URL is set, so this node cannot check that the server's copy is complete"
+            text = (
+                "no monitoring URL is set, so this node cannot check that the server's copy is complete:"
+                " set `monitoring` under [ledger]"
+            )
             self._report.say(ServerCondition.NEEDS_A_PERSON, text)
             return
         await self._poll(self._monitoring, asyncio.get_running_loop().time())

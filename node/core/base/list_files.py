@@ -79,7 +79,7 @@ def read_list_rows(
             told.append(f"The columns may be {', '.join(columns)}")
         raise refused("\n".join(told))
     if not found:
-        raise refused(f"{path} has no rows below its header")
+        raise refused(f"{path} has no rows below its header: add rows, or name another file")
     rows = [
         ListRow(
             one.line or 1,

@@ -165,12 +165,18 @@ def _session(place: TokenLocation, *, writing: bool = False) -> Iterator["pkcs11
             why = f"the token {place.token!r} does not allow signing in ({_named(error)})"
             raise TokenPinError(f"{why}: set its user PIN with its own tools") from error
         except pkcs11.PKCS11Error as error:
-            raise TokenError(f"the token {place.token!r} cannot be opened: {_named(error)}") from error
+            raise TokenError(
+                f"the token {place.token!r} cannot be opened: {_named(error)}."
+                " Check the device, and [token] in node.toml"
+            ) from error
         with session:
             try:
                 yield session
             except pkcs11.PKCS11Error as error:
-                raise TokenError(f"the token {place.token!r} does not work: {_named(error)}") from error
+                raise TokenError(
+                    f"the token {place.token!r} does not work: {_named(error)}."
+                    " Check the device with its own tools"
+                ) from error
 
 
 def _token(place: TokenLocation) -> "pkcs11.Token":

@@ -136,7 +136,10 @@ class PassphraseWrapping(KeyedWrapping):
         return kdf.derive(self._passphrase)
 
     def _decryption_error(self, owner: str) -> KeyFileError:
-        text = f"wrong passphrase for the keys of {owner}, or an altered file"
+        text = (
+            f"wrong passphrase for the keys of {owner}, or an altered file:"
+            " check the passphrase, or restore the keys from a backup"
+        )
         if self._passphrase != self._passphrase.removeprefix(BOM_UTF8).strip():
             text += ". The passphrase that was given begins or ends with a space or a byte-order mark"
         return PassphraseError(text)

@@ -65,7 +65,10 @@ def _in_layout(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
     row = LAYOUTS.get(mapping.format)
     if row is None:
         if not list(pair_with_codecs("", mapping)):
-            text = f"message: the format {mapping.format} has no {mapping.message}, or not with this layout"
+            text = (
+                f"message: the format {mapping.format} has no {mapping.message}, or not with this layout:"
+                " correct `message` or [layout]"
+            )
             yield MappingDiagnostic(text, key="message")
         return
     try:

@@ -114,7 +114,9 @@ def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
         codec = build_mapping_codec(mapping, settings, name)
         found[native] = LoadedMapping(f"{client.mappings}/{name}", mapping, settings, codec)
     if not found:
-        raise NoMappingError(f"{given}: this client sends nothing: it has no [reads]")
+        raise NoMappingError(
+            f"{given}: this client sends nothing: it has no [reads]. Name another client, or give --mapping"
+        )
     return found
 
 

@@ -123,9 +123,9 @@ def apply_mapping(
     complete: adds derived values, as a node does.
     """
     if not chosen.mapping.says:
-        text = "it has no [[says]], so it only writes: name the mapping that reads this file"
+        text = "this mapping has no [[says]], so it only writes: name the mapping that reads this file"
         if chosen.mapping.custodian:
-            text = "it reads a custodian's answers, which only the instructing node can process"
+            text = "this mapping reads a custodian's answers, which only the instructing node can process"
         raise NoMappingError(f"{chosen.name}: {text}")
     return read_native(chosen.mapping, parts, given or build_trial_context(chosen), complete)
 
@@ -173,7 +173,10 @@ def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> Ma
     """Build the result for a message that has no mapping or could not be decoded."""
     problems = list(message.problems)
     if not problems:
-        text = f"no mapping reads this message; there are some for {', '.join(mappings)}"
+        text = (
+            f"no mapping reads this message; there are some for {', '.join(mappings)}."
+            " Name the right one with --mapping"
+        )
         problems = [Problem(field="message", value=message.message[:64], rule=Rule.UNSUPPORTED, text=text)]
     return MappingTrialMessage(
         line=message.line,

@@ -56,7 +56,7 @@ def _clients(view: StoreReader, names: Collection[str]) -> Iterator[Client]:
     """Yield the clients with a native format; no other system uses the canonical layout."""
     settings = view.settings
     if unknown := set(names) - {client.name for client in settings.clients}:
-        raise SettingsError(f"{', '.join(sorted(unknown))} is not a client of this shadow")
+        raise SettingsError(f"{', '.join(sorted(unknown))} is not a client of this shadow: check --client")
     for one in settings.clients:
         if not one.format.unmapped and (not names or one.name in names):
             yield build_client(one, view.register.now, settings.provider_bic)

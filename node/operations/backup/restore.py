@@ -176,7 +176,9 @@ def _write(vault: Vault, backup: BackupManifest, folder: Path, progress: Callabl
     for number, file in enumerate(backup.files, start=1):
         place = PurePosixPath(file.path)
         if place.is_absolute() or ".." in place.parts:
-            raise VaultError(f"{file.path} is outside the node's folder: it is not restored")
+            raise VaultError(
+                f"{file.path} is outside the node's folder: it is not restored. Use another backup"
+            )
         path = folder / place
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         path.touch(mode=file.mode | 0o600)

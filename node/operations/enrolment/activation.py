@@ -85,7 +85,9 @@ class Enrolment:
         """Submit the delegation, and the firm's side of each relationship."""
         firm, state = self.request.firm, load_current_state(self.settings)
         if absent := [lei for lei in self.request.counterparties if lei not in state.now.by_lei]:
-            raise EnrolmentPendingError(f"{firm.name} waits for the admission of {', '.join(absent)}")
+            raise EnrolmentPendingError(
+                f"{firm.name} waits for the admission of {', '.join(absent)}: see `yakujo decisions`"
+            )
         acts: list[Delegate | StartRelationship] = [self.consent.delegation, *self.consent.relationships]
         for act in acts:
             if act.number >= state.next_number(firm.lei):
@@ -131,9 +133,15 @@ class Enrolment:
             for _, cause in check_change(view.connection, state, lei, one):
                 raise SetupError(f"fund {one.fund.account.code}: {cause}")
         if any(one.has_chain for one in details) and not supports_chains(view.connection, state, lei):
-            raise EnrolmentPendingError("an SSI with a chain waits until the members vote for matching/6")
+            raise EnrolmentPendingError(
+                "an SSI with a chain waits until the members vote for matching/6:"
+                " see `yakujo propose contract`"
+            )
         if unknown := SsiFunds(state, lei).list_unknown(details):
-            raise EnrolmentPendingError(f"SSIs wait until these funds are known: {', '.join(unknown)}")
+            raise EnrolmentPendingError(
+                f"SSIs wait until these funds are known: {', '.join(unknown)}."
+                " Have the asset manager add them"
+            )
         name, number = self.consent.approver, next_decision_number(view.connection, lei)
         decision = SsiDecision(
             person=name, full_name=name, at=self.consent.at, about=change.id, approves=True, number=number

@@ -35,7 +35,10 @@ def propose_first_data(
     details = _read_ssis(ssis) if ssis else ()
     unknown = {one.account for one in details if one.account} - {one.fund.account.code for one in changes}
     if unknown and firm.role is Role.INVESTOR:
-        raise SetupError(f"{ssis} has accounts that --funds does not list: {', '.join(sorted(unknown))}")
+        raise SetupError(
+            f"{ssis} has accounts that --funds does not list: {', '.join(sorted(unknown))}."
+            " Add those funds, or correct the accounts"
+        )
     propose = partial(SsiProposal, person=person, full_name=person, at=epoch_microseconds())
     size = DETAILS_MAX
     return (

@@ -172,7 +172,9 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
         try:
             register.apply(view.settings.sp, act, position, today)
         except ActRejectedError as error:
-            raise IneffectiveActError(f"it would have no effect: {error}{_remedy(register, act)}") from error
+            raise IneffectiveActError(
+                f"this change would have no effect: {error}{_remedy(register, act)}"
+            ) from error
         _check_rules(register, act, position)
         _check_consent(view, act)
         if isinstance(act, Delegate):

@@ -54,7 +54,10 @@ def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> 
     lei, standing, taken_back = record.institution, record.standing, taking_back(record.instruction).reference
     inherited = find_inherited(view.connection, record.instruction.reference)
     if standing not in (Standing.CANCELLING, Standing.KEPT) and not (inherited and inherited.changes):
-        raise SetupError(f"the instruction {reference} is {standing}: no cancellation is pending")
+        raise SetupError(
+            f"the instruction {reference} is {standing}: no cancellation is pending."
+            " Check the reference with `yakujo trace`"
+        )
     if standing != Standing.CANCELLING and record.progress.has_moved:
         raise SetupError(
             f"the instruction {reference} has settled in full or in part, so it cannot be replaced: the firm"

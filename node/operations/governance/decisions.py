@@ -92,7 +92,8 @@ def find_proposal(register: NetworkState, prefix: str, *, pending: bool = False)
     for one in found.values():
         return one
     raise ActSubmissionError(
-        f"no {'pending ' if pending else ''}proposal has an id that begins with {prefix}"
+        f"no {'pending ' if pending else ''}proposal has an id that begins with {prefix}:"
+        " see `yakujo decisions`"
     )
 
 

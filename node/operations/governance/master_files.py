@@ -108,7 +108,9 @@ def _common_change(
     if "market" in tree:
         return _market(path, tree, since, today or current_time().date(), merger)
     if since is not None:
-        raise SetupError(f"{path} has no market: a first trade date applies only to a market")
+        raise SetupError(
+            f"{path} has no market: a first trade date applies only to a market, so leave out --from"
+        )
     if "institution" in tree:
         return _validate_codes(f"{path}: ", _admission(path, tree))
     if "securities" in tree:
@@ -253,7 +255,8 @@ def sign_correction(
     """
     if identity.lei not in sides:
         raise SetupError(
-            f"{identity.lei} is not a party to this statement: the parties are {sides[0]} and {sides[1]}"
+            f"{identity.lei} is not a party to this statement: the parties are {sides[0]} and {sides[1]}."
+            " Sign with the identity of one of them"
         )
     try:
         with document.open("rb") as file:
@@ -278,7 +281,8 @@ def sign_relationship(
     """
     if identity.lei not in sides:
         raise SetupError(
-            f"{identity.lei} is not a party to this statement: the parties are {sides[0]} and {sides[1]}"
+            f"{identity.lei} is not a party to this statement: the parties are {sides[0]} and {sides[1]}."
+            " Sign with the identity of one of them"
         )
     between = {"broker": sides[0], "investor": sides[1]}
     if end is not None:

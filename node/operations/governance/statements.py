@@ -102,7 +102,8 @@ def sign_rules_agreement(
     if identity.lei not in (rules.broker, rules.investor):
         raise SetupError(
             f"{identity.lei} is not a party to these rules: the parties are {rules.broker} and "
-            f"{rules.investor}"
+            f"{rules.investor}."
+            " Sign with the identity of one of them"
         )
     if errors := describe_rule_errors(rules.rules):
         raise SetupError(errors)
@@ -158,7 +159,8 @@ def countersign(
     if identity.lei not in (act.broker, act.investor):
         raise SetupError(
             f"{identity.lei} is not a party to this statement:"
-            f" the parties are {act.broker} and {act.investor}"
+            f" the parties are {act.broker} and {act.investor}."
+            " Sign with the identity of one of them"
         )
     said = act.model_copy(update={"institution": identity.lei, "number": number, "signature": ""})
     signed: InstitutionAct = said.model_copy(update=_signature(said, identity, network))  # type: ignore[assignment] # all joint statements are of the union

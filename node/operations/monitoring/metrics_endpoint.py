@@ -38,13 +38,15 @@ def metrics_server(
         try:
             status = await sampler.now()
         except (YakujoError, OSError, sqlite3.Error) as error:
-            raise http_error(503, f"the node's store cannot be read: {error}") from error
+            raise http_error(503, f"the node's store cannot be read: {error}. See `yakujo status`") from error
         return HttpResponse(HTTPStatus.OK, render_metrics(status).encode(), CONTENT_TYPE)
 
     async def ready(_: HttpRequest) -> HttpResponse:
         if not is_ready():
             raise http_error(
-                503, "this host is a standby, is starting, or has lost its connection to the ledger"
+                503,
+                "this host is a standby, is starting, or has lost its connection to the ledger:"
+                " see `yakujo status`",
             )
         return HttpResponse(HTTPStatus.OK, b"active\n", "text/plain")
 

@@ -58,10 +58,14 @@ async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
         ):
             said = await answer.content.read(ANSWER_CHARACTERS_MAX)
     except TimeoutError as error:
-        raise NoticeDeliveryError(f"no answer within {ANSWER_SECONDS:.0f} seconds") from error
+        raise NoticeDeliveryError(
+            f"no answer within {ANSWER_SECONDS:.0f} seconds: check [alarms.webhook] in node.toml"
+        ) from error
     except (aiohttp.ClientError, OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
-        raise NoticeDeliveryError(f"the webhook cannot be reached: {reason}") from error
+        raise NoticeDeliveryError(
+            f"the webhook cannot be reached: {reason}. Check [alarms.webhook] in node.toml"
+        ) from error
     told = _line(f"{answer.status} {answer.reason or ''} {said.decode(errors='replace')}")
     if not answer.ok or answer.status >= 300:  # noqa: PLR2004 - a redirection
         raise NoticeDeliveryError(f"the webhook answered: {told}")
@@ -74,7 +78,8 @@ async def _mail(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> str:
         refused = await asyncio.to_thread(_hand_over, mail, password, _letter(mail, zone, notice))
     except smtplib.SMTPRecipientsRefused as error:
         raise NoticeDeliveryError(
-            f"the mail server rejected all recipients: {_refusals(error.recipients)}"
+            f"the mail server rejected all recipients: {_refusals(error.recipients)}."
+            " Check [alarms.mail] in node.toml"
         ) from error
     except smtplib.SMTPResponseException as error:
         raise NoticeDeliveryError(
@@ -82,7 +87,8 @@ async def _mail(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> str:
         ) from error
     except TimeoutError as error:
         raise NoticeDeliveryError(
-            f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds"
+            f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds:"
+            " check [alarms.mail] in node.toml"
         ) from error
     except (smtplib.SMTPException, OSError) as error:
         reason = getattr(error, "strerror", None) or str(error)

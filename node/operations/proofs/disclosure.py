@@ -96,7 +96,8 @@ def decrypt_proven_entry(proof: Proof, disclosure: Disclosure) -> Submission | A
     same = (disclosure.network, disclosure.position) == (proof.network.hex(), proof.position)
     if not same or disclosure.entry != hashlib.sha256(proof.entry).hexdigest():
         raise DisclosureInvalidError(
-            f"the disclosure is for position {disclosure.position}, but the proof is for another entry"
+            f"the disclosure is for position {disclosure.position}, but the proof is for another entry:"
+            " give the two files of one position"
         )
     entry = _sealed(proof.entry)
     one = _OneMessage(proof.network, entry.key_id, bytes.fromhex(disclosure.key))
@@ -126,7 +127,9 @@ def _sealed(raw: bytes) -> SealedEntry:
     except EntryInvalidError as error:
         raise DisclosureInvalidError(str(error)) from error
     if not isinstance(entry, SealedEntry):
-        raise DisclosureInvalidError("the entry is public: there is nothing to disclose")
+        raise DisclosureInvalidError(
+            "the entry is public: there is nothing to disclose, so leave out the disclosure"
+        )
     return entry
 
 

@@ -33,7 +33,10 @@ def read_ballot(network_file: Path) -> Ballot:
     try:
         return Ballot.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
     except ValueError as error:
-        raise GenerationError(f"{path} is not as this node wrote it: {error}") from error
+        raise GenerationError(
+            f"{path} is not as this node wrote it: {error}. "
+            "Restore its latest copy, which records what this member has signed"
+        ) from error
 
 
 def write_ballot(network_file: Path, statement: GenerationStatement, *, refused: bool = False) -> None:

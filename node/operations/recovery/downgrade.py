@@ -59,9 +59,14 @@ def downgrade(data_folder: Path) -> Path:
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         with closing(read_store(store)) as reading:  # also checks that it is intact and current
             if reading.execute(_TAKEOVER_ENABLED).fetchone():
-                raise StoreError("the members have enabled takeover, which no earlier release supports")
+                raise StoreError(
+                    "the members have enabled takeover, which no earlier release supports:"
+                    " stay on this release"
+                )
             if reading.execute(_RELATIONSHIP_ENDED).fetchone():
-                raise StoreError("a firm has ended a relationship, which no earlier release supports")
+                raise StoreError(
+                    "a firm has ended a relationship, which no earlier release supports: stay on this release"
+                )
             if list_institutions(reading):
                 raise StoreError(
                     "messages wait for unknown codes, and an earlier release would lose them: run the node "
@@ -69,7 +74,8 @@ def downgrade(data_folder: Path) -> Path:
                 )
             if reading.execute(_FUNDS_MANAGED).fetchone():
                 raise StoreError(
-                    "a client manages funds on the page: an earlier release would lack their SSIs"
+                    "a client manages funds on the page: an earlier release would lack their SSIs,"
+                    " so stay on this release"
                 )
         new.unlink(missing_ok=True)
         try:
@@ -78,7 +84,9 @@ def downgrade(data_folder: Path) -> Path:
             raise as_store_error(new, "written", error) from error
         aside = move_store_aside(data_folder, "newer")
         if aside is None:
-            raise StoreError(f"{store} is gone: another program has moved it")
+            raise StoreError(
+                f"{store} is gone: another program has moved it. Put it back, and repeat the command"
+            )
         new.replace(store)
         sync_folder(data_folder)
         return aside

@@ -159,7 +159,8 @@ def members_at(generation: Generation, network: Network) -> dict[str, Ed25519Pub
         known = derive_trusted_keys(network, acts).current
     except (binascii.Error, ValueError, ProofInvalidError) as error:
         raise GenerationError(
-            f"the governance acts in the file were altered, or belong to another network: {error}"
+            f"the governance acts in the file were altered, or belong to another network: {error}."
+            " Get the file again from the member that proposed it"
         ) from error
     return {sp: Ed25519PublicKey.from_public_bytes(*keys) for sp, keys in sorted(known.items())}
 

@@ -236,7 +236,8 @@ def _check_newer(node: OfflineNode, statement: GenerationStatement) -> None:
     if statement.generation <= node.number:
         raise GenerationError(
             f"the statement is for generation {statement.generation}, and this node is in generation "
-            f"{node.number} already"
+            f"{node.number} already:"
+            " another rebuild needs a new file from `yakujo rebuild --propose`"
         )
 
 
@@ -245,11 +246,15 @@ def _key(node: OfflineNode, proposed: Generation) -> Ed25519PrivateKey:
     sp, folder, wrapping = node.settings.sp, node.settings.keys_folder, load_key_protection(node.settings)
     public = members_at(proposed, node.network).get(sp)
     if public is None:
-        raise GenerationError(f"{sp} is not a member at the statement's last block, so it cannot sign")
+        raise GenerationError(
+            f"{sp} is not a member at the statement's last block, so it cannot sign: have the members sign"
+        )
     for key in (load_keys(folder, wrapping).signing, load_next_key(folder, wrapping)):
         if key is not None and key.public_key() == public:
             return key
-    raise GenerationError(f"the signing key in {folder} is not the registered key of {sp}")
+    raise GenerationError(
+        f"the signing key in {folder} is not the registered key of {sp}: restore that key from a backup"
+    )
 
 
 def _move_server_aside(settings: NodeSettings, number: int) -> Path | None:

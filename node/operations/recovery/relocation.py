@@ -53,7 +53,8 @@ async def _relocated(settings: NodeSettings, sp: str, stream: str) -> StreamRepl
     copies = await _copies(settings, stream)
     if sp not in copies.servers:
         raise SetupError(
-            f"the server of {sp} keeps no copy of the ledger: {', '.join(sorted(copies.servers))} do"
+            f"the server of {sp} keeps no copy of the ledger: {', '.join(sorted(copies.servers))} do."
+            " Nothing needs to be moved"
         )
     await _request(settings, f"STREAM.PEER.REMOVE.{stream}", {"peer": sp})
     return await _moved(settings, sp, stream)

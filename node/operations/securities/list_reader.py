@@ -119,7 +119,7 @@ class SecurityListReader:
     def _build_record(self, row: Mapping[str, str]) -> SecurityRecord | None:
         isin = row.get("isin", "")
         if isin and not is_isin(isin) and not is_isin(isin := normalize_code(isin)):
-            raise ValueError(f"{isin[:_CODE_MAX]} is not a valid ISIN")
+            raise ValueError(f"{isin[:_CODE_MAX]} is not a valid ISIN: correct it")
         kind, counted = read_type(row.get("kind", ""), row.get("cfi", ""))
         is_bond = kind.endswith("bond") or counted == "face_amount"
         listings = tuple(dict.fromkeys(self._read_listings(row, isin, is_bond=is_bond)))
@@ -174,7 +174,10 @@ class SecurityListReader:
         for name in ("kind", "quantity_type", "coupon"):
             if len({getattr(first, name), getattr(record, name)} - {""}) > 1:
                 self._contradicted.add(record.isin)
-                raise ValueError(f"an earlier row gives {record.isin} another {name}: none of them is used")
+                raise ValueError(
+                    f"an earlier row gives {record.isin} another {name}: none of them is used."
+                    " Correct the wrong row"
+                )
         texts = (one or other for one, other in zip(first[:-1], record[:-1], strict=True))
         listings = tuple(dict.fromkeys(first.listings + record.listings))
         self.records[record.isin] = SecurityRecord._make((*texts, listings))

@@ -100,7 +100,7 @@ class Client:
         """Load the client's mappings. Raises SettingsError, MappingError."""
         settings = self.settings
         if self.format.names_bics and not (provider_bic and self.institution.bic):
-            text = "headers need provider_bic in node.toml, and the institution's BIC in the network"
+            text = "headers need provider_bic in node.toml, and the firm's BIC in the network"
             raise SettingsError(f"client {settings.name}, format {self.format.kind}: {text}")
         self._folder = mappings_folder(settings)
         if not self._folder.is_dir():

@@ -224,7 +224,10 @@ class StandbyReplication(Replication):
         except sqlite3.Error:
             raise
         except Exception as error:
-            raise StoreError(f"changes cannot be queued for the standby: {type(error).__name__}") from error
+            raise StoreError(
+                f"changes cannot be queued for the standby: {type(error).__name__}."
+                " Report this with the node's log"
+            ) from error
 
     def _queue(
         self, connection: sqlite3.Connection, lei: str, kind: UpdateKind, *arguments: Any

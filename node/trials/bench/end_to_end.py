@@ -150,7 +150,9 @@ class BenchReport(BaselineRatios, BaselineFigures, StepShares, EndToEndFigures, 
         table.add("QuickFIX parses it, µs", self.plain_quickfix_parse_microseconds)
         table.add("Yakujo parses and maps it, µs", self.fix_to_canonical_microseconds)
         table.add("Yakujo / QuickFIX", self.fix_to_canonical_to_plain_quickfix_ratio)
-        table.add("Yakujo seals, signs, verifies and opens it, µs", self.seal_sign_verify_open_microseconds)
+        table.add(
+            "Yakujo encrypts, signs, verifies, decrypts it, µs", self.seal_sign_verify_open_microseconds
+        )
         yield table
 
 
@@ -184,8 +186,9 @@ async def measure_node(folder: Path, options: BenchOptions, progress: RunProgres
     network = "one member" if members == 1 else f"{members} members on this machine"
     return {
         "measured": f"a node that acts for both firms in a network of {network}, from raw FIX to native"
-        " result. Each message is stored with an fsync, parsed, sealed, ordered by a nats-server that syncs"
-        " every write, read back, verified, opened and matched. The result is attested in another ledger"
+        " result. Each message is stored with an fsync, parsed, encrypted, ordered by a nats-server that"
+        " syncs every write, read back, verified, decrypted and matched."
+        " The result is attested in another ledger"
         " block, read back and released, and all answers are marked as delivered",
         "not_measured": "the clients' connections, since messages and answers stay in this process",
         "members": members,

@@ -30,8 +30,8 @@ SHORT_FROM = 1_000  # entries per block from which full-size ones no longer fit
 SHORT_BOX_BYTES = 840
 _NAMES = {
     **PARTS,
-    "seal_and_open": "seal and open together",
-    "seal_sign_verify_open": "seal, sign, verify and open together",
+    "seal_and_open": "encrypt and decrypt together",
+    "seal_sign_verify_open": "encrypt, sign, verify and decrypt together",
     "attest_and_check": "attest and verify together",
 }
 
@@ -152,10 +152,11 @@ async def measure_ledger(folder: Path, options: BenchOptions, progress: RunProgr
     return {
         "measured": f"ledger blocks with {cluster} on this machine, syncing every write. One at a time, each"
         " block is filled, signed, stored, published, acknowledged, read back, verified, added to the Merkle"
-        f" tree and archived with an fsync. Entries are sealed messages of {FUNDS} funds, or shorter random"
+        f" tree and archived with an fsync. Entries are encrypted {FUNDS}-fund messages, or shorter random"
         " ones in the largest blocks. Plain NATS only publishes the same entries on the same servers, one"
         " message each, with as many in flight as the block has entries",
-        "not_measured": "sealing and opening are not in the rates; see the processor time for a ledger entry",
+        "not_measured": "encryption and decryption are not in the rates;"
+        " see the processor time for a ledger entry",
         "members": members,
         "batch": pure.BATCH,
         "sizes": [size.figures() for size in sizes],

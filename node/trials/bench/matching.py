@@ -138,7 +138,7 @@ def measure_matching(folder: Path, options: BenchOptions, progress: RunProgress)
         " validated, matched, hashed and written to the store in batches, as in a node. A fund match is one"
         " fund of an agreed trade. The open funds belong to unmatched blocks of all sizes and of many"
         " relationships, trade dates and securities, including many identical blocks",
-        "not_measured": "waiting for the disk; sealing, the archive and attestations (`yakujo bench ledger`);"
+        "not_measured": "waiting for the disk; encryption, archive and attestations (`yakujo bench ledger`);"
         " answers to clients (`yakujo bench`)",
         "python": f"{platform.python_implementation()} {platform.python_version()} in {sys.base_prefix}",
         "rounds": rounds,

@@ -148,7 +148,9 @@ def _wait_for(port: int, process: subprocess.Popen[bytes]) -> None:
             connection.connect()
             return
         if process.poll() is not None or time.monotonic() > until:
-            raise TimeoutError("the web page's process did not start")
+            raise TimeoutError(
+                "the web page's process did not start: run the benchmark again when the machine is less busy"
+            )
         time.sleep(0.05)
 
 

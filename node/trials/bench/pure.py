@@ -27,10 +27,10 @@ BATCH = 100
 
 # An entry's processing steps, in order.
 PARTS = {
-    "seal": "seal: message key, padding, AES-256-GCM, entry encoded",
+    "seal": "encrypt: message key, padding, AES-256-GCM, entry encoded",
     "sign": "share of signing the ledger block",
     "verify": "share of verifying the ledger block",
-    "open": "open: entry decoded, AES-256-GCM, padding removed",
+    "open": "decrypt: entry decoded, AES-256-GCM, padding removed",
     "tree": "share of updating the Merkle tree",
     "attest": "share of attesting for both firms",
     "check": "share of verifying that attestation",

@@ -145,7 +145,7 @@ class ResizableDisk:
 @contextmanager
 def _disk(folder: Path) -> Iterator[ResizableDisk]:
     if sys.platform != "linux" or os.geteuid() != 0:
-        raise DrillUnsupportedError("it mounts a small file system, which needs Linux and root")
+        raise DrillUnsupportedError("this drill mounts a small file system, which needs Linux and root")
     disk = ResizableDisk(folder)
     try:
         yield disk

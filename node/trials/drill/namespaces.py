@@ -146,7 +146,7 @@ async def pipe(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 
 def _check_machine() -> None:
     if sys.platform != "linux" or os.geteuid() != 0:
-        raise DrillUnsupportedError("it creates network namespaces, which needs Linux and root")
+        raise DrillUnsupportedError("this drill creates network namespaces, which needs Linux and root")
     for program, package in (("ip", "iproute2"), ("nsenter", "util-linux")):
         if shutil.which(program) is None:
-            raise DrillUnsupportedError(f"it needs the program {program}: apt install {package}")
+            raise DrillUnsupportedError(f"this drill needs the program {program}: apt install {package}")

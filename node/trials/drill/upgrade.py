@@ -128,7 +128,7 @@ async def _lead(stage: DrillNetwork) -> None:
     """Make the server that will be stopped the ledger's leader, so that stopping it hurts most."""
     async with connect_to_server(stage.providers[PROVIDERS[0]]) as client:
         if not await transfer_leadership(client, BEHIND):
-            raise DemoError(f"the server of {BEHIND} did not become the ledger's leader")
+            raise DemoError(f"the server of {BEHIND} did not become the ledger's leader: run the drill again")
     stage.account.tell(f"the server of {BEHIND} leads the ledger")
 
 

@@ -53,7 +53,7 @@ _REJECTIONS = {
     400: "some parameters are wrong: correct them",
     401: "the token is missing or unknown: send the header `Authorization: Bearer` with your token",
     404: "nothing was found with this name: check it",
-    408: "the body did not arrive within 30 s",
+    408: "the body did not arrive within 30 s: send the request again",
     409: "the request conflicts with the current state: change the request",
     413: "the body may have at most 2097152 bytes: split it",
     415: "send JSON, with Content-Type: application/json",

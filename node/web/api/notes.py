@@ -76,7 +76,8 @@ async def write_note(call: ApiCall, body: WrittenNote) -> TradeNotes:
         raise http_error(
             409,
             "nothing was added: a note needs a text, assignments and reminders need an open trade, and only "
-            "the assigned side can release it",
+            "the assigned side can release it."
+            " Fetch the trade's notes again",
         )
     return _build_trade_notes(await call.ask(lambda view: _find_thread(view, rights, thread.trade)))
 

@@ -88,7 +88,9 @@ class _Correcting:
 
         found = await self.sources.ask(question, reader.language)
         if found is None:
-            raise http_error(404, "this trade does not exist, or you have no access to it")
+            raise http_error(
+                404, "this trade does not exist, or you have no access to it: check the reference"
+            )
         return found
 
 

@@ -62,7 +62,9 @@ async def _found(
 
 
 def _gone() -> HttpError:
-    text = "no trade of that day is open for this cause, or your rules compare it by percent"
+    text = (
+        "no trade of that day is open for this cause, or your rules compare it by percent: go back to Today"
+    )
     return http_error(HTTPStatus.NOT_FOUND, text)
 
 

@@ -56,7 +56,9 @@ def _person(
     client = None
     if one.client is not None:
         if one.client not in clients:
-            raise SettingsError(f"client: there is no {one.client} in clients/")
+            raise SettingsError(
+                f"client: there is no {one.client} in clients/: correct the name, or add that client"
+            )
         client = build_client(clients[one.client], network, settings.provider_bic)
     elif one.institution is not None and one.institution not in network.by_lei:
         raise SettingsError(

@@ -85,7 +85,7 @@ def test_what_would_not_count_is_not_queued(settings: NodeSettings, running: sql
     act = encode_act(RemoveMember(sp="sp3")).decode()
     running.execute("INSERT INTO act VALUES (0, 'sp1', '2026-11-20', ?, 0, NULL)", (act,))
     with pytest.raises(
-        IneffectiveActError, match="it would have no effect: sp1 has already approved this proposal"
+        IneffectiveActError, match="this change would have no effect: sp1 has already approved this proposal"
     ):
         submit_act(settings, RemoveMember(sp="sp3"), wait_seconds=0)
     assert outbox(settings) == []

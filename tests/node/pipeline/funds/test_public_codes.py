@@ -19,6 +19,6 @@ def test_a_public_code_must_not_be_that_of_another_private_fund():
         entry = FundEntry(investor=INVESTOR, account=account, aliases=tuple(aliases))
         return list(check_public_funds(state, [entry]))
 
-    assert check("F2", "F51") == ["F51 already identifies fund F51."]
-    assert check("f51") == ["f51 already identifies fund F51."]
+    assert check("F2", "F51") == ["F51 already identifies fund F51. Choose another code."]
+    assert check("f51") == ["f51 already identifies fund F51. Choose another code."]
     assert check("F51", "X51") == check("F52") == []
