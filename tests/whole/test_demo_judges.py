@@ -156,6 +156,12 @@ def test_plaintext_is_found_wherever_it_lies(encoding: str, tmp_path: Path):
     assert search_files(tmp_path, {"2561006", "2561007"}) == {"2561007"}
 
 
+def test_offsets_in_the_fix_engines_index_are_not_amounts(tmp_path: Path):
+    (tmp_path / "FIX.4.4-SP3-MANAGER.header").write_text("4941,1736531,536 XA-I00001")
+    (tmp_path / "FIX.4.4-SP3-MANAGER.body").write_text("118=1407966\x01")
+    assert search_files(tmp_path, {"1736531", "1407966", "XA-I00001"}) == {"1407966", "XA-I00001"}
+
+
 def test_master_data_are_no_secret_where_a_node_keeps_them(tmp_path: Path):
     """All members have the names of funds, and the index of trades finds by them."""
     (tmp_path / NETWORK_FILE).write_text("code = 'AJP001'")

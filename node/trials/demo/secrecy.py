@@ -28,8 +28,8 @@ _NUMBERS: Final = tuple(
 FILE_SUFFIX_MAX: Final = 6
 _FILE_NAME: Final = re.compile(rb"\.[a-z]+:$")
 """The text before an inode number: a node records each file as "figures.fin:2561006.17"."""
-
-
+_FIX_INDEX: Final = "FIX*.header"
+"""QuickFIX's index of sent messages. Its numbers are byte offsets, which equal amounts by chance."""
 _WITH_MASTER_DATA: Final = (NETWORK_FILE, INDEX_FILE, f"{INDEX_FILE}-wal")
 """Files that may hold fund names: all members can read them, and the trade index needs them for search."""
 
@@ -59,6 +59,8 @@ def search_files(folder: Path, words: Iterable[str]) -> set[str]:
     for file in sorted(folder.rglob("*")):
         if file.is_file() and not file.is_symlink():
             told = set(search.in_bytes(file.read_bytes()))
+            if file.match(_FIX_INDEX):
+                told = {word for word in told if not word.isdecimal()}
             found |= told - master_data if file.name in _WITH_MASTER_DATA else told
     return found
 
