@@ -136,7 +136,7 @@ def test_a_replaced_reference_still_names_its_block(name: str):
         ),
         (
             [J2, cancel("manager", "J2"), mt515("K", "C 400", links={"broker_block": "J2"})],
-            "as a replacement",
+            "once its fund is allocated",
         ),
         ([J2, NEW_REPORT], "first answer its amendment"),
         ([J2, mt515("K", FREE[0], links={"broker_block": "J2"})], "first answer its amendment"),
@@ -168,3 +168,52 @@ def test_another_fund_of_an_agreed_block_needs_its_allocation(*, is_allocated: b
     steps += [figures("J9", ["C 400"], quantity="400", links=cite("J1"))] * is_allocated
     last = play([*steps, mt515("C1", "C 400", links=links)])[-1]
     assert last.status == "MAGR" if is_allocated else "agreed already" in last.problems[0].text
+
+
+def allocate(reference: str, fund: str, **more: object) -> Step:
+    return figures(reference, [fund], quantity=fund.split()[1], links=cite("BLOCK"), **more)
+
+
+BY_FUND = [allocate("I", "A 600"), allocate("J1", "B 400"), mt515("K", "A 600"), mt515("L", "B 400")]
+MOVED = allocate("J2", "C 400", replaces="J1")
+ENDINGS = {
+    "pending": [],
+    "rejected": [answer("broker", "J2", agreed=False)],
+    "withdrawn": [cancel("manager", "J2")],
+}
+
+
+@pytest.mark.parametrize("ending", ENDINGS)
+@pytest.mark.parametrize("agreed", [BY_FUND, BY_FUND[1::2]], ids=["two funds", "one fund"])
+@pytest.mark.parametrize(
+    "links", [cite("J1"), cite("BLOCK"), {"broker_block": "M"}], ids=["J1", "BLOCK", "M"]
+)
+def test_the_fund_of_an_amendment_without_consent_opens_no_trade(
+    agreed: list[Step], ending: str, links: dict
+):
+    last = play([*agreed, MOVED, *ENDINGS[ending], mt515("N", "C 400", links=links)])[-1]
+    assert last.problems[0].text.endswith("its amendment" if ending == "pending" else "fund is allocated")
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        [allocate("G", "C 400"), mt515("N", "C 400")],
+        [mt515("N", "D 400"), allocate("G", "D 400")],
+        [single("N", "C 400"), figures("G", ["C 400"], quantity="400")],
+    ],
+    ids=["allocated anew", "another fund", "another block"],
+)
+def test_a_rejected_amendment_does_not_stop_further_trades(steps: list[Step]):
+    last = play([*BY_FUND, MOVED, *ENDINGS["rejected"], *steps])[-1]
+    assert [one.figures.net.amount for one in last.agreed.parts] == [400_440]
+
+
+@pytest.mark.parametrize("build", [single, mt515])
+@pytest.mark.parametrize("step", [1, -1])
+def test_replacements_that_equal_a_pending_reallocation_agree_it(build, step: int):
+    funds = ["A 700", "B 300"]
+    steps = [J1, *confirm(1, FUNDS, build, broker_block="M"), figures("J2", funds, replaces="J1")]
+    assert "differs in" in play([*steps, build("K", "A 800", replaces="A1")])[-1].problems[0].text
+    steps += [build(f"{one[0]}2", one, replaces=f"{one[0]}1") for one in funds[::step]]
+    assert sorted(one.figures.net.amount for one in play(steps)[-1].agreed.parts) == [300_330, 700_770]

@@ -25,9 +25,9 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, list_in_force
 from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.crossing import list_contradictions, states_block
 from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import (
     REQUESTS_MAX,
     Request,
@@ -55,10 +55,11 @@ from canonical.contracts.matching.v6.single_changes import (
     limit_cancellations,
     note_contested,
     renew_repetition,
+    retire_request,
 )
 from canonical.contracts.matching.v6.single_funds import total_broker_blocks
 from canonical.contracts.matching.v6.statement import collect_accounts, read_statement
-from canonical.contracts.matching.v6.storage import Change, Values, account_key, discard, security_key
+from canonical.contracts.matching.v6.storage import Change, Values, discard, security_key
 from canonical.contracts.matching.v6.supersession import note_restatement
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
@@ -280,7 +281,7 @@ class ChangeHandler:
         if trade.broker.has_amounts:
             follow_amendment(trade, requests[Role.BROKER], list_sources(requests[Role.INVESTOR])[0])
         trade = read_trade(self.book, self.context, side)
-        fields = _list_contradictions(trade, pending, change)
+        fields = list_contradictions(trade, pending, change)
         if len(earlier) > 1 and compare_trade(trade).status is not TradeStatus.MATCH_AGREED:
             fields = fields or ["account"]  # it does not answer all of the requests
         if fields:
@@ -300,7 +301,7 @@ class ChangeHandler:
     def _collect_funds(self, side: TradeSide, change: Change) -> set[str]:
         """Return the funds that an applied request has stated or cancelled; none if it states the block."""
         own = self.book.find_by_role(side, change.by)
-        if own is None or _states_block(change):
+        if own is None or states_block(change):
             return set()
         cancelled = self.effects.cancelled_funds.get(own.id, ())
         return collect_accounts(change.messages) | {line.account for line, _ in cancelled}
@@ -359,7 +360,7 @@ class ChangeHandler:
     def _withdraw(self, side: TradeSide, request: Request) -> None:
         """Withdraw a request. The cancellations that it has suspended apply again, with their answers."""
         book, resumed = self.book, list[Request]()
-        book.register.retire(*list_sources(request.change))
+        retire_request(book, side, request.change)
         others = [one for one in list_requests(book, side) if one != request]
         for one in request.suspended:
             if not one.is_accepted or any(other.change.by is not one.change.by for other in others):
@@ -373,7 +374,7 @@ class ChangeHandler:
 
     def _decline(self, side: TradeSide, change: Change) -> None:
         note_contested(self.book, side, change)
-        self.book.register.retire(*list_sources(change))
+        retire_request(self.book, side, change)
         self._report(side, change, refused=True)
 
     def _settle(self, side: TradeSide, requests: list[Request]) -> None:
@@ -462,22 +463,6 @@ def _is_emptied(trial: Book, side: TradeSide, role: Role) -> bool:
     return own is not None and not own.headers
 
 
-def _list_contradictions(trade: Trade, pending: Change, change: Change) -> list[str]:
-    """List the fields in which a crossing request breaks the trade, among those that it states.
-
-    A notice with a new block outdates the broker's confirmations, which therefore contradict nothing.
-    """
-    named, has_block, broker = collect_accounts(change.messages), _states_block(change), trade.sides[0]
-    if has_block and _states_block(pending) and not collect_accounts(pending.messages):
-        before = next((one.block for one in reversed(broker.stored.statements) if one.block), None)
-        days = {one.terms.settlement_date for one in broker.headers}
-        if before != broker.block or len(days) > 1 or not is_same_deal(broker.stored.terms, broker.terms):
-            named = set[str]()
-    breaks = compare_trade(trade).breaks
-    fields = {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
-    return sorted(fields if named or trade.investor.is_overallocated else fields - {"funds_quantity"})
-
-
 def _read_amounts(trade: Trade, role: Role) -> dict[str, list[Values]]:
     """Return a party's figures for each fund that has amounts, without settlement details."""
     return {
@@ -489,7 +474,3 @@ def _read_amounts(trade: Trade, role: Role) -> dict[str, list[Values]]:
 
 def _is_adoption(change: Change) -> bool:
     return any(isinstance(one, CalculationRequest) for one in change.messages)
-
-
-def _states_block(change: Change) -> bool:
-    return any(isinstance(one, StatementMessage) and one.block for one in change.messages)

@@ -8,12 +8,26 @@ from collections.abc import Iterator, Sequence
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, AdmittedMessage, StatementMessage, reject
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.pairing import contradict, is_same_deal, list_shared_kinds
 from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
 from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.single_funds import allocates_singly
-from canonical.contracts.matching.v6.statement import OWN_BLOCK, collect_accounts
-from canonical.contracts.matching.v6.storage import Standing, encode_link, link_key
+from canonical.contracts.matching.v6.single_funds import allocates_singly, list_waiting
+from canonical.contracts.matching.v6.statement import (
+    OWN_BLOCK,
+    collect_accounts,
+    list_funds,
+    list_given_links,
+)
+from canonical.contracts.matching.v6.storage import (
+    NEAR_MAX,
+    Card,
+    LinksByKind,
+    Standing,
+    account_key,
+    encode_link,
+    group_links,
+    link_key,
+)
 from canonical.identifiers import LINKS_MAX, Link
 from canonical.message import Cancellation, Confirmation, Message, Role
 from canonical.problems import Rule
@@ -99,11 +113,63 @@ def _may_continue(book: Book, side: TradeSide, name: str, accounts: set[str]) ->
 
 
 def check_unconfirmed(book: Book, messages: Sequence[Message]) -> None:
-    """Raise RejectedError if a new side would confirm an agreed allocation again without a cancellation."""
-    if (side := find_confirmed_side(book, messages)) is not None:
-        changes = [one.change for one in list_requests(book, side)]
-        if not any(isinstance(each, Cancellation) for one in changes for each in one.messages):
-            is_asked = any(one.by is Role.INVESTOR for one in changes)
-            remedy = "first answer its amendment" if is_asked else "send a correction as a replacement"
-            text = f"the allocation that this cites is agreed already: {remedy}"
-            raise reject("reference", messages[-1].reference, Rule.NOT_ALLOWED, text)
+    """Raise RejectedError if a new side would confirm an agreed allocation again, or an amendment of it."""
+    if (side := find_confirmed_side(book, messages) or _find_amended_side(book, messages)) is None:
+        return
+    requests = list_requests(book, side)
+    if any(_only_cancels(one.change.messages) for one in requests):
+        return
+    remedy = "send a correction as a replacement"
+    if any(one.change.by is Role.INVESTOR for one in requests):
+        remedy = "first answer its amendment"
+    elif all(collect_accounts(messages).isdisjoint(one.accounts) for one in book.list_pair(side)):
+        remedy = "resend this once its fund is allocated"
+    text = f"the allocation of this block is agreed already: {remedy}"
+    raise reject("reference", messages[-1].reference, Rule.NOT_ALLOWED, text)
+
+
+def _only_cancels(messages: Sequence[Message]) -> bool:
+    return any(isinstance(one, Cancellation) for one in messages) and not collect_accounts(messages)
+
+
+def _find_amended_side(book: Book, messages: Sequence[Message]) -> TradeSide | None:
+    """Find the investor's agreed side that has a new confirmation's fund only in an amendment."""
+    if not isinstance(new := messages[-1], Confirmation) or list_withdrawn(messages):
+        return None
+    links, accounts = list_given_links(new), collect_accounts(messages)
+    given, cards = group_links(links), book.look_up(book.build_keys(links, new.terms, None), NEAR_MAX)
+    agreed = (one for one in cards if one.standing == Standing.AGREED and not contradict(given, one.names))
+    for side in dict.fromkeys(book.find_by_role(book.get(one.half), Role.INVESTOR) for one in agreed):
+        if side is None or contradict(given, side.names) or not is_same_deal(side.terms, new.terms):
+            continue
+        if _is_proposed(book, side, new, given) and not any(
+            accounts <= one.accounts and not contradict(given, one.names)
+            for one in _iter_open_blocks(book, side, cards)
+        ):
+            return side
+    return None
+
+
+def _is_proposed(book: Book, side: TradeSide, new: Confirmation, given: LinksByKind) -> bool:
+    """Return whether an amendment that is not in force adds a confirmation's fund to an investor's side.
+
+    An order may have further blocks. So unless the block is named, only an equal pending part counts.
+    """
+    changes = (one.change for one in list_requests(book, side) if one.change.by is side.role)
+    asked = [fund for one in changes for message in one.messages for fund in list_funds(message)]
+    shared = (kind for one in book.list_pair(side) for kind in list_shared_kinds(given, one.names))
+    if any(kind in OWN_BLOCK.values() for kind in shared):
+        proposed = {*(account_key(one.account) for one in asked), *(side.content.declined or ())}
+    else:
+        parts = {(account_key(one.account), one.quantity) for one in new.funds}
+        proposed = {
+            account for account, _ in parts & {(account_key(one.account), one.quantity) for one in asked}
+        }
+    return bool(proposed) and not (proposed - side.accounts).isdisjoint(collect_accounts([new]))
+
+
+def _iter_open_blocks(book: Book, side: TradeSide, cards: Sequence[Card]) -> Iterator[TradeSide]:
+    """Yield the open sides of an agreed side's author and deal: among some cards, or of single funds."""
+    near = (book.get(one.half) for one in cards if one.role == side.role and one.standing != Standing.AGREED)
+    yield from (one for one in near if is_same_deal(one.terms, side.terms))
+    yield from list_waiting(book, side)

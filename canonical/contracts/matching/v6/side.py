@@ -88,6 +88,7 @@ class History(Canonical):
     summed_quantity: str | None = None
     superseded: SupersededMessages | None = None
     contested: tuple[str, ...] | None = None
+    declined: tuple[str, ...] | None = None
 
 
 @dataclass(slots=True)
@@ -95,6 +96,7 @@ class Content:
     """A side's messages. summed_quantity: the total of its funds, where that stands for its block's.
 
     contested: the references of the single confirmations that the investor has declined to change.
+    declined: the accounts that the investor has asked to add, in amendments that were rejected or withdrawn.
     """
 
     statements: tuple[Statement, ...] = ()
@@ -102,6 +104,7 @@ class Content:
     summed_quantity: str | None = None
     superseded: SupersededMessages | None = None
     contested: tuple[str, ...] | None = None
+    declined: tuple[str, ...] | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
@@ -163,6 +166,7 @@ class TradeSide:
                 loaded.summed_quantity,
                 loaded.superseded,
                 loaded.contested,
+                loaded.declined,
             )
         return self._content
 
@@ -275,9 +279,8 @@ class TradeSide:
             ):
                 self._state.put(key, encode_lines(tuple(statement.lines.values())))
         discard(self._state, *before)
-        if not (content.summed_quantity or content.superseded or content.contested) and not any(
-            one.adjustments or one.settlement for one in content.statements
-        ):
+        has_notes = content.summed_quantity or content.superseded or content.contested or content.declined
+        if not has_notes and not any(one.adjustments or one.settlement for one in content.statements):
             discard(self._state, history_key(self.id))
             return
         originals = tuple(
@@ -296,6 +299,7 @@ class TradeSide:
                 summed_quantity=content.summed_quantity,
                 superseded=content.superseded,
                 contested=content.contested,
+                declined=content.declined,
             ),
         )
 
@@ -318,7 +322,12 @@ def _load_content(state: Working, stored: StoredSide) -> Content:
             for one, now in zip(history.statements, current, strict=True)
         )
         content = Content(
-            statements, stored.words, history.summed_quantity, history.superseded, history.contested
+            statements,
+            stored.words,
+            history.summed_quantity,
+            history.superseded,
+            history.contested,
+            history.declined,
         )
         if content.derive_headers() == stored.statements and all(map(_has_same_lines, statements, current)):
             return replace(content, responses=_renumber(content, to_stored=False))

@@ -7,7 +7,7 @@ from decimal import Decimal
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.parts import sum_quantities
-from canonical.contracts.matching.v6.pending import Request, list_withdrawn
+from canonical.contracts.matching.v6.pending import Request, list_sources, list_withdrawn
 from canonical.contracts.matching.v6.repetition import (
     is_reported,
     map_repetitions,
@@ -72,6 +72,15 @@ def note_contested(book: Book, side: TradeSide, rejected: Change) -> None:
         references = dict.fromkeys((*(side.content.contested or ()), *list_withdrawn(rejected.messages)))
         side.content.contested = tuple(one for one in references if find_fund(book, side, one)) or None
         book.touch(side)
+
+
+def retire_request(book: Book, side: TradeSide, change: Change) -> None:
+    """End a request without effect. Note the funds that it would have allocated: the broker has its copy."""
+    book.register.retire(*list_sources(change))
+    own = book.find_by_role(side, change.by) if change.by is Role.INVESTOR else None
+    if own is not None and (added := collect_accounts(change.messages) - own.accounts):
+        own.content.declined = tuple(sorted(added.union(own.content.declined or ())))
+        book.touch(own)
 
 
 def is_outdated(side: TradeSide, change: Change) -> bool:

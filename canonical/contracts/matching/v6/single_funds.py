@@ -84,7 +84,7 @@ def merge_by_funds(book: Book) -> None:
             continue
         near = list(iter_open_counterparts(book, side, book.list_neighbours(side)))
         if side.role is Role.BROKER and side.block is not None:
-            waiting = (one for one in _list_waiting(book, side) if is_split_up(one.headers))
+            waiting = (one for one in list_waiting(book, side) if is_split_up(one.headers))
             near += (one for one in waiting if not contradict(side.names, one.names))
         groups = dict.fromkeys((side, *(one for one in near if _may_belong(book, side, one))))
         covers = [(group, *pieces) for group in groups if (pieces := _find_cover(book, group))]
@@ -158,8 +158,8 @@ def merge_by_quantity(book: Book) -> None:
             continue
         if side.role is Role.BROKER:
             if _lacks_funds(book, side):
-                _fill(book, side, _list_waiting(book, side))
-        elif _is_waiting(book, side) and len(singles := _list_waiting(book, side)) > 1:
+                _fill(book, side, list_waiting(book, side))
+        elif _is_waiting(book, side) and len(singles := list_waiting(book, side)) > 1:
             quantity = total(sum_funds(one) for one in singles if _get_price(one) == _get_price(side))
             keys = economics_keys(book.relationship, side.terms, plain(quantity))
             cards = (*book.look_up(keys), *book.list_neighbours(side))
@@ -227,7 +227,7 @@ def _absorb(book: Book, whole: TradeSide, piece: TradeSide) -> None:
     book.remove(piece)
 
 
-def _list_waiting(book: Book, side: TradeSide) -> list[TradeSide]:
+def list_waiting(book: Book, side: TradeSide) -> list[TradeSide]:
     """List the investor's open sides of single funds in a side's deal, oldest first."""
     names = [name for key in _build_waiting_keys(book, side.terms) for name in _read_waiting(book, key)]
     found = map(book.find, dict.fromkeys((*names, side.id)))

@@ -39,13 +39,24 @@ def _blocks_meant(connection: sqlite3.Connection, between: str, link: Link) -> I
     if part is not None and not _is_block(connection, between, link.value):
         if _is_block(connection, between, whole):
             link = link.model_copy(update={"value": whole})
-    yield link
     theirs = Link(kind=_OTHER[link.kind], value=link.value)
+    yield from _iter_amended_names(connection, between, theirs)
+    yield link
     for half in find_sides_by_block(connection, between, theirs):
         yield theirs
         paired = load_side(connection, half.other)
         names = (link_in(text) for text in (links_of(paired) if paired is not None else ()))
         yield from (name for name in names if name.kind is link.kind)
+
+
+def _iter_amended_names(connection: sqlite3.Connection, between: str, theirs: Link) -> Iterator[Link]:
+    """Yield both parties' names of an agreed block, if a link names its pending amendment."""
+    records = find_message_records(connection, between, _OF[theirs.kind], theirs.value)
+    side = load_side(connection, next((one.half for one in records if one.asks and one.live), None))
+    if side is not None and not _is_block(connection, between, theirs.value):
+        for one in filter(None, (side, load_side(connection, side.other))):
+            yield from [name for name in map(link_in, links_of(one)) if _OF.get(name.kind) is one.role][:1]
+        yield theirs
 
 
 def _is_block(connection: sqlite3.Connection, between: str, name: str) -> bool:

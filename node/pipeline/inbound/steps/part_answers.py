@@ -10,7 +10,7 @@ from canonical.submission import Submission
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.by_reference import find_ledger_submissions, find_pending_submissions
-from node.pipeline.history.message_state import MessageState
+from node.pipeline.history.message_state import MessageState, build_consent_echo, find_consented_funds
 from node.pipeline.history.pending_submissions import list_fund_lines
 from node.pipeline.history.sides import find_message_records
 from node.pipeline.inbound.part_replies import build_status_answer
@@ -19,9 +19,9 @@ _Response = AllocationResponse | ChangeResponse
 
 
 def answer_whole_request(
-    connection: sqlite3.Connection, ready: ParsedSubmission, submission: Submission
+    connection: sqlite3.Connection, client: str, ready: ParsedSubmission, submission: Submission
 ) -> Submission | DirectReply:
-    """Let a rejection, or the consent for the last fund, decide the request. Acknowledge other consents."""
+    """Let a rejection, or the consents for all funds, decide the request. Acknowledge earlier consents."""
     response, *others = submission.messages
     if others or not isinstance(response, _Response):
         return submission
@@ -34,24 +34,32 @@ def answer_whole_request(
     records = [one for one in find_message_records(connection, between, other, whole) if one.live]
     author = (response.investor if is_broker else response.broker).lei or ""
     request = next(find_ledger_submissions(connection, whole, author, response), ()) if records else ()
-    last, text = max((len(list_fund_lines(one)) for one in request), default=0), ""
+    last = max((len(list_fund_lines(one)) for one in request), default=0)
     if 0 < last < number:
         return submission
     if any(one.asks for one in records):
         queued = find_pending_submissions(connection, whole, submission.sender, response)
         earlier = [one.agreed for one, *_ in queued if isinstance(one, _Response) and one.answers == whole]
-        if not earlier and (number >= last or not response.agreed):
+        if not earlier:
+            change = f"{author}/{whole}"
+            given = {str(number), *find_consented_funds(connection, client, change)}
+            missing = next((one for one in range(1, last + 1) if str(one) not in given), None)
+            if response.agreed and missing:
+                text = f"the amendment applies once you accept all its funds: answer {whole}/{missing} next"
+                return _acknowledge(ready, own, text, build_consent_echo(change, [str(number)]))
             meant = response.model_copy(update={"answers": whole})
             return submission.model_copy(update={"messages": (meant,)})
-        is_needless = not earlier or response.agreed is earlier[-1]
-        text = "" if earlier else f"the amendment applies once you accept {whole}/{last}"
+        is_needless = response.agreed is earlier[-1]
     else:  # the matching itself takes the answer to a fund of an allocation in force
         is_needless = response.agreed and any(
             one.kind is Kind.CANCELLATION or (one.replaces and isinstance(response, ChangeResponse))
             for one in request
         )
-    if not is_needless:
-        return submission
-    source = Source(author=own, kind=response.kind, reference=response.reference, raw=submission.source)
+    return _acknowledge(ready, own, "", {}) if is_needless else submission
+
+
+def _acknowledge(ready: ParsedSubmission, author: Role, text: str, echo: dict[str, str]) -> DirectReply:
+    response, raw = ready.submission.messages[0], ready.submission.source
+    source = Source(author=author, kind=response.kind, reference=response.reference, raw=raw)
     answer = build_status_answer(source, AnswerStatus.RECEIVED, text)
-    return DirectReply(ready.name, ready.echo, answer, MessageState.RECORDED)
+    return DirectReply(ready.name, {**ready.echo, **echo}, answer, MessageState.RECORDED)

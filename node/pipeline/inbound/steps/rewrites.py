@@ -91,7 +91,7 @@ def _only_funds_held(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 
 def _answer_whole_request(sent: RewriteContext, said: Submission) -> RewriteResult:
-    return answer_whole_request(sent.connection, sent.ready, said)
+    return answer_whole_request(sent.connection, sent.client.name, sent.ready, said)
 
 
 def _affirmable(sent: RewriteContext, said: Submission) -> RewriteResult:

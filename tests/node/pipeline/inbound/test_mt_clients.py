@@ -145,8 +145,9 @@ async def test_a_broker_without_a_notice_needs_no_common_name(scene: Scene, *, b
 
 
 @pytest.mark.parametrize(("code", "is_amended"), [("MTCH//MACH", True), ("MTCH//NMAT", False)])
-async def test_consent_to_the_first_copy_does_not_amend_the_other_funds(
-    tmp_path: Path, code: str, *, is_amended: bool
+@pytest.mark.parametrize("copies", [("A2/1", "A2/2"), ("A2/2", "A2/1")])
+async def test_consent_to_one_copy_does_not_amend_the_other_funds(
+    tmp_path: Path, copies: tuple[str, str], code: str, *, is_amended: bool
 ):
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["investor"]})
     amended = file(block("A2", order="B1", commission="1")).decode("cp932")
@@ -156,12 +157,12 @@ async def test_consent_to_the_first_copy_does_not_amend_the_other_funds(
             (scene.sp1, "broker", report("B1")),
             (scene.sp2, "investor", file(block("A1", order="B1"))),
             (scene.sp2, "investor", amended),
-            (scene.sp1, "mt-broker", status("Y-1", "A2/1", "MTCH//MACH")),
+            (scene.sp1, "mt-broker", status("Y-1", copies[0], "MTCH//MACH")),
         ):
             await node.arrives(client, raw)
             await scene.settled()
         assert statuses(scene.sp2)[-1] == "CREQ"
-        await scene.sp1.arrives("mt-broker", status("Y-2", "A2/2", code))
+        await scene.sp1.arrives("mt-broker", status("Y-2", copies[1], code))
         await scene.settled()
         stored = scene.sp2.rows("SELECT * FROM outcome WHERE kind = 'result' ORDER BY position")
         assert (statuses(scene.sp2)[-1], str(56_910_000 + 1 + 5691) in str(stored[-1])) == (
