@@ -217,3 +217,14 @@ def test_replacements_that_equal_a_pending_reallocation_agree_it(build, step: in
     assert "differs in" in play([*steps, build("K", "A 800", replaces="A1")])[-1].problems[0].text
     steps += [build(f"{one[0]}2", one, replaces=f"{one[0]}1") for one in funds[::step]]
     assert sorted(one.figures.net.amount for one in play(steps)[-1].agreed.parts) == [300_330, 700_770]
+
+
+@pytest.mark.parametrize("change", [{"price": "1100"}, {"settlement_date": "2026-11-27"}])
+def test_replacements_that_equal_pending_terms_agree_them(change: dict[str, str]):
+    steps = [J1, *confirm(1, FUNDS, mt515, broker_block="M"), figures("J2", replaces="J1", **change)]
+    assert "differs in" in play([*steps, mt515("K", "A 600", replaces="A1")])[-1].problems[0].text
+    steps += [mt515(f"{one[0]}2", one, replaces=f"{one[0]}1", **change) for one in FUNDS]
+    parts = play(steps)[-1].agreed.parts
+    assert all(
+        set(change.values()) < {str(one.figures.price.value), str(one.terms.settlement_date)} for one in parts
+    )

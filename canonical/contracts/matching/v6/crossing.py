@@ -1,5 +1,7 @@
 """Compares two amendments that cross: the later one is the consent, unless it contradicts the earlier."""
 
+from decimal import Decimal
+
 from canonical.contracts.matching.v6.admission import StatementMessage
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.pairing import is_same_deal
@@ -14,20 +16,16 @@ def list_contradictions(trade: Trade, pending: Change, change: Change) -> list[s
     """List the fields in which a crossing request breaks the trade, among those that it states.
 
     A notice with a new block outdates the broker's confirmations, which therefore contradict nothing.
-    Nor does the running total of a broker that corrects its quantities fund by fund.
+    Nor does the running total of a broker that corrects its funds one by one.
     """
     named, has_block, broker = collect_accounts(change.messages), states_block(change), trade.sides[0]
-    before = next((one.block for one in reversed(broker.stored.statements) if one.block), None)
     if has_block and states_block(pending) and not collect_accounts(pending.messages):
+        before = next((one.block for one in reversed(broker.stored.statements) if one.block), None)
         days = {one.terms.settlement_date for one in broker.headers}
         if before != broker.block or len(days) > 1 or not is_same_deal(broker.stored.terms, broker.terms):
             named = set[str]()
-    breaks = compare_trade(trade).breaks
-    fields = {one.field for fund, one in breaks if has_block and not fund}
-    is_resized = before is not None and before["quantity"] != broker.get_figure("quantity")
-    if is_resized and _confirms_one_fund(trade, change):
-        fields -= {"quantity", "gross"}
-    fields |= {one.field for fund, one in breaks if fund and account_key(fund) in named}
+    breaks, has_block = compare_trade(trade).breaks, has_block and not _is_running_total(trade, change)
+    fields = {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
     return sorted(fields if named or trade.investor.is_overallocated else fields - {"funds_quantity"})
 
 
@@ -36,7 +34,13 @@ def states_block(change: Change) -> bool:
     return any(isinstance(one, StatementMessage) and one.block for one in change.messages)
 
 
-def _confirms_one_fund(trade: Trade, change: Change) -> bool:
-    """Return whether a request is a single confirmation, with a block that only totals the broker's funds."""
-    is_single = any(isinstance(one, Confirmation) and one.block is None for one in change.messages)
-    return is_single and sends_singly(trade.book, trade.sides[0])
+def _is_running_total(trade: Trade, change: Change) -> bool:
+    """Return whether a request's block only totals single confirmations, so that its fund alone decides.
+
+    An allocation without amounts may have its price only in its block, which the fund must then equal.
+    """
+    last, investor = change.messages[-1], trade.investor
+    if not isinstance(last, Confirmation) or last.block or not sends_singly(trade.book, trade.sides[0]):
+        return False
+    price = Decimal(investor.block["price"]) if investor.block else None
+    return investor.has_amounts or all(one.price.value == price for one in last.funds)

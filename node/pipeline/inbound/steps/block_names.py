@@ -7,7 +7,7 @@ import sqlite3
 from collections.abc import Iterator
 
 from canonical.contracts.facade import Half, account_key, link_in, links_of, relationship
-from canonical.identifiers import Link, LinkKind
+from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Kind, Message, Role, whole_reference
 from canonical.submission import Submission
 from node.pipeline.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
@@ -25,6 +25,10 @@ def with_block_names(connection: sqlite3.Connection, submission: Submission) -> 
 def _with_links_of_both(connection: sqlite3.Connection, message: Message) -> Message:
     between = relationship(message.broker.lei or "", message.investor.lei or "")
     links = {each: None for link in message.links for each in _blocks_meant(connection, between, link)}
+    # Each fund's message adds a name to its block. The first few find it, and later steps need room too.
+    added = [one for one in links if one not in message.links]
+    for surplus in added[min(LINKS_MAX // 2, LINKS_MAX - len(links) + len(added)) :]:
+        del links[surplus]
     # Some clients make a message replace its own reference.
     replaces = message.replaces if message.replaces != message.reference else None
     return message.model_copy(update={"links": tuple(links), "replaces": replaces})

@@ -188,6 +188,24 @@ async def test_a_broker_consents_by_answering_each_copy(scene: Scene, code: str,
         assert found("25D::IPRC", about("Y-2", told(scene.sp1, "mt-broker"))) == ["PACK"]
 
 
+async def test_a_block_has_more_funds_than_a_message_has_links(scene: Scene):
+    funds = tuple(f"G{number}" for number in range(21))
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, also=funds, agreeing=OPEN_FIGURES)
+    allocations, confirmations = [], []
+    for number, fund in enumerate(funds, 1):
+        account = b"//F1", f"//{fund}".encode()
+        allocations.append(allocation(f"A-{number}", "F1", number, len(funds)).replace(*account))
+        confirmations.append(confirmation(f"C-{number}", "F1").replace(*account))
+    async with running(scene):
+        await scene.sp2.arrives("mt", b"$".join(allocations))
+        await scene.settled()
+        for raw in (b"$".join(confirmations[:-1]), confirmations[-1]):
+            await scene.sp1.arrives("mt-broker", raw)
+            await scene.settled()
+        assert found("25D::AFFM", about("C-21", told(scene.sp1, "mt-broker"))) == ["NAFI"]
+
+
 async def test_the_block_of_single_funds_has_their_average_price(scene: Scene):
     """20,000 at 2,845.5 and 10,000 at 2,846.5 average 2,845.8333."""
     dearer = confirmation("C-2", "F2", "B9", price="2846,5", net="28496300").replace(b"28455000", b"28465000")
