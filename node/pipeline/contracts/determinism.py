@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "fd796d2266e85e6bcb47d228b5ab226649158c46b483df331fcf6a97f0b8b471"
+JUDGED = "d0d06570c9151b6b5e23a9686699e6e836057e961ccc33cff6ecf736bb9e8e1b"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
