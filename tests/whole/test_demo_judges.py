@@ -171,10 +171,5 @@ def test_master_data_are_no_secret_where_a_node_keeps_them(tmp_path: Path):
     assert search_files(tmp_path, {"AJP001"}) == {"AJP001"}
 
 
-def test_only_a_resent_part_may_get_one_receipt():
-    answers, receipt = (heard(RECEIVED), heard(MATCHED)), heard(RECEIVED, reference="R1-1")
-    resent = replace(MATCH, is_resent=True)
-    assert deviations(resent, *answers, receipt) == []
-    assert deviations(resent, *answers, receipt, receipt)
-    assert deviations(resent, *answers, heard(REFUSED, reference="R1-1"))
-    assert deviations(MATCH, *answers, receipt)
+def test_a_receipt_for_a_part_is_unexpected():
+    assert deviations(MATCH, heard(RECEIVED), heard(MATCHED), heard(RECEIVED, reference="R1-1"))

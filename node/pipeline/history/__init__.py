@@ -8,6 +8,7 @@ pending_submissions         submissions that wait in the outbox, by reference or
 sides                       the matching state of each side of a trade
 trade_results               a trade's results, and the one that gives its current state
 cancelled_trades            a cancelled trade's last statements
+delayed_corrections         corrections that an unknown code has delayed, until they are decided
 short_references            resolves short aliases of long references
 partial_messages            messages that cover only some funds of a trade
 find_earlier_fund_message   earlier messages that already cover a fund

@@ -8,7 +8,7 @@ from typing import Literal
 
 from pydantic import BaseModel
 
-from canonical.message import Kind
+from canonical.message import Kind, Role
 from node.core.store.part_table import PartGroup
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -60,6 +60,23 @@ class MessageOutline(BaseModel, frozen=True):
         return {self.reference, self.group, *self.cited, *self.links} - {""}
 
 
+class CorrectedTrade(BaseModel, frozen=True):
+    """The trade that a message corrects or cancels. role: its sender's.
+
+    references: that of the original, then those of the sender's other messages in the trade.
+    """
+
+    broker: str
+    investor: str
+    role: Role
+    references: tuple[str, ...]
+
+    @property
+    def sender(self) -> str:
+        """The LEI of the firm that corrects the trade."""
+        return self.broker if self.role is Role.BROKER else self.investor
+
+
 class WaitingMessage(BaseModel, frozen=True):
     """A message that waits. Times are in microseconds since 1970.
 
@@ -79,11 +96,17 @@ class WaitingMessage(BaseModel, frozen=True):
     original: str = ""
     codes: tuple[UnknownCode, ...] = ()
     is_request: bool = False  # the original may have been agreed when this correction arrived
+    corrects: CorrectedTrade | None = None
 
     @property
     def group(self) -> PartGroup:
         """The key under which the message's other parts, if any, are held."""
         return self.client, self.mapping, self.outline.group
+
+    @property
+    def displaces_part(self) -> bool:
+        """Whether it corrects any held part with its number, which then must not complete the set."""
+        return bool(self.codes) and self.outline.has_head and self.outline.number is not None
 
 
 class SupersededMessage(BaseModel, frozen=True):
@@ -142,6 +165,11 @@ def count_waiting(connection: sqlite3.Connection, institution: str) -> tuple[int
 def list_institutions(connection: sqlite3.Connection) -> set[str]:
     """Return the LEIs of the institutions that have a waiting message."""
     return {lei for (lei,) in fetch_all(connection, "SELECT DISTINCT institution FROM waiting_message")}
+
+
+def list_sources(connection: sqlite3.Connection) -> set[str]:
+    """Return the sources of all waiting messages."""
+    return {source for (source,) in fetch_all(connection, "SELECT source FROM waiting_message")}
 
 
 def list_arrivals(connection: sqlite3.Connection) -> list[tuple[int, str, str, int]]:

@@ -17,6 +17,7 @@ from itertools import chain
 from adapters.mapping.mapping import MappingResult
 from adapters.mapping.multipart import own_problems, own_reference
 from adapters.mapping.parts_rule import PartsRule
+from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import Problem
@@ -131,10 +132,8 @@ class PartAssembler:
                 return [PartOutcome(*at, reject_part(client, item, said, problems))]
             is_new = held[0].reference != said.reference
             if not (is_new and (released := list(self.release_singles(connection, client, group)))):
-                old, target = (
-                    self.decoded.open(connection, client, item.name, held[0]),
-                    said.document.get("replaces", ""),
-                )
+                old = self.decoded.open(connection, client, item.name, held[0])
+                target = said.document.get("replaces", "")
                 if is_new or len(set(fingerprint(client.format, (old.decoded, item.decoded)).split())) > 1:
                     self._record(connection, client, DroppedPart(held[0].raw, old, said.reference, target))
         part_table.hold(connection, place, *at, own_reference(client.mapping(item.name), item.decoded))
@@ -199,7 +198,7 @@ class PartAssembler:
             if (joined := self._joined.get((one.raw, one.number))) is not None:
                 key, said = joined
                 said = said if said.reference else self.read_alone(client, item).said
-                text = f"received; {key} is complete"
+                text = CodedText("part_complete", block=key)
                 yield replace(one, item=build_status_reply(client, item, said, text))
             elif (place := part_table.find_held(connection, one.raw, one.number)) and not _parts_rule(
                 client, item.name
@@ -207,7 +206,7 @@ class PartAssembler:
                 group, number = place
                 if group[2].startswith(RESENT):
                     said = self.read_alone(client, item).said
-                    reply = build_status_reply(client, item, said, "received again")
+                    reply = build_status_reply(client, item, said, CodedText("part_again"))
                     yield from [] if number else [replace(one, item=reply)]  # the others have had receipts
                     continue
                 said, problems = self.own_faults(connection, client, group, number, item)
@@ -215,11 +214,11 @@ class PartAssembler:
                     self._drop_wrong_parts(connection, group, [number])
                     yield replace(one, item=reject_part(client, item, said, problems))
                 elif self._standing_trade(connection, client, item, said):  # process_overdue answers it
-                    text = f"received; {group[2]} is complete"
+                    text = CodedText("part_complete", block=group[2])
                     yield replace(one, item=build_status_reply(client, item, said, text))
                 elif not number and is_late_block(connection, client, group[2], said):
                     part_table.drop(connection, group, [number])
-                    text = f"received; {group[2]} is complete, and is the trade's reference"
+                    text = CodedText("part_late_block", block=group[2])
                     yield replace(one, item=build_status_reply(client, item, said, text))
                 else:
                     waiting.append((one, item, said, group))
@@ -228,8 +227,8 @@ class PartAssembler:
             for group in {w[3] for w in waiting}
         }
         for one, item, said, group in waiting:
-            text = f"received; {group[2]} waits for {left[group]}"
-            yield replace(one, item=build_status_reply(client, item, said, text))
+            reply = build_status_reply(client, item, said, f"received; {group[2]} waits for {left[group]}")
+            yield replace(one, item=reply)
 
     def process_overdue(
         self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int, repeat: _Step

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from datetime import date
 
+from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
 from adapters.mapping.multipart import attribute_to_part
-from adapters.messages import code_of, translate
+from adapters.messages import CodedText, code_of, translate
 from canonical.answer import Answer, AnswerStatus
 from canonical.message import Role
 from canonical.problems import Problem, Rule
@@ -23,6 +24,14 @@ def reject_part(
     """Reject one part by its own reference."""
     echo = client.echo(item.name, item.decoded)
     return build_rejection(client, item.name, said, item.source, echo, problems)
+
+
+def reject_set_key(client: Client, item: UnresolvedMessage, said: MappingResult, key: str) -> DirectReply:
+    """Reject a part whose block reference is that of another trade's waiting set."""
+    text = CodedText("waiting_other_set", reference=key)
+    return reject_part(
+        client, item, said, (build_problem(field="message", rule=Rule.NOT_ALLOWED, text=text),)
+    )
 
 
 def reject_repeated_fund(

@@ -151,7 +151,7 @@ class ResendDetector:
             own = _find_fund_status(connection, client.institution.role, found, sent.reference)
             status, text = own or (
                 AnswerStatus.RECEIVED,
-                f"received; {text_at(item.decoded, rule.key)} is complete",
+                CodedText("part_complete", block=text_at(item.decoded, rule.key)),
             )
             heads = part_table.list_held(connection, (client.name, item.name, RESENT + contents[0]), 0)
             is_with_head = rule.head_lacks and any(  # the answer to the block in its file covers it

@@ -27,6 +27,7 @@ from node.pipeline.contracts.entry_judgements import EntryJudgement, encode_judg
 from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.history import message_state
+from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
 from node.pipeline.settlement import holds
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
@@ -73,6 +74,7 @@ class DayShredder:
         if is_left or any(self._secrets.opens_without_day_key(connection, one.key_id) for one in gone):
             raise_alarm(connection, f"not destroyed/{day}", CodedText("alarm_not_destroyed", day=day))
         _purge(connection, [one.key_id for one in gone])
+        review_corrections(connection, day)  # a standby does not review them otherwise
         recall_highest(connection)
         remove_with_keys(connection, [one.key_id for one in gone])
         self._secrets.forget(connection, gone)

@@ -25,6 +25,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter, find_source
 from node.pipeline.publishing.outbox import find_key_day
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt, is_dismissed
+from node.pipeline.settlement.correction_check import check_corrections
 from node.pipeline.settlement.dispatch_record import (
     Addressee,
     build_message,
@@ -273,6 +274,7 @@ class InstructionDispatcher:
             findings = self._gate.check(connection, told, message)
             findings += self._parties.check(connection, told, message, custodians)
             findings += self._rebookings.check(connection, told, message.account)
+            findings += check_corrections(connection, told)
             if findings:
                 return InstructionHold(HoldReason.UNPROVEN, findings=tuple(findings))
         message = replace(message, quantity_type=kind)

@@ -40,6 +40,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.settlement.attempts import attempt_instruction, attempt_message
 from node.pipeline.settlement.contradictions import review_ssi_change
+from node.pipeline.settlement.correction_check import select_decided
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch_record import hold_message, publish_record, start_record
 from node.pipeline.settlement.due_messages import find_recording_start, list_due
@@ -371,7 +372,7 @@ class SettlementInstructor:
         if securities is not self._securities:
             self._securities, self._evidence = securities, ("", {})
         held = list_held_messages(connection)
-        answered = self._rebookings.select_retries(connection, held)
+        answered = self._rebookings.select_retries(connection, held) | select_decided(connection, held)
         for reference in (one for one, _, _ in held if is_changed or one in answered):
             self._release(connection, reference)
         self._looked_among = served

@@ -8,7 +8,7 @@ from decimal import Decimal
 from adapters.messages import TEXTS, with_slashes
 from canonical.amounts import plain
 from canonical.diagnosis import english, japanese
-from canonical.diagnosis.cause import Cause, View
+from canonical.diagnosis.cause import Aspect, Cause, View
 from canonical.diagnosis.written import grouped, parting
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
@@ -175,6 +175,8 @@ def _explain(cause: Cause, group: BreakGroup) -> Words:
     if finding is CauseFinding.FOLLOWS:
         fields = join_words("join_fields", map(field_name, cause.follows))
         return words("mismatch_follows", figures=_both_figures(group), fields=fields)
+    if cause.parts_at is Aspect.TIMES:
+        return words("mismatch_double", figures=_both_figures(group))
     if cause.field == "account":
         funds = list(dict.fromkeys(parted.account for _, parted in group.parted))
         named = words("one_fund" if len(funds) == 1 else "count_funds", account=funds[0], count=len(funds))

@@ -36,7 +36,7 @@ from node.reporting.breaks.models import (
 from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
 from node.reporting.breaks.outbox_backlog import count_backlog
-from node.reporting.breaks.queue_models import QueueCause, WorkQueue
+from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.settlement_fails import list_settlement_fails
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.breaks.unlinked_rejections import group_rejections
@@ -90,7 +90,11 @@ def summarize_day(
         deadline, goes_on = _read_clocks(view, known.follows(listed, _places), asked, (now, at))
         silence_of = partial(_silence, known, view, index, institution, asked if goes_on else None)
         found = known.causes.of(trades, reader, rows_max, silence_of, view.report_error)
-        totals = _count_items(counts, len(trades), found, queue, asked)
+        rejected = _select_rejections(view, unresolved, (asked, latest), trades)
+        shown = {one.key for one in rejected}  # they may have arrived after the trade date
+        items = [one for one in (queue.items if queue is not None else ()) if one.key not in shown]
+        totals = _count_items(counts, len(trades), found, items, asked)
+        backlog = count_backlog(view, institution, at)
         return Today(
             institution=view.name_of(institution),
             institution_lei=institution,
@@ -98,23 +102,21 @@ def summarize_day(
             at=at,
             deadline=deadline,
             **totals._asdict(),
-            headline=_headline(
-                totals, count_backlog(view, institution, at), at, deadline, is_past=asked < now
-            ),
+            headline=_headline(totals, backlog, at, deadline, is_past=asked < now),
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
             settlement=_settlement(view, index, reader, institution, (asked, now), rows_max),
-            rejected=_rejected(view, institution, unresolved, (asked, latest), trades),
+            rejected=group_rejections(view, institution, rejected, unresolved),
             delayed=list_delays(view, institution, asked, rows_max),
-            **_group_queued(queue, asked),
+            **_group_queued(items, asked),
         )
 
 
-def _group_queued(queue: WorkQueue | None, day: date) -> dict[str, Any]:
+def _group_queued(items: Sequence[QueueItem], day: date) -> dict[str, Any]:
     """Group the queue's items that a day's breaks, rejections and settlement exceptions do not cover."""
     groups = defaultdict[tuple[date, Words], list[str]](list)
-    for one in queue.items if queue is not None else ():
+    for one in items:
         is_covered = (one.trade and not one.proposal) or one.cause in (
             QueueCause.REJECTED,
             QueueCause.SETTLEMENT,
@@ -156,7 +158,7 @@ def _count_items(
     counts: Mapping[TradeStatus, int],
     listed: int,
     causes: Sequence[OpenCause],
-    queue: WorkQueue | None,
+    items: Sequence[QueueItem],
     day: date,
 ) -> _DayTotals:
     """Count a day's trades. listed: how many trades the causes were made from."""
@@ -170,7 +172,7 @@ def _count_items(
         waits=open_ones - needs_you,
         one_sided=sum(cause.count for cause in needing if cause.one_sided),
         unknown=counts[TradeStatus.UNKNOWN],
-        other_days=sum(item.day != day for item in queue.items) if queue is not None else 0,
+        other_days=sum(item.day != day for item in items),
     )
 
 
@@ -210,21 +212,19 @@ def _silence(
     )
 
 
-def _rejected(
+def _select_rejections(
     view: StoreReader,
-    institution: str,
     unresolved: Sequence[RejectionSummary],
     days: tuple[date, date | None],
     trades: Iterable[OpenTrade],
-) -> tuple[OpenCause, ...]:
+) -> list[RejectionSummary]:
     """List rejections linked to no trade. days: the requested day, and the latest with trades."""
     (asked, latest), zone = days, view.zone
     last = asked if latest is not None and asked < latest else date.max
     placed = {one.refusal.key for one in trades if one.refusal is not None}
-    own = (
+    return [
         one for one in unresolved if one.key not in placed and asked <= one.at.astimezone(zone).date() <= last
-    )
-    return group_rejections(view, institution, own, unresolved)
+    ]
 
 
 def _settlement(

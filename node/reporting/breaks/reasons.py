@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
-from canonical.diagnosis.cause import Cause, Diagnosis
+from canonical.diagnosis.cause import Aspect, Cause, Diagnosis
 from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.diagnosis.cause import View as CauseView
 from canonical.diagnosis.written import OF_THE_TRADE, has_uncompared_inputs
@@ -198,6 +198,8 @@ def extract_fee(fees: str, kind: str) -> str:
 
 def responsible_sides(cause: Cause) -> frozenset[Role]:
     """Return the side whose figure departs from the agreed rules or is unexplained; else both."""
+    if cause.parts_at is Aspect.TIMES:  # the smaller quantity may just as well be the wrong one
+        return BOTH
     wrong = [is_wrong(cause, view) for view in (cause.broker, cause.investor)]
     if cause.kind not in (CauseKind.EXPLAINED, CauseKind.UNEXPLAINED) or wrong[0] is wrong[1]:
         return BOTH

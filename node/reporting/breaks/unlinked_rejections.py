@@ -4,6 +4,7 @@ Until the counterparty sends its side, no trade shows that such a message is mis
 """
 
 import hashlib
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
@@ -19,6 +20,7 @@ from node.reporting.inspection.store_reader import StoreReader
 
 NAMED_MAX: Final = 3  # references listed per fault
 MISSING_NAMED_MAX: Final = 10  # references listed per file
+_WORD: Final = re.compile(r"(?<!\S)[a-z]+(?![\w-])")
 
 
 def group_rejections(
@@ -78,8 +80,10 @@ def _list_names(names: Sequence[str], count: int) -> Words:
 
 
 def _fault(refusal: RejectionSummary) -> str:
-    first = _first(refusal)
-    return f"{first.field} {first.rule}" if first is not None else ""
+    """Identify the first problem. One rule has many causes, so its words count too, but no values."""
+    if (first := _first(refusal)) is None:
+        return ""
+    return " ".join((first.field, first.rule, *_WORD.findall(first.text)))
 
 
 def _first(refusal: RejectionSummary) -> Problem | None:

@@ -84,10 +84,9 @@ class AnswerChecker:
         """Describe the missing and unexpected answers, by client and reference."""
         found = {key: list(self._missing(key, expected)) for key, expected in self.expected.items()}
         for key, answers in self.heard.items():
-            whole = self.expected.get((key[0], key[1].rpartition("-")[0]))
             if key in self.expected:
                 found[key] += _wrong(self.expected[key], answers)
-            elif whole is None or not whole.is_resent or _statuses(answers) != RECEIVED:
+            else:
                 found[key] = [f"expected no answer, got {_statuses(answers)}"]
         return {key: texts for key, texts in found.items() if texts}
 

@@ -34,8 +34,7 @@ class ExpectedAnswers:
     last status: "matched", "mismatched", "cancelled", or "" for none. differences: exactly those that must be
     reported. passing: an intermediate mismatch is allowed. again: the number of resends, each answered with a
     status or a receipt. parts: its messages (reference plus "-1" and so on) may be answered separately.
-    taken_back: its sender cancels it, so a later resend is answered as cancelled. is_resent: it is sent
-    again, so each of its parts may get one receipt.
+    taken_back: its sender cancels it, so a later resend is answered as cancelled.
     """
 
     client: str
@@ -48,7 +47,6 @@ class ExpectedAnswers:
     again: int = 0
     parts: bool = False
     taken_back: bool = False
-    is_resent: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -93,7 +93,7 @@ class StoryBuilder:
         if isinstance(again.content, dict):  # FIX flags it with PossResend
             again = replace(again, content=again.content | {"97": "Y"})
         self._block.sendings.append(again.sending(times=2))
-        self._expect(again, again=1, is_resent=True)
+        self._expect(again, again=1)
 
     def script_reused_reference(self, *, by_broker: bool) -> None:
         """Script a trade in which one side reuses a reference for other content, which is rejected."""
@@ -106,7 +106,7 @@ class StoryBuilder:
         else:
             again = native_messages.build_investor_message(said.reference, self._manager, other)
         self._block.sendings.append(again.sending(times=2))
-        self._expect(again, refusals=((OTHER_CONTENT,),), is_resent=True)
+        self._expect(again, refusals=((OTHER_CONTENT,),))
 
     def cancelled(self, *, by_broker: bool) -> None:
         """Script a trade that one side sends and cancels, while the counterparty sends nothing."""

@@ -263,7 +263,7 @@ class DrillNetwork(Demo):
                 heard = Counter(answer.status for answer in self.verdict.heard.get(key, ()))
                 received = min(max(heard[RECEIVED], expected.received and 1), 1 + messages)
                 again = int(received < heard[CANCELLED])
-                self.verdict.expected[key] = replace(expected, received=received, again=again, is_resent=True)
+                self.verdict.expected[key] = replace(expected, received=received, again=again)
 
     def answer_deviations(self) -> Iterator[str]:
         """Describe the answers that are missing, wrong or delivered twice."""

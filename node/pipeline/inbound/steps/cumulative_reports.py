@@ -7,6 +7,7 @@ replaces that notice; an identical one is dropped.
 
 import sqlite3
 from collections.abc import Iterator
+from datetime import date
 from typing import NamedTuple
 
 from canonical.contracts.facade import Half, Values, block_values, relationship, without_internals
@@ -51,38 +52,46 @@ def link_earlier_report(connection: sqlite3.Connection, submission: Submission) 
 
 
 def _notice_in_force(connection: sqlite3.Connection, message: Message) -> BlockNotice | None:
-    """Find the notice in force for a message's order: a pending one first, else on the ledger."""
+    """Find the notice in force for a message's order."""
     order = next((link.value for link in message.links if link.kind is LinkKind.BROKER_ORDER), None)
     if order is None:
         return None
     day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
-    for said in _on_the_way(connection, message, order):
+    return find_order_notice(connection, (message.broker.lei or "", message.investor.lei or ""), order, day)
+
+
+def find_order_notice(
+    connection: sqlite3.Connection, parties: tuple[str, str], order: str, day: date | None
+) -> BlockNotice | None:
+    """Find an order's notice in force: a pending one first, else on the ledger. parties: broker, investor."""
+    for said in _on_the_way(connection, parties, order):
         if isinstance(said, Cancellation):
             return None
         if isinstance(said, ExecutionNotice) and day in (None, said.terms.trade_date):
             return BlockNotice(said.reference, said.terms, block_values(said.block))
     found = [
         notice
-        for notice in _notices_on_ledger(connection, message, order)
+        for notice in _notices_on_ledger(connection, relationship(*parties), order)
         if day in (None, notice.terms.trade_date)
     ]
     return found[-1] if found else None
 
 
-def _on_the_way(connection: sqlite3.Connection, message: Message, order: str) -> Iterator[Message]:
+def _on_the_way(connection: sqlite3.Connection, parties: tuple[str, str], order: str) -> Iterator[Message]:
     """Yield the pending messages about an order, latest first."""
-    for messages in find_pending_submissions(connection, order, message.broker.lei or "", message):
+    for messages in find_pending_submissions(connection, order, parties[0]):
+        if messages[0].investor.lei != parties[1]:
+            continue
         for said in reversed(messages):
             if any(link.kind is LinkKind.BROKER_ORDER and link.value == order for link in said.links):
                 yield said
 
 
-def _notices_on_ledger(connection: sqlite3.Connection, message: Message, order: str) -> Iterator[BlockNotice]:
+def _notices_on_ledger(connection: sqlite3.Connection, between: str, order: str) -> Iterator[BlockNotice]:
     """Yield the notices in force about an order, the oldest first.
 
     If an allocation report repeats a notice, its figures may be the later ones, but it is never replaced.
     """
-    between = relationship(message.broker.lei or "", message.investor.lei or "")
     for half in find_linked_sides(connection, between, LinkKind.BROKER_ORDER, order):
         yield from _iter_superseded_notices(half, list_superseded(connection, half))
         reports = {one.source.raw for one in half.statements if one.source.kind is Kind.CONFIRMATION}

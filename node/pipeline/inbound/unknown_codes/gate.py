@@ -23,6 +23,7 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.fingerprints import CONTENT
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.history import waiting_messages
+from node.pipeline.history.delayed_corrections import record_correction
 from node.pipeline.history.message_state import (
     MessageState,
     is_processed,
@@ -35,12 +36,15 @@ from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart
+from node.pipeline.inbound.part_replies import reject_set_key
+from node.pipeline.inbound.unknown_codes.corrected_trade import find_corrected_trade
 from node.pipeline.inbound.unknown_codes.inspection import Inspection, MessageInspector, TradeItem
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, drop_parts
 from node.pipeline.inbound.unknown_codes.relations import (
     is_resend,
     must_follow,
     reuses_reference,
+    would_mix_sets,
 )
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, answer_waiting, reject_waiting
 from node.pipeline.inbound.unknown_codes.supersession import (
@@ -122,6 +126,8 @@ class WaitingGate:
         """Return what to process for a new message; None if it waits."""
         found, related = self._inspect(connection, client, item)
         seconds, outline = client.settings.unknown_code_wait_seconds or 0, found.outline
+        if isinstance(item, UnresolvedMessage) and would_mix_sets((client.name, item.name), outline, related):
+            return reject_set_key(client, item, self._parts.read_alone(client, item).said, outline.group)
         if not (found.is_sound or outline.is_fragment) or (found.codes and not seconds):
             return found.item
         repeated = find_repeated(connection, client.name, outline)
@@ -239,7 +245,11 @@ class WaitingGate:
         if waiting_messages.count_waiting(connection, new.institution)[0] >= WAITING_MAX:
             return found.item if found.codes else reject_waiting(client, new, CodedText("waiting_too_many"))
         self._unrecorded[new.raw] = new.institution
+        new = new.model_copy(update={"corrects": find_corrected_trade(connection, client, new)})
         waiting_messages.save(connection, new)
+        record_correction(connection, new)
+        if new.displaces_part:
+            self._drop_held(connection, new, new.outline.reference, number=new.outline.number)
         self._institutions.add(new.institution)
         return None
 
@@ -343,7 +353,7 @@ class WaitingGate:
                 if not (is_whole and outline.is_fragment and one.group == new.group):
                     drop_parts(connection, one)
             elif one.group in whole:
-                self._drop_set(connection, one, outline.reference, is_cancelled=is_cancelled)
+                self._drop_held(connection, one, outline.reference, is_cancelled=is_cancelled)
             self.end(connection, one)
             raw_table.release_held(connection, ANSWERED, one.raw)
             if (one.outline.content or one.source) != (outline.content or new.source):
@@ -361,17 +371,22 @@ class WaitingGate:
                 self._reply(connection, one, status, CodedText("waiting_superseded", by=outline.reference))
         return new.model_copy(update={"turn": ended[0].turn, "original": original})
 
-    def _drop_set(
-        self, connection: sqlite3.Connection, one: WaitingMessage, by: str, *, is_cancelled: bool
+    def _drop_held(
+        self,
+        connection: sqlite3.Connection,
+        one: WaitingMessage,
+        by: str,
+        *,
+        is_cancelled: bool = False,
+        number: int | None = None,
     ) -> None:
-        """Drop the numbered parts that are held for a waiting one, and record their end."""
+        """Drop the numbered parts that are held for a waiting one, and record their end. number: only it."""
         client = self._clients[one.client]
-        for part in part_table.list_held(connection, one.group):
+        for part in part_table.list_held(connection, one.group, number):
             item = self._parts.decoded.open(connection, client, one.mapping, part)
-            self.record_part(
-                connection, client, DroppedPart(part.raw, item, by, part.reference, is_cancelled)
-            )
-        drop_parts(connection, one)
+            target = part.reference if number is None else ""
+            self.record_part(connection, client, DroppedPart(part.raw, item, by, target, is_cancelled))
+        drop_parts(connection, one, number)
 
     def record_part(self, connection: sqlite3.Connection, client: Client, part: DroppedPart) -> None:
         """Record the end of a part that waited for the rest of its set."""
@@ -440,8 +455,9 @@ class WaitingGate:
             codes = ", ".join(code.code for code in one.codes[:_CODES_NAMED])
             until = f"{from_microseconds(one.deadline).astimezone(UTC):%Y-%m-%d %H:%M} UTC"
             text = CodedText("waiting_pending", codes=codes, until=until)
-            if one.original and is_submitted(connection, one, one.original):
-                text = CodedText("waiting_correction", codes=codes, until=until, original=one.original)
+            original = one.corrects.references[0] if one.corrects is not None else ""
+            if original and is_submitted(connection, one, original):
+                text = CodedText("waiting_correction", codes=codes, until=until, original=original)
         else:
             assert ahead is not None
             self._behind.setdefault(ahead.source, set()).add(one.raw)

@@ -22,6 +22,7 @@ from node.core.store import part_table, raw_table
 from node.core.store.errors import ArchivedDayError
 from node.core.store.store import fetch_all
 from node.pipeline.history import waiting_messages
+from node.pipeline.history.delayed_corrections import record_correction
 from node.pipeline.history.message_state import (
     MessageState,
     find_senders,
@@ -87,7 +88,10 @@ def restore_waiting(boxes: SelfCipher, connection: sqlite3.Connection, block: Bl
     """Apply the records in a block that this provider published before it was restored."""
     for content in boxes.open_entries(block, EntryKind.ORIGIN):
         match cbor2.loads(record) if (record := join_records(connection, content)) else None:
-            case ["arrival", receipt, messages, parts]:
+            case ["arrival", receipt, texts, parts]:
+                messages = [WaitingMessage.model_validate_json(text) for text in texts]
+                for message in messages:
+                    record_correction(connection, message)
                 with suppress(ArchivedDayError):  # an arrival is archived only once nothing in it waits
                     _restore_arrival(connection, receipt, messages, parts)
             case ["end", client, source, deadline, is_late, has_parts]:
@@ -105,9 +109,9 @@ def restore_waiting(boxes: SelfCipher, connection: sqlite3.Connection, block: Bl
                 pass  # more pieces follow
 
 
-def drop_parts(connection: sqlite3.Connection, one: WaitingMessage) -> None:
-    """Drop the parts that are held for a waiting one."""
-    held = part_table.list_held(connection, one.group)
+def drop_parts(connection: sqlite3.Connection, one: WaitingMessage, number: int | None = None) -> None:
+    """Drop the parts that are held for a waiting one. number: only that part."""
+    held = part_table.list_held(connection, one.group, number)
     part_table.drop(connection, one.group, [part.number for part in held])
     for part in held:
         raw_table.release_held(connection, ANSWERED, part.raw)
@@ -142,7 +146,7 @@ def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str
 
 
 def _restore_arrival(
-    connection: sqlite3.Connection, receipt: list[Any], messages: list[str], parts: list[Any]
+    connection: sqlite3.Connection, receipt: list[Any], messages: list[WaitingMessage], parts: list[Any]
 ) -> None:
     """Restore what waits in an arrival, unless this store has read that itself and so knows better."""
     client, origin, received, content = receipt
@@ -155,7 +159,9 @@ def _restore_arrival(
         raw_table.restore_bytes(connection, raw, digest, content)
     elif raw_table.read_column(connection, raw, "state") != "stored":
         return
-    for one in map(WaitingMessage.model_validate_json, messages):
+    for one in messages:
         waiting_messages.save(connection, one.model_copy(update={"raw": raw}))
+        if one.displaces_part:
+            drop_parts(connection, one, one.outline.number)
     for *place, item, reference in parts:
         part_table.hold(connection, part_table.PartPosition(*place), raw, item, reference)

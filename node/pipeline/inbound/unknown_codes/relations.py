@@ -1,5 +1,7 @@
 """Tell from their references whether a message supersedes a waiting one, or must stay behind it."""
 
+from collections.abc import Sequence
+
 from canonical.identifiers import LinkKind
 from node.pipeline.history.waiting_messages import MessageOutline, WaitingMessage
 
@@ -35,6 +37,18 @@ def reuses_reference(new: MessageOutline, old: MessageOutline) -> bool:
     shared = tuple(kind for kind in kinds if any(link.startswith(kind) for link in old.links))
     orders = {link for link in new.links if link.startswith(shared)}
     return bool(orders) and orders.isdisjoint(old.links)
+
+
+def would_mix_sets(reader: tuple[str, str], new: MessageOutline, related: Sequence[WaitingMessage]) -> bool:
+    """Return whether a part of another trade has the key of a set that waits with only some of its parts.
+
+    It would take the place of a part that is held for that set. reader: the names of client and mapping.
+    """
+    if new.number is None or new.target:
+        return False
+    in_group = (one.outline for one in related if one.group == (*reader, new.group))
+    others = [old for old in in_group if not _may_share_trade(new, old)]
+    return any(len(others) <= old.total for old in others)
 
 
 def must_follow(new: MessageOutline, waiting: WaitingMessage) -> bool:

@@ -13,20 +13,18 @@ from messages import block, file, fix, fragment, report
 from mt_messages import allocation, confirmation, told
 from native_messages import amended, broker_cancellation, cancellation, taken
 from network_setup import BROKER, INVESTOR, RIVAL, client
-from new_codes import declare_fund
-from scene import DAY, Node, Scene, in_folder, running, two_nodes, until
+from scene import DAY, Node, Scene, in_folder, running, two_nodes
 from standby_hosts import enabled, take_over, two_hosts
 from store_reader import seen
+from waiting_views import add_fund, in_new_fund, queue_of, rejected, submitted, until_waiting
 
-from adapters.clock import current_time, epoch_microseconds
+from adapters.clock import epoch_microseconds
 from node.core.store.store import StoreError
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.inbound.unknown_codes import gate
 from node.reporting.inspection.status import read_node_status
-from node.reporting.trade_index.index import TradeIndex
-from node.web.api.work_queue import WorkQueueReader
 
 WAITS = {"unknown_code_wait_seconds": 3600}
 
@@ -37,43 +35,6 @@ def scene(tmp_path: Path) -> Scene:
     made.sp1.clients = (client("broker", reads={"AS": "AS", "8": "8"}, **WAITS),)
     made.sp2.clients = (*(client(name, **WAITS) for name in ("investor", "iso", "fix")), client("rival"))
     return made
-
-
-def in_new_fund(raw: bytes) -> bytes:
-    """Return a FIX message with the fund F9 in place of F1."""
-    fields = raw.decode().replace("79=F1", "79=F9").split("\x01")[2:-2]
-    return fix(*(tuple(one.split("=", 1)) for one in fields))
-
-
-def submitted(node: Node) -> list[str]:
-    """List the references of the node's submissions, in ledger order."""
-    query = """SELECT MIN(reference) FROM said JOIN reference USING (position)
-        WHERE sp = ? AND length(reference) > 1"""
-    return [name for (name,) in node.rows(f"{query} GROUP BY position ORDER BY position", node.sp)]
-
-
-def rejected(node: Node) -> list[str]:
-    return [name for (name,) in node.rows("SELECT reference FROM refused ORDER BY at")]
-
-
-async def until_waiting(scene: Scene, node: Node, count: int) -> None:
-    """Wait until so many messages wait, each with its answer."""
-    query = """SELECT EXISTS (SELECT 1 FROM delivery WHERE source = own.source AND status = 'pending')
-        FROM waiting_message AS own"""
-    await scene.settled()
-    await until(lambda: node.rows(query) == [(1,)] * count)
-    await scene.settled()
-
-
-async def add_fund(scene: Scene, node: Node) -> None:
-    declare_fund(scene.sp2, "F9")
-    await until_waiting(scene, node, 0)
-
-
-def queue_of(node: Node, lei: str) -> list:
-    with seen(node) as view, TradeIndex(node.folder) as index:
-        items = WorkQueueReader(lei).read(view, index, current_time(), 60).items
-    return [one for one in items if one.cause == "waiting"]
 
 
 @pytest.mark.smoke
@@ -480,3 +441,29 @@ async def test_another_order_cannot_take_a_waiting_reference(scene: Scene):
         assert any(re.search(rb"87=1.*another order", one.raw) for one in scene.sp1.link.to("broker"))
         await add_fund(scene, scene.sp1)
         assert submitted(scene.sp1) == ["B-1"]
+
+
+async def test_a_set_of_another_day_does_not_mix_with_the_waiting_one(scene: Scene):
+    node, parts = scene.sp2, (head(), fund(1).replace(b">F1<", b">F9<"), fund(2))
+    async with running(scene):
+        for raw in (*parts, *(one.replace(b">2026-11-20<", b">2026-11-19<") for one in parts)):
+            await node.arrives("iso", raw)
+            await scene.settled()
+        await add_fund(scene, node)
+        assert (submitted(node), sorted(rejected(node))) == (["K1-0"], ["K1-0", "K1-1", "K1-2"])
+        assert sum(b"use a new block reference" in one.raw for one in node.link.to("iso")) == 3
+        assert node.rows("SELECT 1 FROM part") == []
+
+
+@pytest.mark.parametrize("store", ["kept", "lost"])
+async def test_a_set_is_not_completed_with_a_part_whose_correction_waits(scene: Scene, store: str):
+    node = scene.sp2
+    async with running(scene):
+        for raw in (head(), fund(1), fund(1).replace(b">F1<", b">F9<"), fund(2)):
+            await node.arrives("iso", raw)
+            await scene.settled()
+        await restart(node, store)
+        assert submitted(node) == []
+        await add_fund(scene, node)
+        assert (submitted(node), rejected(node)) == (["K1-0"], [])
+        assert node.rows("SELECT instr(submission, '\"F9\"') > 0 FROM said") == [(1,)]

@@ -163,14 +163,14 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "the manager has said nothing",
         {**ALONE, "spoke": frozenset({Role.BROKER})},
         "they you",
-        "Example Securities reports 1 trade for which you have sent nothing.",
-        "Example Securitiesから1件の通知あり、貴社分が未送信です",
+        "Example Securities reports 1 trade for which you have sent nothing that matches.",
+        "Example Securitiesから1件の通知あり、対応する貴社分がありません",
     ),
     (
         "the broker has said nothing",
         {**ALONE, "spoke": frozenset({Role.INVESTOR})},
         "you they",
-        "Example Securities has sent nothing for 1 trade of yours.",
+        "Example Securities has sent nothing that matches 1 trade of yours.",
         "Example Securitiesからの通知待ち(1件)",
     ),
     (
@@ -291,7 +291,7 @@ def test_what_was_refused_is_known_to_its_sender_alone():
     assert sender.text.en == "Field 売買区分: not one of 買, 売."
     assert (other.acts, other.title.en) == (
         Acts.THEY,
-        "Example Asset Management has sent nothing for 1 trade of yours.",
+        "Example Asset Management has sent nothing that matches 1 trade of yours.",
     )
 
 
@@ -385,3 +385,20 @@ def test_what_keeps_two_trades_apart_is_counted_once():
         assert (one.count, two.count, len(two.rows)) == (1, 2, 2)
         assert two.text.en == "27,000 in each of 2 pairs, 54,000 in all."
         assert two.text.ja == "2組で各27,000、合計54,000の差異"
+
+
+def test_twice_the_quantity_blames_neither_side():
+    cause = Cause(
+        kind=CauseKind.EXPLAINED,
+        field="quantity",
+        block=True,
+        currency="JPY",
+        parts_at=Aspect.TIMES,
+        broker=View(figure="400", conventions=way(Aspect.TIMES, "2")),
+        investor=View(figure="200", conventions=way(Aspect.TIMES, "1", agreed=True)),
+    )
+    block = (Difference(field="quantity", broker="400", investor="200"),)
+    trade = replace(TRADE, block=block, diagnosis=Diagnosis(causes=(cause,), funds=0, funds_looked_at=0))
+    [found] = list_breaks([trade], READERS[Role.INVESTOR])
+    assert found.acts is Acts.BOTH
+    assert "you have 200, Example Securities has 400 (one is twice the other)" in found.title.en

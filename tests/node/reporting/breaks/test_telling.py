@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from datetime import time, timedelta
 from pathlib import Path
 
@@ -25,13 +26,17 @@ from node.reporting.breaks.counterparty_timing import (
 )
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
 from node.reporting.breaks.models import Acts
+from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.resubmissions import (
     TradeFingerprint,
     build_fingerprint,
     extract_amounts,
     is_resubmission,
 )
+from node.reporting.breaks.unlinked_rejections import group_rejections
+from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
 from node.web.page.trade_timeline import build_timeline
 
 HOUR = 3_600_000_000  # microseconds
@@ -327,3 +332,17 @@ async def test_a_second_part_of_an_agreed_order_waits_for_the_other_side(scene: 
     await scene.settled()
     [cause] = [one for one in day_of(scene.sp2, INVESTOR).causes if one.rows[0].reference == "A1-2"]
     assert cause.acts is Acts.THEY
+
+
+async def test_a_later_days_rejection_is_listed_once_and_with_its_own_reason(scene: Scene):
+    await scene.sp2.arrives("investor", file(block("A7", order="ORDER-7", fund="NOFUND")))
+    await scene.settled()
+    with viewed(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
+        queue = WorkQueueReader(INVESTOR).read(view, index, AT, 60)
+        later = [one.model_copy(update={"day": DAY + timedelta(1)}) for one in queue.items if not one.trade]
+        today = summarize_day(view, index, INVESTOR, DAY, AT, queue=queue.model_copy(update={"items": later}))
+        assert (len(later), len(today.rejected), today.other_days, today.queued) == (1, 1, 0, ())
+        [first] = track_rejections(view, index, INVESTOR, OpenTradeReader().rejections, 60).messages
+        texts = ("A-1 was cancelled", "B-2 was cancelled", "A-1 is unknown")
+        alike = [replace(first, problems=(replace(first.problems[0], text=text),)) for text in texts]
+        assert sorted(one.count for one in group_rejections(view, INVESTOR, alike, alike)) == [1, 2]

@@ -1,0 +1,150 @@
+"""Corrections and cancellations that an unknown code has delayed, and that are not decided yet.
+
+Meanwhile their trade can be agreed with the old figures, so its instructions are held. A record outlasts the
+wait: it ends once the correction is applied, withdrawn or rejected. Records are rows of `setting`, and a
+restore or a standby rebuilds them from the journal of waiting messages.
+"""
+
+import sqlite3
+from collections.abc import Iterator
+from datetime import date
+from enum import StrEnum
+from functools import lru_cache
+from typing import Final
+
+from pydantic import BaseModel
+
+from adapters.clock import epoch_microseconds
+from canonical.contracts.facade import Half, relationship
+from canonical.problems import Rule
+from canonical.result import Rejection
+from node.core.store import decrypted_table, outcome_table
+from node.core.store.errors import ArchivedDayError
+from node.core.store.part_table import PartGroup, list_held
+from node.core.store.store import drop_setting, fetch_all, save_setting
+from node.pipeline.history.by_reference import find_pending_submissions, find_submissions
+from node.pipeline.history.message_state import list_superseded
+from node.pipeline.history.sides import find_pending_change, find_sides_by_reference, load_side
+from node.pipeline.history.waiting_messages import (
+    CorrectedTrade,
+    SupersededMessage,
+    WaitingMessage,
+    list_sources,
+)
+
+_PREFIX: Final = "delayed correction/"  # followed by the relationship and the message's source
+
+
+class Stage(StrEnum):
+    """How far a delayed correction has come. In the last two, the trade was agreed first."""
+
+    WAITS = "waits"
+    REQUESTED = "requested"  # it needs the counterparty's consent
+    REJECTED = "rejected"  # matching allows no such amendment: the sender has until its deadline to react
+
+
+class DelayedCorrection(BaseModel, frozen=True):
+    """A correction that waits or has waited, with the fields of its `WaitingMessage`."""
+
+    source: str
+    reference: str
+    group: PartGroup
+    deadline: int
+    trade_date: date | None
+    trade: CorrectedTrade
+    stage: Stage = Stage.WAITS
+
+
+def record_correction(connection: sqlite3.Connection, one: WaitingMessage) -> None:
+    """Record a waiting message if it corrects or cancels another."""
+    if one.corrects is not None:
+        correction = DelayedCorrection(
+            source=one.source,
+            reference=one.outline.reference,
+            group=one.group,
+            deadline=one.deadline,
+            trade_date=one.outline.trade_date,
+            trade=one.corrects,
+        )
+        save_setting(connection, _name(correction), correction.model_dump_json())
+
+
+def list_corrections(connection: sqlite3.Connection, between: str = "") -> list[DelayedCorrection]:
+    """List the delayed corrections of a relationship, or of all."""
+    query = "SELECT value FROM setting WHERE name > ?1 AND name < ?1 || '~' ORDER BY name"
+    return [_parse(text) for (text,) in fetch_all(connection, query, _PREFIX + between)]
+
+
+@lru_cache(maxsize=4096)
+def _parse(text: str) -> DelayedCorrection:
+    return DelayedCorrection.model_validate_json(text)
+
+
+def review_corrections(connection: sqlite3.Connection, day: date | None = None) -> None:
+    """Delete the corrections that are decided. day: only those that may be of this trade date."""
+    waiting = list_sources(connection)
+    for one in list_corrections(connection):
+        if (day and one.trade_date not in (day, None)) or _is_under_way(connection, one, waiting):
+            continue
+        try:
+            stage = _find_stage(connection, one)
+        except ArchivedDayError:  # it has its own alarm
+            continue
+        if stage is None:
+            drop_setting(connection, _name(one))
+        elif stage is not one.stage:
+            moved = one.model_copy(update={"stage": stage})
+            save_setting(connection, _name(one), moved.model_dump_json())
+
+
+def _name(one: DelayedCorrection) -> str:
+    return f"{_PREFIX}{relationship(one.trade.broker, one.trade.investor)}/{one.source}"
+
+
+def _is_under_way(connection: sqlite3.Connection, one: DelayedCorrection, waiting: set[str]) -> bool:
+    """Return whether a correction, or the message that has superseded it, has yet to reach the ledger."""
+    if one.source in waiting:
+        return True
+    if epoch_microseconds() < one.deadline and list_held(connection, one.group):
+        return True
+    names = (one.reference, *one.trade.references)
+    return any(any(find_pending_submissions(connection, name, one.trade.sender)) for name in names)
+
+
+def _find_stage(connection: sqlite3.Connection, one: DelayedCorrection) -> Stage | None:
+    """Return the stage of a correction that waits no longer; None if it is decided."""
+    for side in iter_corrected_sides(connection, one.trade):
+        sides = list(filter(None, (side, load_side(connection, side.other))))
+        change = find_pending_change(connection, *sides)
+        if change is not None and change.by is one.trade.role:
+            return Stage.REQUESTED
+        if side.agreed and epoch_microseconds() < one.deadline:
+            last = max(outcome_table.last_position(connection, each.id) or 0 for each in sides)
+            if any(rejection.position > last for rejection in _iter_rejections(connection, one)):
+                return Stage.REJECTED
+    return None
+
+
+def _iter_rejections(connection: sqlite3.Connection, one: DelayedCorrection) -> Iterator[Rejection]:
+    """Yield matching's rejections of a correction or its successor that the trade's state may have caused."""
+    sender, details = one.trade.sender, list_superseded(connection, one.group[0], one.reference)
+    names = {one.reference, *(SupersededMessage.model_validate_json(text).by for text in details)}
+    sent = (each for name in names for each in decrypted_table.submissions_with(connection, name, sender))
+    for source in {each.source for each in sent}:
+        for position, _ in decrypted_table.submissions_by(connection, source, sender):
+            for outcome in outcome_table.outcomes_at(connection, position):
+                if isinstance(outcome, Rejection) and any(
+                    p.rule is Rule.NOT_ALLOWED for p in outcome.problems
+                ):
+                    yield outcome
+
+
+def iter_corrected_sides(connection: sqlite3.Connection, trade: CorrectedTrade) -> Iterator[Half]:
+    """Yield the sides that have one of the sender's references, of a message or of a fund in it."""
+    between = relationship(trade.broker, trade.investor)
+    for name in trade.references:
+        sides = list(find_sides_by_reference(connection, between, trade.role, name))
+        for first, *_ in find_submissions(connection, name, trade.sender) if not sides else ():
+            if (first.broker.lei, first.investor.lei) == (trade.broker, trade.investor):
+                sides += find_sides_by_reference(connection, between, trade.role, first.reference)
+        yield from sides
