@@ -168,7 +168,6 @@ def restore(
         print_json(restored)
     else:
         members = _count_members(folder)
-        _print(restored, _next_steps(folder, members))
         if members == 1:
             print_prose(
                 "Warning: no other member has the ledger, so everything after this backup is lost. Trades "
@@ -176,6 +175,7 @@ def restore(
                 "custodian what it has received since the backup, and have it hold new instructions until "
                 "you have compared them."
             )
+        _print(restored, _next_steps(folder, members))
     raise typer.Exit(FOUND if restored.findings else 0)
 
 
