@@ -1746,11 +1746,15 @@ class QueueItem(TypedDict):
 
 
 class QueuedGroup(TypedDict):
-    """Items of the work queue with one day and one explanation. references: those of the first few."""
+    """Items of the work queue with one day and one explanation.
+
+    step: what to do, if it is the same for all. references: those of the first few.
+    """
 
     day: str
     count: int
     title: Words
+    step: NotRequired[Words]
     references: list[str]
 
 

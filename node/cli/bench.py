@@ -240,5 +240,7 @@ def _measure(name: str, options: BenchOptions, *, as_json: bool) -> None:
         print_json(found)
     else:
         report.print_report(found, make_console())
+        if options.quick:
+            print("This was a smoke test: run it without --quick for comparable figures.")
     if isinstance(found, soak.SoakReport) and not (found.has_passed or options.quick):
         raise typer.Exit(FOUND)

@@ -193,6 +193,8 @@ def _queued_table(one: Today, language: str) -> Table:
         names, more = escape_controls(", ".join(group.references)), group.count - len(group.references)
         names = render(language, "and_more", names=names, count=more) if more else names
         table.add_row(str(group.count), WrappedText(choose_translation(group.title, language), "bold"))
+        if group.step is not None:
+            table.add_row("", WrappedText(choose_translation(group.step, language), "green"))
         table.add_row("", WrappedText(f"{group.day}: {names}", "dim"))
     if one.queued_more:
         table.add_row(str(one.queued_more), WrappedText(render(language, "terminal_queued_more")))

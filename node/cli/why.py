@@ -24,6 +24,7 @@ from node.cli.today import (
     make_narrow_console,
     terminal_language,
 )
+from node.pipeline.history.waiting_messages import list_named
 from node.reporting.breaks.break_groups import DAYS
 from node.reporting.breaks.break_texts import for_screen
 from node.reporting.breaks.day_summary import explain_trade
@@ -85,7 +86,11 @@ def why(
 
 
 def explain_unknown_reference(view: StoreReader, institutions: Sequence[str], name: str) -> str:
-    """Build the error text for an unknown reference, suggesting similar ones."""
+    """Build the error text for an unknown reference: the codes that it waits for, or similar references."""
+    beginning = f"no trade has the reference or id {name!r}"
+    waiting = [one for lei in institutions for one in list_named(view.connection, lei, [name])]
+    if codes := escape_controls(", ".join(sorted({code.code for one in waiting for code in one.codes}))):
+        return f"{beginning} yet: its message waits for unknown codes ({codes}). See `yakujo today`"
     found = list[IndexedTrade]()
     with suppress(SearchLimitError, IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
         index.catch_up(view, FILLING_MAX)
@@ -95,7 +100,6 @@ def explain_unknown_reference(view: StoreReader, institutions: Sequence[str], na
     near = [one for one in names if fold_text(name) in fold_text(one)]
     same = [one for one in near if fold_text(name) == fold_text(one)]
     meant = dict.fromkeys(map(escape_controls, same or near))
-    beginning = f"no trade has the reference or id {name!r}"
     if meant:
         return f"{beginning}: did you mean {' or '.join(list(meant)[:MEANT_MAX])}?"
     return f"{beginning}: `yakujo trace` shows the message's status, if this node received it"

@@ -64,9 +64,9 @@ def test_the_list_names_each_with_what_its_options_mean() -> None:
 @pytest.mark.parametrize(
     ("name", "code", "said"),
     [
-        ("well", 0, ["holds: all is well", "all 1 checks passed"]),
-        ("broken", 1, ["DOES NOT HOLD: all is well", "it is not", "1 of 1 checks failed"]),
-        ("stuck", 1, ["DOES NOT HOLD: the drill runs to its end", "nothing happens any more"]),
+        ("well", 0, ["passed: all is well", "all 1 checks passed"]),
+        ("broken", 1, ["FAILED: all is well", "it is not", "1 of 1 checks failed"]),
+        ("stuck", 1, ["FAILED: the drill runs to its end", "nothing happens any more"]),
         ("blind", 1, []),
     ],
 )

@@ -378,8 +378,8 @@ def _day(text: str) -> datetime.date:
     try:
         day = datetime.date.fromisoformat(text)
     except ValueError as error:
-        raise EntryInvalidError("entry rejected: a day must be written like 2026-11-20") from error
-    _require(day.isoformat() == text, "a day must be written like 2026-11-20")  # ISO 8601 allows other forms
+        raise EntryInvalidError("entry rejected: its publisher wrote an invalid date") from error
+    _require(day.isoformat() == text, "its publisher wrote an invalid date")  # ISO 8601 allows other forms
     return day
 
 

@@ -86,7 +86,8 @@ class Enrolment:
         firm, state = self.request.firm, load_current_state(self.settings)
         if absent := [lei for lei in self.request.counterparties if lei not in state.now.by_lei]:
             raise EnrolmentPendingError(
-                f"{firm.name} waits for the admission of {', '.join(absent)}: see `yakujo decisions`"
+                f"{firm.name} waits for the admission of {', '.join(absent)}: see `yakujo decisions`."
+                " If you serve that firm too, activate its signed file first"
             )
         acts: list[Delegate | StartRelationship] = [self.consent.delegation, *self.consent.relationships]
         for act in acts:

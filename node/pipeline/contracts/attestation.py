@@ -140,7 +140,7 @@ def read_attestation(
     except ValueError as error:
         raise AttestationInvalidError("not an attestation in canonical form") from error
     if not found.signatures:
-        raise AttestationInvalidError("an attestation is signed for at least one side")
+        raise AttestationInvalidError("the attestation has no signature: tell the provider that sent it")
     statement = _statement(found, secret.network + secret.key_id, sp)
     for one in found.signatures:
         if one.institution not in (secret.broker, secret.investor):

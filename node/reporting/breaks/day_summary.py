@@ -115,7 +115,7 @@ def summarize_day(
 
 def _group_queued(items: Sequence[QueueItem], day: date) -> dict[str, Any]:
     """Group the queue's items that a day's breaks, rejections and settlement exceptions do not cover."""
-    groups = defaultdict[tuple[date, Words], list[str]](list)
+    groups = defaultdict[tuple[date, Words], list[QueueItem]](list)
     for one in items:
         is_covered = (one.trade and not one.proposal) or one.cause in (
             QueueCause.REJECTED,
@@ -123,10 +123,16 @@ def _group_queued(items: Sequence[QueueItem], day: date) -> dict[str, Any]:
         )
         if one.day != day or not is_covered:
             title = words("cause_rejected") if one.cause is QueueCause.REJECTED else one.title
-            groups[one.day, title].append(one.reference)
+            groups[one.day, title].append(one)
     first = tuple(
-        QueuedGroup(day=of, count=len(names), title=title, references=tuple(names[:QUEUED_REFERENCES_MAX]))
-        for (of, title), names in islice(groups.items(), QUEUED_GROUPS_MAX)
+        QueuedGroup(
+            day=of,
+            count=len(group),
+            title=title,
+            step=group[0].step if all(one.step == group[0].step for one in group) else None,
+            references=tuple(one.reference for one in group[:QUEUED_REFERENCES_MAX]),
+        )
+        for (of, title), group in islice(groups.items(), QUEUED_GROUPS_MAX)
     )
     return {"queued": first, "queued_more": sum(map(len, groups.values())) - sum(one.count for one in first)}
 

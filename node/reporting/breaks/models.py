@@ -86,11 +86,15 @@ class OpenCause(OutputModel):
 
 
 class QueuedGroup(OutputModel):
-    """Items of the work queue with one day and one explanation. references: those of the first few."""
+    """Items of the work queue with one day and one explanation.
+
+    step: what to do, if it is the same for all. references: those of the first few.
+    """
 
     day: date
     count: int
     title: Words
+    step: Words | None
     references: tuple[str, ...]
 
 

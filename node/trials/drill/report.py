@@ -83,7 +83,7 @@ class DrillLog:
         """Record the check of an invariant, which holds if there are no deviations."""
         found = tuple(islice(deviations, DEVIATIONS_MAX))
         self.promises.append(DrillCheck(text=text, held=not found, deviations=found, is_timed=is_timed))
-        self.watcher(f"{self.seconds:6.1f} s  {'holds' if not found else 'DOES NOT HOLD'}: {text}")
+        self.watcher(f"{self.seconds:6.1f} s  {'passed' if not found else 'FAILED'}: {text}")
         for deviation in found:
             self.watcher(f"            {deviation}")
 

@@ -18,13 +18,17 @@ from standby_hosts import enabled, take_over, two_hosts
 from store_reader import seen
 from waiting_views import add_fund, in_new_fund, queue_of, rejected, submitted, until_waiting
 
-from adapters.clock import epoch_microseconds
+from adapters.clock import current_time, epoch_microseconds
+from node.cli.why import explain_unknown_reference
 from node.core.store.store import StoreError
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.inbound.unknown_codes import gate
+from node.reporting.breaks.day_summary import summarize_day
+from node.reporting.breaks.work_queue import WorkQueueReader
 from node.reporting.inspection.status import read_node_status
+from node.reporting.trade_index.index import TradeIndex
 
 WAITS = {"unknown_code_wait_seconds": 3600}
 
@@ -61,6 +65,18 @@ async def test_both_sides_go_on_once_the_fund_is_added(scene: Scene):
         assert b"MAGR" in scene.sp1.link.to("broker")[-1].raw
         assert submitted(scene.sp2) == ["A-2", "A-1"]
         assert queue_of(scene.sp2, INVESTOR) == []
+
+
+async def test_today_and_why_name_the_code_and_the_remedy(scene: Scene):
+    async with running(scene):
+        await scene.sp2.arrives("investor", file(block("A-1", fund="F9")))
+        await until_waiting(scene, scene.sp2, 1)
+        with seen(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
+            assert "waits for unknown codes (F9)" in explain_unknown_reference(view, [INVESTOR], "A-1")
+            assert "F9" not in explain_unknown_reference(view, [RIVAL], "A-1")
+            queue = WorkQueueReader(INVESTOR).read(view, index, current_time(), 60)
+            [group] = summarize_day(view, index, INVESTOR, DAY, current_time(), queue=queue).queued
+        assert group.step.en.startswith("Add the fund.")
 
 
 async def test_only_a_sound_message_of_a_client_with_the_setting_waits(scene: Scene, monkeypatch):
