@@ -26,9 +26,9 @@ from node.operations.recovery.restore import restore_store
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.inbound.unknown_codes import gate
 from node.reporting.breaks.day_summary import summarize_day
-from node.reporting.breaks.work_queue import WorkQueueReader
 from node.reporting.inspection.status import read_node_status
 from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
 
 WAITS = {"unknown_code_wait_seconds": 3600}
 
