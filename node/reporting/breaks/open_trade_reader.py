@@ -152,13 +152,10 @@ def _plain(value: Decimal | None) -> str | None:
 def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
     """Add the released results to a trade, reading backwards until every open fund is covered."""
     last = find_last(view.connection, trade.id)
-    change: ChangeState | None = None
     standing: Result | None = None
     funds: dict[str, list[FundState]] = {}
     for text in iter_results(view.connection, trade.id):
-        header = ResultHeader.model_validate_json(text)
-        if not gives_trade_state(header):
-            change = change or header.change
+        if not gives_trade_state(ResultHeader.model_validate_json(text)):
             continue
         if standing is None:
             standing = Result.model_validate_json(text)
@@ -182,13 +179,19 @@ def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
         funds=tuple(sorted(every, key=lambda fund: fund.account.code)),
         diagnosis=standing.diagnosis if standing is not None else None,
         unaffirmed=standing.unaffirmed if standing is not None else None,
-        change=change if trade.status is TradeStatus.CHANGE_REQUESTED else None,
+        change=_find_change(view, trade.id) if trade.status is TradeStatus.CHANGE_REQUESTED else None,
         awaits=last.waiting.of if last.waiting is not None else None,
         lacks=lacks,
         over=over,
         candidates=len(last.candidates),
         rejected_quantity=read_rejected_quantity(view, trade.id, every),
     )
+
+
+def _find_change(view: StoreReader, trade: str) -> ChangeState | None:
+    """Find a trade's latest change request. Other results can follow it while it is pending."""
+    headers = map(ResultHeader.model_validate_json, iter_results(view.connection, trade))
+    return next((one.change for one in headers if one.change is not None), None)
 
 
 def _by_account(funds: Iterable[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:

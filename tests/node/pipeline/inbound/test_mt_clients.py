@@ -4,11 +4,12 @@ import re
 from pathlib import Path
 
 import pytest
+from break_views import day_of
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from mt_messages import affirmation, allocation, cancelled, confirmation, execution, status, told
 from native_messages import cancellation, heard, response, split, statuses
-from network_setup import INVESTOR, OPEN_FIGURES, SERVED, founded
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, SERVED, founded
 from scene import Scene, in_folder, running
 from store_reader import seen
 
@@ -157,11 +158,13 @@ async def test_consent_to_one_copy_does_not_amend_the_other_funds(
             (scene.sp1, "broker", report("B1")),
             (scene.sp2, "investor", file(block("A1", order="B1"))),
             (scene.sp2, "investor", amended),
+            (scene.sp1, "mt-broker", status("Y-0", "A1/2", "MTCH//MACH")),  # late, about the old allocation
             (scene.sp1, "mt-broker", status("Y-1", copies[0], "MTCH//MACH")),
         ):
             await node.arrives(client, raw)
             await scene.settled()
         assert statuses(scene.sp2)[-1] == "CREQ"
+        assert day_of(scene.sp1, BROKER).needs_you == 1
         await scene.sp1.arrives("mt-broker", status("Y-2", copies[1], code))
         await scene.settled()
         stored = scene.sp2.rows("SELECT * FROM outcome WHERE kind = 'result' ORDER BY position")
