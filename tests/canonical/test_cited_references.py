@@ -228,3 +228,20 @@ def test_replacements_that_equal_pending_terms_agree_them(change: dict[str, str]
     assert all(
         set(change.values()) < {str(one.figures.price.value), str(one.terms.settlement_date)} for one in parts
     )
+
+
+def replace_fund(reference: str, fund: str) -> Step:
+    """Replace one fund of J1, as a node writes the correction of one MT514 of a counted set."""
+    new = figures(reference, [fund], quantity=fund.split()[1], links=cite("J1"))
+    return Step("manager", [{"cancellation": reference, "cancels": "J1", "account": fund[0]}, *new.messages])
+
+
+@pytest.mark.parametrize(("fund", "net"), [("B 400 commission=0", 400_000), ("B 500", 500_550)])
+@pytest.mark.parametrize("agreed", [True, False])
+def test_one_fund_of_an_agreed_allocation_is_replaced_by_consent(fund: str, net: int, *, agreed: bool):
+    steps = [J1, S1, replace_fund("J2", fund)]
+    assert play(steps)[-1].status == "CREQ"
+    outcomes = play([*steps, answer("broker", "J2", agreed=agreed)])
+    *_, record = (one.agreed for one in outcomes if one.kind == "result" and one.agreed)
+    assert outcomes[-1].status == "MAGR"
+    assert [one.figures.net.amount for one in record.parts] == [600_660, net if agreed else 400_440]

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "d0d06570c9151b6b5e23a9686699e6e836057e961ccc33cff6ecf736bb9e8e1b"
+JUDGED = "8625c5edd6097932c825eb786bb17234c3b8544bcdcf45acebe035b5bce67314"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

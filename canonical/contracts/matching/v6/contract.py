@@ -32,8 +32,10 @@ from canonical.contracts.matching.v6.single_funds import (
     total_broker_blocks,
     update_waiting,
 )
+from canonical.contracts.matching.v6.statement import collect_accounts
+from canonical.contracts.matching.v6.storage import account_key
 from canonical.contracts.state import Decision, Entry, View
-from canonical.message import Reminder, Role
+from canonical.message import Cancellation, Reminder, Role
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.result import Receipt, Rejection
 from canonical.rules.versions import RulesOn
@@ -116,6 +118,8 @@ def _process(book: Book, context: Context, effects: Effects, messages: list[Admi
     for incoming in messages:
         try:
             book.register.check_unused(incoming)
+            if blocked and _is_fund_replacement(messages):
+                continue  # the old line is still there: the request is tried out without it
             if not handler.respond(incoming):
                 processor.process(incoming)
         except ConsentNeededError as error:
@@ -125,6 +129,17 @@ def _process(book: Book, context: Context, effects: Effects, messages: list[Admi
     if problems:
         raise merge_problems([*(blocked[0].problems if blocked else ()), *problems], len(messages))
     return blocked[0].side if blocked else None
+
+
+def _is_fund_replacement(messages: list[AdmittedMessage]) -> bool:
+    """Return whether an entry cancels one fund of a message, and then only states that fund anew."""
+    first, *others = (one.message for one in messages)
+    return (
+        isinstance(first, Cancellation)
+        and first.account is not None
+        and all(isinstance(one, StatementMessage) for one in others)
+        and collect_accounts(others) == {account_key(first.account)}
+    )
 
 
 def _is_reminder(entry: Entry) -> bool:
