@@ -245,3 +245,21 @@ def test_one_fund_of_an_agreed_allocation_is_replaced_by_consent(fund: str, net:
     *_, record = (one.agreed for one in outcomes if one.kind == "result" and one.agreed)
     assert outcomes[-1].status == "MAGR"
     assert [one.figures.net.amount for one in record.parts] == [600_660, net if agreed else 400_440]
+
+
+@pytest.mark.parametrize("allocations", [[FUNDS], [FUNDS[:1], FUNDS[1:]]], ids=["whole", "by fund"])
+def test_an_amended_trade_keeps_its_id_beside_an_older_equal_allocation(allocations: list[list[str]]):
+    """Under another id it would be instructed again, and its first instructions would stay live."""
+    steps = [
+        figures(f"J{n}", funds, quantity=str(sum(int(one[2:]) for one in funds)), links={})
+        for n, funds in enumerate(allocations)
+    ]
+    steps += [
+        report("S1", ["A 300", "B 200"], quantity="500"),
+        Step("manager", [{"affirmation": "U", "answers": "S1", "affirmed": True}]),
+        report("S2", replaces="S1"),
+        answer("manager", "S2"),
+    ]
+    first, second = (one for one in play(steps) if one.kind == "result" and one.agreed)
+    assert second.trade == first.trade
+    assert [one.figures.net.amount for one in second.agreed.parts] == [600_660, 400_440]

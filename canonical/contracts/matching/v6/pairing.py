@@ -98,7 +98,8 @@ def _list_best(book: Book, side: TradeSide) -> list[TradeSide]:
     """List the counterparts of the highest rank that improves on both sides' present pairs."""
     floor, ranked = _rank_current(book, side), dict[Rank, list[TradeSide]]()
     for other in iter_open_counterparts(book, side, book.list_neighbours(side)):
-        if (rank := rank_pair(side, other)) > max(floor, _rank_current(book, other)):
+        rank = rank_pair(side, other)
+        if rank > max(floor, _rank_current(book, other)) and not renames_trade(side, other):
             ranked.setdefault(rank, []).append(other)
     return break_tie(
         ranked[max(ranked)] if ranked else [],
@@ -107,6 +108,12 @@ def _list_best(book: Book, side: TradeSide) -> list[TradeSide]:
         lambda one: one.get_figure("price") == side.get_figure("price"),
         lambda one: bool(side.lines) and collect_quantities(one) == collect_quantities(side),
     )
+
+
+def renames_trade(*pair: TradeSide) -> bool:
+    """Return whether a pair would give an amended trade another id, under which it is instructed again."""
+    earlier, later = sorted(pair, key=lambda one: (one.stored.opened, one.id))
+    return later.phase is Phase.AMENDING and earlier.phase is not Phase.AMENDING
 
 
 def iter_open_counterparts(book: Book, side: TradeSide, cards: Iterable[Card]) -> Iterator[TradeSide]:

@@ -11,6 +11,7 @@ from typing import Final
 
 from canonical.amounts import plain, total
 from canonical.contracts.matching.v6.book import Book, list_mentions
+from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
@@ -19,6 +20,7 @@ from canonical.contracts.matching.v6.pairing import (
     iter_open_counterparts,
     pair_sides,
     rank_pair,
+    renames_trade,
 )
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.side import TradeSide
@@ -202,8 +204,10 @@ def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
 
 
 def _merge(book: Book, group: TradeSide, *pieces: TradeSide) -> None:
-    """Make one side of the pieces, and pair it with `group`."""
+    """Make one side of the pieces, and pair it with `group`, unless an amended trade would lose its id."""
     whole = next((one for one in pieces if one.counterpart == group.id), pieces[0])
+    if renames_trade(whole, group) or any(one.phase is Phase.AMENDING for one in pieces if one is not whole):
+        return
     is_paired = whole.counterpart == group.id
     for side in (group, *pieces):
         if not is_paired or side not in (group, whole):
