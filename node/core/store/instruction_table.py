@@ -178,10 +178,14 @@ def latest_position(connection: sqlite3.Connection, lei: str, trade: str) -> int
 
 
 def latest_result(connection: sqlite3.Connection, reference: str) -> str | None:
-    """Return the JSON of the last result that led to a message about an instruction."""
+    """Return the JSON of the last result that led to a message about an instruction.
+
+    If an amendment has given the trade another id, the result of its request stands for the cancellation's.
+    """
     query = """SELECT outcome FROM instruction JOIN outcome ON outcome.trade = instruction.trade
-        AND kind = 'result' AND outcome.position = latest WHERE reference = ?
-        ORDER BY outcome.rowid DESC LIMIT 1"""
+        AND kind = 'result' AND outcome.position <= latest WHERE reference = ?
+        AND (outcome.position = latest OR (status = 'CREQ' AND standing = 'cancelling'))
+        ORDER BY outcome.position DESC, outcome.rowid DESC LIMIT 1"""
     statement = declare(query, "instruction outcome", text=1)
     return next((text for (text,) in fetch_all(connection, statement, reference)), None)
 

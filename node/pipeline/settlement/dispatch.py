@@ -54,6 +54,7 @@ from node.pipeline.settlement.holds import (
     withdraw_unsent,
 )
 from node.pipeline.settlement.in_transit import would_overtake
+from node.pipeline.settlement.merged_trades import check_former_id
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.rebooking_check import RebookingCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
@@ -275,6 +276,7 @@ class InstructionDispatcher:
             findings += self._parties.check(connection, told, message, custodians)
             findings += self._rebookings.check(connection, told, message.account)
             findings += check_corrections(connection, told)
+            findings += check_former_id(connection, self._deliveries, told.trade, message)
             if findings:
                 return InstructionHold(HoldReason.UNPROVEN, findings=tuple(findings))
         message = replace(message, quantity_type=kind)

@@ -13,7 +13,7 @@ from functools import partial
 
 from pydantic_core import from_json
 
-from canonical.contracts.facade import Half, account_key, half_key
+from canonical.contracts.facade import account_key
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import Role
@@ -66,6 +66,7 @@ from node.pipeline.settlement.instructing_range import (
     load_instructing_range,
 )
 from node.pipeline.settlement.kind_evidence import collect_evidence
+from node.pipeline.settlement.merged_trades import find_merged_result, find_other_id, select_replaceable
 from node.pipeline.settlement.notes import HandoverInstruction
 from node.pipeline.settlement.on_hold import find_due_release
 from node.pipeline.settlement.party_check import PartyCheck
@@ -143,6 +144,14 @@ class SettlementInstructor:
         if told is None or lei not in (told.broker, told.investor):
             return
         before = load_instructions(connection, lei, trade)
+        other = find_other_id(connection, self._deliveries, trade)
+        if merged := find_merged_result(connection, told, other):
+            self._advance_funds(connection, (lei, trade), merged, {}, before)
+            return
+        if other and load_instructions(connection, lei, other):
+            former = last_final_result(connection, other)
+            if former is not None and find_merged_result(connection, former, trade):
+                self.advance(connection, lei, other)
         if not before and not was_agreed_within(connection, trade, span):
             return
         if told.position < instruction_table.latest_position(connection, lei, trade):
@@ -152,12 +161,21 @@ class SettlementInstructor:
         if funds is None:
             return  # depends on a destroyed day: the sent instructions stay in force
         self._rebookings.reset()
-        due = dict(self._due(lei, told, funds))
+        self._advance_funds(connection, (lei, trade), told, dict(self._due(lei, told, funds)), before)
+
+    def _advance_funds(
+        self,
+        connection: sqlite3.Connection,
+        side: tuple[str, str],
+        told: Result,
+        due: dict[str, SettlementInstruction],
+        before: dict[str, list[InstructionRecord]],
+    ) -> None:
         for key in sorted(due.keys() | before.keys()):
             instruct = partial(
                 self._go_on_with_fund, connection, told, key, due.get(key), before.get(key, [])
             )
-            attempt_instruction(connection, self._deliveries, (lei, trade, key), instruct)
+            attempt_instruction(connection, self._deliveries, (*side, key), instruct)
 
     def _go_on_with_fund(
         self,
@@ -294,8 +312,7 @@ class SettlementInstructor:
 
     def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
         """List the sources of a trade's earlier results, except those of refused or withdrawn amendments."""
-        half, raws = self._deliveries.find_record(connection, half_key(result.trade)), dict[str, None]()
-        other = half.other if isinstance(half, Half) else None
+        other, raws = find_other_id(connection, self._deliveries, result.trade), dict[str, None]()
         pending = dict[str, None]()
         for outcome in outcome_table.result_texts_before(connection, result.trade, other, result.position):
             told = from_json(outcome)
@@ -373,6 +390,7 @@ class SettlementInstructor:
             self._securities, self._evidence = securities, ("", {})
         held = list_held_messages(connection)
         answered = self._rebookings.select_retries(connection, held) | select_decided(connection, held)
+        answered |= select_replaceable(connection, held)
         for reference in (one for one, _, _ in held if is_changed or one in answered):
             self._release(connection, reference)
         self._looked_among = served
