@@ -234,6 +234,16 @@ def test_a_busted_execution_takes_its_confirmations_with_it():
     assert desk.investor(change_response="S", answers="X", agreed=True).status == "CANA"
 
 
+def test_the_confirmations_of_a_busted_open_trade_cannot_be_agreed():
+    desk = Desk()
+    desk.broker(notice="E", links=EXECUTION)
+    for number, fund in enumerate(FUNDS):
+        desk.broker(confirmation=f"C{number}", block=False, funds=[fund])
+    desk.broker(cancellation="X", cancels="E")
+    assert desk.investor(calculation="K", funds=FUNDS).kind == "receipt"
+    assert report(desk, "rebooked").status == "MAGR"
+
+
 def test_a_report_after_equal_confirmations_is_no_second_trade():
     desk = Desk()
     desk.agree_singly(FUNDS, has_notice=True)

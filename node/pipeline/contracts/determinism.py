@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "d511b8b1aa4d8b82dfd193b8566ee4cc1fa9a39a88596cd553d36222d1823d41"
+JUDGED = "0494dbba680cd55eda8bb492ad66d0b0e5cd51fcac243c6fb34b6172e21706e4"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

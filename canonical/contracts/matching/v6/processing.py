@@ -407,7 +407,7 @@ def _is_bust(side: TradeSide, cancelled: Header) -> bool:
     stated = (link for one in side.headers if one.source.kind not in CONSENT_KINDS for link in one.links)
     if not all(one in executions for one in group_links(tuple(stated)).get(LinkKind.EXECUTION, ())):
         return False
-    return side.phase is Phase.AMENDING or any(one.is_report for one in side.statements)
+    return side.phase is Phase.AMENDING or bool(side.lines)
 
 
 def _check_unlocked(side: TradeSide, field: str, reference: str) -> None:
