@@ -422,6 +422,8 @@ class ChangeHandler:
         for change in changes:
             self._apply(side, change)
         if all(one.headers for one in sides):
+            for one in sides:
+                one.content.was_agreed = True
             total_broker_blocks(book, ())
             follow_funds(before, changes)
             after = read_trade(book, self.context, side)

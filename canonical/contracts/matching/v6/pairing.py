@@ -1,6 +1,7 @@
 """Pairs the two parties' sides: by reference, else by economics. A tie is reported, never guessed.
 
 A better rank separates an open pair of a worse one, so the order of arrival does not matter.
+A trade that was once agreed keeps its id and its pair until it is cancelled.
 """
 
 from collections import deque
@@ -10,7 +11,6 @@ from typing import Final
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import Card, LinksByKind, Standing
 from canonical.identifiers import Instrument, LinkKind
@@ -111,9 +111,13 @@ def _list_best(book: Book, side: TradeSide) -> list[TradeSide]:
 
 
 def renames_trade(*pair: TradeSide) -> bool:
-    """Return whether a pair would give an amended trade another id, under which it is instructed again."""
-    earlier, later = sorted(pair, key=lambda one: (one.stored.opened, one.id))
-    return later.phase is Phase.AMENDING and earlier.phase is not Phase.AMENDING
+    """Return whether a new pair would give a once agreed trade another id, and so book it twice."""
+    return max(pair, key=lambda one: (one.stored.opened, one.id)).was_agreed
+
+
+def is_inseparable(book: Book, side: TradeSide) -> bool:
+    """Return whether a side was once agreed with its present counterpart."""
+    return side.counterpart is not None and all(one.was_agreed for one in book.list_pair(side))
 
 
 def iter_open_counterparts(book: Book, side: TradeSide, cards: Iterable[Card]) -> Iterator[TradeSide]:
@@ -124,9 +128,11 @@ def iter_open_counterparts(book: Book, side: TradeSide, cards: Iterable[Card]) -
 
 
 def _rank_current(book: Book, side: TradeSide) -> Rank:
-    """Rank a side's present pair. An agreed amendment may change its links without separating it."""
+    """Rank a side's present pair. Nothing outranks an agreement, whatever has been amended since."""
+    if is_inseparable(book, side):
+        return Rank.BLOCK
     other = book.find(side.counterpart)
-    if other is None or (side.phase is not Phase.AMENDING and contradict(side.names, other.names)):
+    if other is None or contradict(side.names, other.names):
         return Rank.NONE
     return rank_pair(side, other)
 

@@ -96,6 +96,7 @@ class Reporter:
             book.remove(side)
             if other is not None:
                 other.is_orphaned = False  # this result says so
+                other.content.was_agreed = None
             yield Result(
                 **self.context.identify(f"{trade}/cancelled/{side.id}"),
                 trade=trade,
@@ -149,7 +150,7 @@ class Reporter:
         """Report a side that is alone. For a new one the receipt is enough, unless it is alleged at once."""
         self.book.advance(side, Event.DIFFER)
         discard(self.book.state, revision_key(side.id))
-        has_changed = side.is_orphaned or bool(side.candidates)
+        has_changed = side.is_orphaned or bool(side.candidates) or side.id in self.effects.amendments
         if last is not None:
             has_changed = (last.status, last.candidates) != (TradeStatus.UNMATCHED, side.candidates)
         side.is_orphaned = False

@@ -89,6 +89,7 @@ class History(Canonical):
     superseded: SupersededMessages | None = None
     contested: tuple[str, ...] | None = None
     declined: tuple[str, ...] | None = None
+    was_agreed: bool | None = None
 
 
 @dataclass(slots=True)
@@ -97,6 +98,7 @@ class Content:
 
     contested: the references of the single confirmations that the investor has declined to change.
     declined: the accounts that the investor has asked to add, in amendments that were rejected or withdrawn.
+    was_agreed: its trade was agreed and then amended, and has not been cancelled since.
     """
 
     statements: tuple[Statement, ...] = ()
@@ -105,6 +107,7 @@ class Content:
     superseded: SupersededMessages | None = None
     contested: tuple[str, ...] | None = None
     declined: tuple[str, ...] | None = None
+    was_agreed: bool | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
@@ -156,6 +159,13 @@ class TradeSide:
         return self.phase in LOCKED
 
     @property
+    def was_agreed(self) -> bool:
+        """Whether an amendment has unlocked its trade, which keeps its id and its pair until cancelled."""
+        if self._content is None and self._state.get(history_key(self.id), History) is None:
+            return False  # without reading its lines
+        return bool(self.content.was_agreed)
+
+    @property
     def content(self) -> Content:
         """Its statements with their lines, and the responses."""
         if self._content is None:
@@ -167,6 +177,7 @@ class TradeSide:
                 loaded.superseded,
                 loaded.contested,
                 loaded.declined,
+                loaded.was_agreed,
             )
         return self._content
 
@@ -280,7 +291,8 @@ class TradeSide:
                 self._state.put(key, encode_lines(tuple(statement.lines.values())))
         discard(self._state, *before)
         has_notes = content.summed_quantity or content.superseded or content.contested or content.declined
-        if not has_notes and not any(one.adjustments or one.settlement for one in content.statements):
+        has_details = any(one.adjustments or one.settlement for one in content.statements)
+        if not (has_notes or has_details or content.was_agreed):
             discard(self._state, history_key(self.id))
             return
         originals = tuple(
@@ -300,6 +312,7 @@ class TradeSide:
                 superseded=content.superseded,
                 contested=content.contested,
                 declined=content.declined,
+                was_agreed=content.was_agreed,
             ),
         )
 
@@ -328,6 +341,7 @@ def _load_content(state: Working, stored: StoredSide) -> Content:
             history.superseded,
             history.contested,
             history.declined,
+            history.was_agreed,
         )
         if content.derive_headers() == stored.statements and all(map(_has_same_lines, statements, current)):
             return replace(content, responses=_renumber(content, to_stored=False))

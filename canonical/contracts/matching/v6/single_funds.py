@@ -11,11 +11,11 @@ from typing import Final
 
 from canonical.amounts import plain, total
 from canonical.contracts.matching.v6.book import Book, list_mentions
-from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
     contradict,
+    is_inseparable,
     is_same_deal,
     iter_open_counterparts,
     pair_sides,
@@ -204,11 +204,15 @@ def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
 
 
 def _merge(book: Book, group: TradeSide, *pieces: TradeSide) -> None:
-    """Make one side of the pieces, and pair it with `group`, unless an amended trade would lose its id."""
+    """Make one side of the pieces, and pair it with `group`, unless a once agreed trade would be lost."""
     whole = next((one for one in pieces if one.counterpart == group.id), pieces[0])
-    if renames_trade(whole, group) or any(one.phase is Phase.AMENDING for one in pieces if one is not whole):
-        return
     is_paired = whole.counterpart == group.id
+    if any(one.was_agreed for one in pieces if one is not whole):
+        return
+    if not is_paired and (
+        renames_trade(whole, group) or is_inseparable(book, whole) or is_inseparable(book, group)
+    ):
+        return
     for side in (group, *pieces):
         if not is_paired or side not in (group, whole):
             book.unpair(side)
