@@ -39,6 +39,7 @@ class Instructions:
         self.amendments = 0
 
     def apply(self, step: Step) -> tuple:
+        """Apply a step, and check that each agreed id still names a trade."""
         messages = [message(one) for one in step.messages]
         first = messages[0]
         self.originals[first.reference] = self.originals.get(first.replaces, first.reference)
@@ -48,12 +49,13 @@ class Instructions:
                 self.follow(one)
         book = Book(Working(self.replica.view), BROKER, INVESTOR)
         for trade in self.booked:
-            side = book.find(trade)
-            assert side and book.get_trade_id(side) == trade, "an agreed id is gone"
+            side = book.get(trade)
+            assert book.get_trade_id(side) == trade, "an agreed id is gone"
             assert side.is_locked or trade not in self.live, "a trade is reopened without a result"
         return outcomes
 
     def follow(self, result: Result) -> None:
+        """Follow a result, and check that no message is booked twice."""
         if is_agreed(result) or (result.trade in self.live and awaits_trust_bank(result)):
             self.amendments += bool(result.agreed) and result.trade in self.live
             sources = (source for one in (result.block, *result.funds) for source in one.sources)
@@ -78,6 +80,7 @@ class Parties:
         self.requests: list[tuple[str, str]] = []
 
     def draw(self, reference: str) -> Step:
+        """Draw the next message."""
         random = self.random
         party, roll, accepts = random.choice(list(OTHER)), random.random(), random.random() < 0.85
         if self.requests and random.random() < 0.7:
@@ -95,6 +98,7 @@ class Parties:
         return self.draw_statement(party, random.choice(KINDS[party]), reference)
 
     def draw_statement(self, party: str, kinds: str, reference: str, **more: object) -> Step:
+        """Draw a statement's funds and links."""
         random, funds = self.random, self.random.choice(self.splits)
         options = {"client_order": ["O1", "O1", "O2"]}
         cited = random.choice([party, OTHER[party], OTHER[party]])
@@ -108,6 +112,7 @@ class Parties:
         return state(party, kinds, reference, funds, quantity=str(quantity), links=links, **more)
 
     def note(self, reference: str, step: Step, outcomes: tuple) -> None:
+        """Remember an accepted message, so that later ones can refer to it."""
         kinds = " ".join(next(iter(one)) for one in step.messages)
         if outcomes[0].kind != "receipt":
             return

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "0494dbba680cd55eda8bb492ad66d0b0e5cd51fcac243c6fb34b6172e21706e4"
+JUDGED = "4f4c969c10daa98de2ee7414d4fab32d35fe9ce584b781756dd97005f3abff82"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
