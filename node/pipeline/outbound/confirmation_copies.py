@@ -11,7 +11,7 @@ from adapters.mapping.write import TAKEN_BACK
 from canonical.agreed.record import AgreedTrade
 from canonical.encoding import digest
 from canonical.message import Cancellation, Confirmation, Kind, Message
-from canonical.result import Result, Source
+from canonical.result import Result, Source, TradeStatus
 from node.core.store import decrypted_table, outcome_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope
@@ -31,12 +31,14 @@ class ThirdPartyCopy(NamedTuple):
 def load_plan(connection: sqlite3.Connection, hears: DropCopyScope, result: Result) -> ConfirmationPlan:
     """Replay a trade's revisions up to a result. Nothing is to be sent unless that result starts one."""
     revisions, position = list[AgreedTrade](), result.position
+    if result.status is TradeStatus.CANCELLED:  # the same entry may go on to agree the remaining side again
+        position -= 1
     while (agreed := load_last_revision(connection, result.trade, position)) is not None:
         revisions.append(agreed)
         position = agreed.position - 1
     plan = _start_plan(connection, hears, revisions[-1]) if revisions else ConfirmationPlan(hears.funds)
     cancellations = [] if hears.results else outcome_table.list_cancellations(connection, result.trade)
-    ends = [result.position, *(one.position for one in revisions)]
+    ends = [result.position, *(one.position + 1 for one in revisions)]
     for agreed, end in reversed(list(zip(revisions, ends, strict=False))):
         messages = load_sources(connection, (source for part in agreed.parts for source in part.sources))
         plan.revise(agreed, messages, as_stated=hears.at_once or agreed.is_reconstructed)
@@ -51,7 +53,7 @@ def _start_plan(connection: sqlite3.Connection, hears: DropCopyScope, first: Agr
     """Continue the references of a cancelled trade whose confirmations this one reuses under another id."""
     sources = (one for part in first.parts for one in part.sources if one.kind is Kind.CONFIRMATION)
     for raw in () if hears.results else dict.fromkeys(one.raw for one in sources):
-        found = outcome_table.list_cancellations_naming(connection, raw, first.position)
+        found = outcome_table.list_cancellations_naming(connection, raw, first.position + 1)
         for cancelled in sorted(found, key=lambda one: -one.position):
             if (plan := load_plan(connection, hears, cancelled)).held:
                 plan.held = {}

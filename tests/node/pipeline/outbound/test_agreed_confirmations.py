@@ -275,3 +275,16 @@ async def test_a_calculated_confirmation_waits_for_the_investor(tmp_path: Path):
             assert "You have not sent your figures" in await pages.text("/trades/A1")
         await send(scene, "investor", calculation_request="Q1", about="A1", adopts=True)
         assert_booked(scene, [100_110], [200_220])
+
+
+@pytest.mark.heavy
+@pytest.mark.parametrize("order", [1, -1])
+async def test_a_cancellation_that_agrees_the_confirmation_again_leaves_it_booked(tmp_path: Path, order: int):
+    """The trade keeps its id only if the broker was first."""
+    async with running(scene_of(tmp_path, agreeing=AFFIRMING)) as scene:
+        for side, words in [("broker", {"confirmation": "C1"}), ("investor", {"calculation": "K1"})][::order]:
+            await send(scene, side, F1, F2, **words)
+        await send(scene, "investor", F1, F2, calculation="K2")
+        await send(scene, "investor", cancellation="X", cancels="K1")
+        assert statuses(scene.sp2)[-2:] == ["CANC", "PEND"]
+        assert_booked(scene, [100_010], [200_020])
