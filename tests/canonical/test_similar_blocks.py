@@ -167,3 +167,26 @@ def test_a_reopened_trade_is_agreed_again_under_its_id(name: str):
     outcomes = [one for step in REOPENED[name] for one in instructions.apply(step)]
     first, second = (one for one in outcomes if one.kind == "result" and one.agreed)
     assert instructions.live == {first.trade} == {second.trade}
+
+
+def test_a_new_report_of_a_reopened_trade_is_affirmed_only_once_the_old_one_is_cancelled():
+    instructions, affirmation = Instructions(Rules()), {"answers": "S2", "affirmed": True}
+    amendment = state("manager", "instruction", "J2", replaces="J", **LESS)
+    for step in (figures("J"), report("S"), amendment, answer("broker", "J2"), report("S2", **LESS)):
+        instructions.apply(step)
+    [rejection] = instructions.apply(Step("manager", [{"affirmation": "U", **affirmation}]))
+    assert "a similar trade is reopened" in rejection.problems[0].text
+    instructions.apply(cancel("broker", "S"))
+    instructions.apply(Step("manager", [{"affirmation": "U2", **affirmation}]))
+    [trade] = instructions.live
+    assert instructions.booked == {trade: {"J", "S2", "U2"}}
+
+
+def test_cancelling_the_last_fund_cancels_the_block_that_a_node_has_totalled():
+    instructions, links = Instructions(Rules()), {"broker_block": "B"}
+    for name, fund, quantity in (("K", "A 600", "600"), ("L", "B 400", "1000")):
+        single = {"confirmation": name, "block": False, "funds": [fund], "links": links}
+        instructions.apply(Step("broker", [{"notice": name, "quantity": quantity, "links": links}, single]))
+    rest = {"notice": "KX", "quantity": "400", "links": links}
+    instructions.apply(Step("broker", [{"cancellation": "KX", "cancels": "K"}, rest]))
+    assert instructions.apply(cancel("broker", "L"))[-1].status == "CANC"

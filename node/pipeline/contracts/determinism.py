@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "4f4c969c10daa98de2ee7414d4fab32d35fe9ce584b781756dd97005f3abff82"
+JUDGED = "a5c753880af5dcde5945957471d5f8f4c8b19e995f984857739fa6b3a2f329bf"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -367,7 +367,16 @@ class Processor:
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
         is_kept = side.lines or side.id in self._effects.reconfirming
         is_spent = side.superseded is not None and not (is_kept or has_own_block(side))
-        if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):
+        # With the cancellation of one fund, a node states the block that is left.
+        is_dependent = all(
+            one.kind in dependent
+            or (
+                one.kind is Kind.EXECUTION_NOTICE
+                and self._book.register.find(side.role, one.reference, Kind.CANCELLATION)
+            )
+            for one in side.sources
+        )
+        if is_bust or is_spent or (cancelled and is_dependent):
             self._book.register.retire(*side.sources, *side.restatements)
             self._book.restate(side, ())
         elif is_kept and not side.lines:  # the whole block awaits new confirmations
