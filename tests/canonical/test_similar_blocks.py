@@ -182,6 +182,19 @@ def test_a_new_report_of_a_reopened_trade_is_affirmed_only_once_the_old_one_is_c
     assert instructions.booked == {trade: {"J", "S2", "U2"}}
 
 
+def test_a_new_report_is_not_affirmed_beside_an_equal_replacement():
+    instructions = Instructions(Rules())
+    amendment = state("manager", "instruction", "J2", replaces="J", **LESS)
+    corrections = report("S2", **LESS), report("S3", replaces="S", **LESS)
+    for step in (figures("J"), report("S"), amendment, answer("broker", "J2"), *corrections):
+        instructions.apply(step)
+    for name in ("S3", "S2"):
+        instructions.apply(Step("manager", [{"affirmation": f"U{name}", "answers": name, "affirmed": True}]))
+    assert len(instructions.live) == 1
+    instructions.apply(figures("second block", **LESS))
+    assert len(instructions.live) == 2
+
+
 def test_cancelling_the_last_fund_cancels_the_block_that_a_node_has_totalled():
     instructions, links = Instructions(Rules()), {"broker_block": "B"}
     for name, fund, quantity in (("K", "A 600", "600"), ("L", "B 400", "1000")):

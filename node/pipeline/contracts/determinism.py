@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "a5c753880af5dcde5945957471d5f8f4c8b19e995f984857739fa6b3a2f329bf"
+JUDGED = "b6a239914bc176b9829052c386b8246fbc5ef2d89d2b4fe8559661cba95a970a"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

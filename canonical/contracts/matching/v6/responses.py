@@ -19,7 +19,12 @@ from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.disclosure import check_disclosed
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
-from canonical.contracts.matching.v6.pairing import is_inseparable, is_same_deal, iter_open_counterparts
+from canonical.contracts.matching.v6.pairing import (
+    collect_quantities,
+    contradict,
+    is_inseparable,
+    is_same_deal,
+)
 from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
 from canonical.contracts.matching.v6.pending import find_rival_cancellation
 from canonical.contracts.matching.v6.repetition import get_part_key
@@ -95,10 +100,20 @@ def _check_not_doubled(book: Book, side: TradeSide, reference: str) -> None:
     if (request := find_rival_cancellation(book, side)) is not None:
         text = f"the broker's {request} asks to cancel a similar trade: answer that, then affirm this again"
         raise reject("answers", reference, Rule.NOT_ALLOWED, text)
-    for own in () if side.was_agreed else iter_open_counterparts(book, side, book.list_neighbours(side)):
-        if is_inseparable(book, own) and is_same_deal(side.terms, own.terms) and own.accounts & side.accounts:
-            text = "a similar trade is reopened: the broker must first replace or cancel its old confirmation"
+    for own in () if side.was_agreed else _list_amended(book, side):
+        if not own.is_locked and not own.accounts.isdisjoint(side.accounts):
+            text = "a similar trade is reopened: the broker must first cancel its old confirmation"
             raise reject("answers", reference, Rule.NOT_ALLOWED, text)
+        if collect_quantities(side).keys() <= collect_quantities(own).keys():
+            text = "an amended trade has these funds already: have this cancelled, unless it is another trade"
+            raise reject("answers", reference, Rule.NOT_ALLOWED, f"{text}, which needs its own allocation")
+
+
+def _list_amended(book: Book, broker: TradeSide) -> list[TradeSide]:
+    """List the investor's sides that would fit an unpaired side, but belong to an amended trade."""
+    cards = (one for one in book.list_neighbours(broker) if one.role != broker.role)
+    sides = (book.get(one.half) for one in cards if not contradict(broker.names, one.names))
+    return [one for one in sides if is_inseparable(book, one) and is_same_deal(broker.terms, one.terms)]
 
 
 def _check_trust_bank(book: Book, context: Context, side: TradeSide, reference: str) -> None:
