@@ -195,6 +195,15 @@ def test_a_new_report_is_not_affirmed_beside_an_equal_replacement():
     assert len(instructions.live) == 2
 
 
+def test_a_new_report_is_not_affirmed_beside_an_equal_pending_replacement():
+    instructions = Instructions(Rules())
+    corrections = report("S2", **LESS), report("S3", replaces="S", **LESS)
+    affirmation = Step("manager", [{"affirmation": "U", "answers": "S2", "affirmed": True}])
+    for step in (figures("J"), report("S"), *corrections, affirmation, answer("manager", "S3")):
+        instructions.apply(step)
+    assert (len(instructions.live), instructions.amendments) == (1, 1)
+
+
 def test_cancelling_the_last_fund_cancels_the_block_that_a_node_has_totalled():
     instructions, links = Instructions(Rules()), {"broker_block": "B"}
     for name, fund, quantity in (("K", "A 600", "600"), ("L", "B 400", "1000")):

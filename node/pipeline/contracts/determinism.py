@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "b6a239914bc176b9829052c386b8246fbc5ef2d89d2b4fe8559661cba95a970a"
+JUDGED = "874594d530ce1509b1a0041a7c0de7e8bbcafe463ebecd27edd108fa91ced5f2"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

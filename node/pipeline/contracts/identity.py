@@ -26,7 +26,7 @@ RELEASED = {
     "matching/3": "b4daf92e2d00dc73bac9a06a8211097e97a2e972ab7b247af2322d2be64ed23b",
     "matching/4": "c30e2db22fbda8d573f8143b5730ed2a6eb77224cd3b846952a1a916ddbd8d85",
     "matching/5": "322956a1af58e17f421943c6f741b2cc1a82564d11b5048f8a78e1e85feefb4e",
-    "matching/6": "a64bea43a5faa90ca29cf9377748431eb10868d9968b116f294a8231322ad75f",
+    "matching/6": "515fd6c58814b09e8923fad5d6926d299661d1e9b325862dc8a746f742375c89",
 }
 """The digests of the versions that are closed, by their names: networks vote for these."""
 

@@ -20,18 +20,20 @@ from canonical.contracts.matching.v6.disclosure import check_disclosed
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
 from canonical.contracts.matching.v6.pairing import (
+    Rank,
     collect_quantities,
     contradict,
     is_inseparable,
     is_same_deal,
+    rank_pair,
 )
 from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
-from canonical.contracts.matching.v6.pending import find_rival_cancellation
+from canonical.contracts.matching.v6.pending import find_rival_cancellation, list_requests
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.revisions import is_awaiting_trust_bank
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_investor_block
-from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, list_funds
 from canonical.contracts.matching.v6.storage import Line, Response, Values, account_key
 from canonical.contracts.matching.v6.trade import read_trade
 from canonical.contracts.matching.v6.trust_bank import needs_trust_bank
@@ -100,20 +102,28 @@ def _check_not_doubled(book: Book, side: TradeSide, reference: str) -> None:
     if (request := find_rival_cancellation(book, side)) is not None:
         text = f"the broker's {request} asks to cancel a similar trade: answer that, then affirm this again"
         raise reject("answers", reference, Rule.NOT_ALLOWED, text)
-    for own in () if side.was_agreed else _list_amended(book, side):
-        if not own.is_locked and not own.accounts.isdisjoint(side.accounts):
-            text = "a similar trade is reopened: the broker must first cancel its old confirmation"
-            raise reject("answers", reference, Rule.NOT_ALLOWED, text)
-        if collect_quantities(side).keys() <= collect_quantities(own).keys():
-            text = "an amended trade has these funds already: have this cancelled, unless it is another trade"
-            raise reject("answers", reference, Rule.NOT_ALLOWED, f"{text}, which needs its own allocation")
+    for card in () if side.was_agreed else book.list_neighbours(side):
+        is_candidate = card.role != side.role and not contradict(side.names, card.names)
+        if is_candidate and (reason := _describe_overlap(book, side, book.get(card.half))):
+            raise reject("answers", reference, Rule.NOT_ALLOWED, reason)
 
 
-def _list_amended(book: Book, broker: TradeSide) -> list[TradeSide]:
-    """List the investor's sides that would fit an unpaired side, but belong to an amended trade."""
-    cards = (one for one in book.list_neighbours(broker) if one.role != broker.role)
-    sides = (book.get(one.half) for one in cards if not contradict(broker.names, one.names))
-    return [one for one in sides if is_inseparable(book, one) and is_same_deal(broker.terms, one.terms)]
+def _describe_overlap(book: Book, broker: TradeSide, own: TradeSide) -> str | None:
+    """Say why an unpaired block may repeat an amendment of the trade of an investor's side, if it may."""
+    if not is_same_deal(broker.terms, own.terms):
+        return None
+    parts = collect_quantities(broker).keys()
+    requested = (each for one in list_requests(book, own) for each in one.change.messages)
+    funds = (fund for one in requested for fund in list_funds(one))
+    if parts <= {(account_key(one.account), plain(one.quantity)) for one in funds}:
+        return "a pending amendment of another trade has the same funds: have that decided first"
+    if not is_inseparable(book, own) or own.accounts.isdisjoint(broker.accounts):
+        return None
+    if not own.is_locked:
+        return "a similar trade is reopened: the broker must first cancel its old confirmation"
+    if parts <= collect_quantities(own).keys() or rank_pair(broker, own) is Rank.BLOCK:
+        return "an amended trade has these funds: have this cancelled, or allocate it if it is another trade"
+    return None
 
 
 def _check_trust_bank(book: Book, context: Context, side: TradeSide, reference: str) -> None:

@@ -18,7 +18,7 @@ OWN_MODULES = {
     "matching/3": "c2feadf2ef6f5a157b5bba9e53992e9987b533e39686aba219b038a988cb609e",
     "matching/4": "6a0d2521a43244ce952382336bfa20d6c06dc5a8f3200865afbd99eb03d1bbe8",
     "matching/5": "5c3d1293a61b36d31ea477305754fe9e0c96e7acc0b630ebbaa63c106dd33735",
-    "matching/6": "e3885cc4ec7686abf6adfc3d826bd913e946d17d736b1986c49329863e153138",
+    "matching/6": "f38a805dc7cee4e2fd8c59916e14852f99b3ca978d8c41ce90a208519f8eab48",
 }
 
 
