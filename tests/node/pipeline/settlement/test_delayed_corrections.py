@@ -143,7 +143,8 @@ async def test_the_standby_keeps_the_hold(scene: Scene, tmp_path: Path, *, is_re
 
 
 async def test_a_correction_that_the_agreed_trade_rules_out_holds_it_until_its_deadline(tmp_path: Path):
-    rules = {"contract": "matching/6", "agreeing": {"own_figures_first": False}}
+    """Before matching/6, one MT514 of an agreed set cannot be replaced."""
+    rules = {"contract": "matching/5", "agreeing": {"own_figures_first": False}}
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"]}, **rules)
     node = scene.sp2
     node.clients = (client("mt", unknown_code_wait_seconds=3600), client("fix"))
