@@ -4,10 +4,12 @@ Each sentence of the text is written where the fault is found; problem_text join
 """
 
 from dataclasses import dataclass, field
+from datetime import date
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult, read_reference
 from adapters.mapping.paths import without_exclusions
+from adapters.messages import code_of, translate
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text
 from canonical.message import Kind
@@ -84,6 +86,23 @@ def build_recorded_receipt(
         text=text,
     )
     return DirectReply(name, client.echo(name, decoded), answer, MessageState.RECORDED)
+
+
+def build_status_answer(to: Source, status: AnswerStatus, text: str, day: date | None = None) -> Answer:
+    """Build a status that this node reports without the ledger. day: the trade date."""
+    name, code = f"{to.raw[:40]}-{status.value}", code_of(text)
+    japanese = (translate("ja", **code) if code else None) or ""
+    return Answer(
+        id=name,
+        outcome="",
+        to=(to,),
+        status=status,
+        trade_date=day,
+        text=text,
+        text_ja=japanese,
+        summary=text,
+        summary_ja=japanese,
+    )
 
 
 def build_answer_source(client: Client, said: MappingResult, source: str) -> Source:

@@ -24,6 +24,11 @@ def fingerprint(settings: FormatSettings, parts: Iterable[NativeMessage]) -> str
     return " ".join(hashlib.sha256(_LINE.sub("", text).encode()).hexdigest()[:16] for text in texts)
 
 
+def digest_item(file: str, number: int) -> str:
+    """Return the source digest of one of several messages in a file. file: its digest."""
+    return hashlib.sha256(f"{file}/{number}".encode()).hexdigest()
+
+
 def _without(fields: Fields, names: Mapping[str, Any]) -> Fields:
     kept = dict(fields)
     for name, inner in names.items():

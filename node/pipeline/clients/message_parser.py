@@ -1,6 +1,5 @@
 """Parse one client's raw bytes into submissions and replies, without store, secrets or clock."""
 
-import hashlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
@@ -36,6 +35,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.departed_firms import check_counterparty
 from node.pipeline.clients.direct_replies import DirectReply, build_recorded_receipt, build_rejection
+from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.clients.known_fields import (
     cancels_one_fund,
     fit_to_version,
@@ -487,13 +487,10 @@ def decode_with_sources(
     section, _ = unpack_section(raw)
     digest = digest_upload_source(raw) or digest
     if parser is not None and isinstance(client, TableClient):
-        decoded = client.read_file(raw, parser.directory.state, parser.contract)
+        decoded = client.read_file(raw, parser.directory.state, parser.contract, digest)
     else:
         decoded = client.decode(raw)
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]
     file, first = (section.file, section.first) if section is not None else (digest, 0)
-    return [
-        (one, hashlib.sha256(f"{file}/{number}".encode()).hexdigest())
-        for number, one in enumerate(decoded, start=first)
-    ]
+    return [(one, digest_item(file, number)) for number, one in enumerate(decoded, start=first)]

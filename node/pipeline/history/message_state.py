@@ -164,6 +164,21 @@ def list_replaced_by_rejected(connection: sqlite3.Connection, client: str, refer
     return [name for (name,) in rows if name]
 
 
+def list_local_echoes(connection: sqlite3.Connection, client: str, reference: str, key: str) -> list[str]:
+    """List one echoed field of a client's messages with a reference that this node has answered alone."""
+    query = """SELECT echo FROM submission
+        WHERE client = ? AND reference = ? AND reference <> '' AND fate IN ('answered', 'recorded')"""
+    rows = fetch_all(connection, declare(query, "submission", reference=2), client, reference)
+    return [found for (echo,) in rows if (found := json.loads(echo).get(key))]
+
+
+def find_state(connection: sqlite3.Connection, source: str, client: str) -> MessageState:
+    """Return the state of a client's message. One that waits has none yet."""
+    query = "SELECT fate FROM submission WHERE source = ? AND client = ?"
+    rows = fetch_all(connection, declare(query, "submission", text=1), source, client)
+    return MessageState(rows[0][0] if rows else "")
+
+
 def list_rejected(connection: sqlite3.Connection, client: str, reference: str) -> list[tuple[str, str]]:
     """List a client's rejected messages: the source under which to record their end, and the fingerprint.
 

@@ -8,15 +8,17 @@ import json
 import re
 import sqlite3
 from collections.abc import Iterator
+from decimal import Decimal
 from typing import Final
 
 from canonical.amounts import plain
 from canonical.encoding import canonical_bytes
-from canonical.message import ExecutionNotice, Kind, Message
+from canonical.message import AllocationInstruction, ExecutionNotice, Kind, Message
 from canonical.submission import SUBMISSION, Submission
 from canonical.trade import Allocation, FundFigures
 from node.core.store.connections import StoreConnection
 from node.core.store.store import fetch_all
+from node.pipeline.history.own_references import is_generated
 
 UNNUMBERED: Final = re.compile(r"S[A-Z2-7]{15}")
 """The reference that is generated for a table's trade without a number."""
@@ -74,7 +76,12 @@ def iter_pending_submissions(connection: sqlite3.Connection, sender: str) -> Ite
 
 def has_pending_cancellation(connection: sqlite3.Connection, sender: str) -> bool:
     """Return whether an institution has a cancellation waiting in the outbox."""
-    return any(find_pending_by_name(connection, sender, _ANY_CANCELLATION))
+    return any(find_pending_cancellations(connection, sender))
+
+
+def find_pending_cancellations(connection: sqlite3.Connection, sender: str) -> Iterator[Submission]:
+    """Yield an institution's cancellations that wait in the outbox."""
+    return find_pending(connection, sender, _ANY_CANCELLATION)
 
 
 def find_similar_notices(connection: sqlite3.Connection, notice: ExecutionNotice) -> Iterator[Message]:
@@ -85,12 +92,10 @@ def find_similar_notices(connection: sqlite3.Connection, notice: ExecutionNotice
 
 
 def find_similar_unnumbered(
-    connection: sqlite3.Connection, sender: str, message: Message
+    connection: sqlite3.Connection, sender: str, isin: str, price: Decimal | None, order: str
 ) -> Iterator[tuple[Message, ...]]:
-    """Yield the pending trades without a number that have a message's security and price, or its order."""
-    return find_pending_by_name(
-        connection, sender, _build_price_key(message), *(one.value for one in message.links)
-    )
+    """Yield the pending trades with an order, and those with a generated reference, security and price."""
+    return find_pending_by_name(connection, sender, *filter(None, (_build_price_key(isin, price), order)))
 
 
 def list_fund_lines(message: Message) -> tuple[Allocation | FundFigures, ...]:
@@ -117,8 +122,9 @@ def _names_in(submission: Submission) -> set[str]:
         names.update(getattr(message, field, None) for field in _NAMING)
         names.update(fund.reference for fund in list_fund_lines(message))
         names.update(link.value for link in message.links)
-        if UNNUMBERED.fullmatch(message.reference):
-            names.add(_build_price_key(message))
+        is_unnamed = UNNUMBERED.fullmatch(message.reference) or is_generated(message.reference)
+        if is_unnamed and isinstance(message, AllocationInstruction | ExecutionNotice):
+            names.add(_build_price_key(message.terms.instrument.isin, message.block.price.value))
         if message.kind is Kind.CANCELLATION:
             names.add(_ANY_CANCELLATION)
         elif isinstance(message, ExecutionNotice) and len(submission.messages) == 1:
@@ -132,6 +138,5 @@ def _what_is_traded(notice: ExecutionNotice) -> str:
     return "\n".join(map(str, (notice.kind.value, *traded)))
 
 
-def _build_price_key(message: Message) -> str:
-    terms, block = getattr(message, "terms", None), getattr(message, "block", None)
-    return f"{terms.instrument.isin}\n{block.price.value:.2f}" if terms and block and block.price else ""
+def _build_price_key(isin: str | None, price: Decimal | None) -> str:
+    return f"{isin}\n{price:.2f}" if price else ""

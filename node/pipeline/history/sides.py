@@ -100,9 +100,10 @@ def find_similar_sides(connection: sqlite3.Connection, message: ExecutionNotice)
                 yield found
 
 
-def find_sides_of_day(connection: sqlite3.Connection, message: Message, terms: Terms) -> Iterator[Half]:
-    """Yield the unarchived sides between a message's parties with this side, security and trade date."""
-    broker, investor = message.broker.lei or "", message.investor.lei or ""
+def find_sides_of_day(
+    connection: sqlite3.Connection, broker: str, investor: str, terms: Terms
+) -> Iterator[Half]:
+    """Yield the unarchived sides between two firms with this side, security and trade date."""
     alike = Half(id="", role=Role.BROKER, broker=broker, investor=investor, opened=0, terms=terms)
     query = declare("SELECT value FROM state WHERE key > ? AND key < ?", "state")
     for prefix in economics_keys(alike, {"quantity": ""})[:1]:

@@ -70,9 +70,10 @@ def find_versions(
     names, sent, last, standing = [number], list[Messages](), "", ""
     in_force: Messages = ()
     while name := next(filter(is_used, names), ""):
-        waiting, last = pending(name), name
+        waiting, records, last = pending(name), find_message_records(connection, between, role, name), name
+        if waiting and any(one.source.kind is waiting[0].kind for one in records):
+            waiting = ()  # a resend changes nothing
         sent.append(waiting or named(name, find_ledger_submissions(connection, name, sender)))
-        records = find_message_records(connection, between, role, name)
         if waiting or any(is_replaceable(connection, record) for record in records):
             in_force = () if any(isinstance(one, Cancellation) for one in sent[-1]) else sent[-1]
         stating = (one for one in records if one.source.kind is not Kind.CANCELLATION and not one.asks)

@@ -5,9 +5,8 @@ from dataclasses import dataclass
 from canonical.answer import AnswerStatus
 from canonical.message import Cancellation, Role
 from canonical.result import Source
-from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.direct_replies import DirectReply, build_status_answer
 from node.pipeline.clients.message_parser import Item, ParsedSubmission, UnresolvedMessage
-from node.pipeline.inbound.part_replies import build_status_answer
 
 
 @dataclass(frozen=True, slots=True)

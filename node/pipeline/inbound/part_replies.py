@@ -1,18 +1,21 @@
 """Build the replies to single parts of a multi-part message."""
 
 from collections.abc import Sequence
-from datetime import date
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
 from adapters.mapping.multipart import attribute_to_part
-from adapters.messages import CodedText, code_of, translate
-from canonical.answer import Answer, AnswerStatus
+from adapters.messages import CodedText
+from canonical.answer import AnswerStatus
 from canonical.message import Role
 from canonical.problems import Problem, Rule
-from canonical.result import Source
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.direct_replies import (
+    DirectReply,
+    build_answer_source,
+    build_rejection,
+    build_status_answer,
+)
 from node.pipeline.clients.message_parser import UnresolvedMessage
 
 
@@ -55,23 +58,6 @@ def build_status_reply(
         build_answer_source(client, said, item.source), status, text, said.trade_date
     )
     return DirectReply(item.name, client.echo(item.name, item.decoded), answer)
-
-
-def build_status_answer(to: Source, status: AnswerStatus, text: str, day: date | None = None) -> Answer:
-    """Build a status that this node reports without the ledger. day: the trade date."""
-    name, code = f"{to.raw[:40]}-{status.value}", code_of(text)
-    japanese = (translate("ja", **code) if code else None) or ""
-    return Answer(
-        id=name,
-        outcome="",
-        to=(to,),
-        status=status,
-        trade_date=day,
-        text=text,
-        text_ja=japanese,
-        summary=text,
-        summary_ja=japanese,
-    )
 
 
 def assign_problems(problems: Sequence[Problem], count: int) -> dict[int, tuple[Problem, ...]]:

@@ -20,7 +20,7 @@ from node.core.store import part_table
 from node.core.store.part_table import PartGroup, PartPosition
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.departed_firms import check_counterparty
-from node.pipeline.clients.direct_replies import DirectReply, build_rejection
+from node.pipeline.clients.direct_replies import DirectReply, build_rejection, build_status_answer
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.message_parser import (
     MessageParser,
@@ -29,6 +29,8 @@ from node.pipeline.clients.message_parser import (
     get_reference,
     text_at,
 )
+from node.pipeline.clients.tables.identity import IDENTITY
+from node.pipeline.clients.tables.link_changes import is_unnumbered
 from node.pipeline.history.message_state import WHOLE, is_processed, link_parts
 from node.pipeline.history.pending_submissions import has_pending_cancellation, list_fund_lines
 from node.pipeline.history.received_messages import (
@@ -46,7 +48,7 @@ from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import RESENT, digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import PartOutcome
-from node.pipeline.inbound.part_replies import build_status_answer, build_status_reply
+from node.pipeline.inbound.part_replies import build_status_reply
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 from node.pipeline.outbound.after_consent import CONSENTS
@@ -99,7 +101,11 @@ class ResendDetector:
             if held and not is_waiting:
                 return State.UNKNOWN, None  # it continues a message whose first fragment is new
         names = [sent.reference]
-        if isinstance(item, ParsedSubmission) and item.submission.messages[0].replaces == sent.reference:
+        if isinstance(item, ParsedSubmission) and (
+            IDENTITY in item.echo or item.submission.messages[0].replaces == sent.reference
+        ):
+            if is_unnumbered(item.echo):
+                return State.UNKNOWN, None
             versions = find_own_versions(connection, item.submission, sent.reference).sent
             names += (one[0].reference for one in versions[1:] if one)
         for name in reversed(names):

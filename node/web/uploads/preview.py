@@ -62,8 +62,9 @@ class Preview:
 
     @cached_property
     def sending(self) -> tuple[PreviewedTrade, ...]:
-        """The trades for which something is sent."""
-        return tuple(trade for trade in self.trades if trade.messages)
+        """The trades for which something is sent. Cancellations go before the trades that may rebook them."""
+        sent = (trade for trade in self.trades if trade.messages)
+        return tuple(sorted(sent, key=lambda trade: not trade.draft.cancels))
 
     @property
     def has_column_errors(self) -> bool:
@@ -145,7 +146,7 @@ def preview_upload(
     preview = replace(preview, worked=work_rows(layout, drafts))
     if form.open:
         return preview
-    trades = tuple(map(ChangeFinder(view, layout, drafts, identities).preview, drafts))
+    trades = ChangeFinder(view, layout, identities).preview_all(drafts)
     return replace(preview, errors=(*errors, *_find_clashes(trades)), trades=trades, skipped=skipped)
 
 

@@ -1,94 +1,22 @@
 """A client whose mapping `client add` drafts from a table: its later files, through a node's pipeline."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
 from io import BytesIO
 from pathlib import Path
-from types import SimpleNamespace
 
 import openpyxl
 import pytest
-from running_node import yakujo
+from table_links import MANAGER, TOYOTA, Link, add, table
 
 from canonical.contracts.facade import relationship
 from canonical.message import Role
-from node.consortium.setup.settings import load_settings
-from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.stand_in import build_missing_messages
-from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.references import State, resolve
 from node.pipeline.history.sides import find_sides_by_reference
 from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code
-from node.pipeline.preview.dry_run import DryRun
-from node.web.uploads.preview import Upload, preview_upload
 
 pytestmark = pytest.mark.heavy
-MANAGER = "YAKUJOTRIALFUNDS0017"
-TERMS, TOYOTA = "Trade Date,Settle Date,ISIN,Price,Currency", "2026-11-20,2026-11-25,JP3633400001,2800,JPY"
-
-
-def table(header: str, *rows: str, title: str = "") -> bytes:
-    return "\n".join([f"{title}{header},{TERMS}", *(f"{row},{TOYOTA}" for row in rows), ""]).encode()
-
-
-class Link:
-    """The drafted client in a dry run."""
-
-    def __init__(self, plan: PlannedNode, run: DryRun) -> None:
-        self.run, self.client = run, build_client(plan.drafts[0], plan.current.now, None)
-        self.view = SimpleNamespace(register=plan.current, connection=run.connection, language=None)
-
-    def upload(self, raw: bytes) -> list[str]:
-        """Upload a file on the page, confirm what is proposed or comes first, and return the outcomes."""
-        answers = {}
-        while (preview := preview_upload(self.view, MANAGER, Upload("trades", raw), answers)).form.open:
-            answers |= {one.key: one.proposed or one.options[0].value for one in preview.form.open}
-        if preview.can_be_sent:
-            self.run.receive(staff_name(MANAGER), preview.raw)
-        return [one.outcome for one in preview.trades]
-
-    def parse(self, raw: bytes) -> list:
-        """Parse a file without sending it."""
-        return self.run.parser.items(self.client, "a" * 64, raw)
-
-    def send(self, raw: bytes) -> list[str]:
-        """Send a file, and return the allocations of each message that reaches the matching."""
-        before = len(self.run.submissions)
-        self.run.receive("desk", raw)
-        return [
-            " ".join(
-                f"{one.account.code}={int(one.quantity)}"
-                for one in getattr(sent.messages[0], "allocations", ())
-            )
-            or "cancel"
-            for sent in self.run.submissions[before:]
-        ]
-
-    def read(self, raw: bytes) -> list[str]:
-        """Return each trade's side and allocations, or else the rejection as the client gets it."""
-        found = []
-        for item in self.parse(raw):
-            if isinstance(item, DirectReply):
-                found.append(b"".join(self.client.answer(item.name, item.answer, item.echo)).decode())
-            else:
-                first = item.submission.messages[0]
-                shares = (f"{one.account.code}={int(one.quantity)}" for one in first.allocations)
-                found.append(" ".join((first.terms.side.value, *shares)))
-        return found
-
-
-@contextmanager
-def add(folder: Path, sample: bytes, *options: str) -> Iterator[Link]:
-    node, path = folder / "sp1", folder / "sample"
-    path.write_bytes(sample)
-    yakujo("init", node)
-    done = yakujo("client", "add", "desk", node, "--sample", path, "--institution", MANAGER, *options)
-    assert "trades agreed: 1" in done.stdout, done.stdout + done.stderr
-    plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
-    with plan.run(plan.drafts) as run:
-        yield Link(plan, run)
 
 
 def test_sheets_with_a_unit_a_rate_and_a_column_for_each_side(tmp_path: Path):
@@ -223,11 +151,13 @@ def test_a_change_states_all_funds_of_its_trade(desk: Link):
     assert desk.send(table(HEADER, "U1,CANCEL,Buy,F1,21,")) == ["cancel"]
 
 
-def test_a_file_may_state_a_trade_and_change_it(desk: Link):
-    file = table(HEADER, "V1,NEW,Buy,F1,31,", "V1,AMEND,Buy,F1,32,", "V1,CANCEL,Buy,F1,32,")
-    assert desk.send(file) == ["F1=31", "F1=32", "cancel"]
-    new, amended, cancelled = (one.messages[0] for one in desk.run.submissions[-3:])
-    assert (amended.replaces, cancelled.cancels) == (new.reference, amended.reference)
+def test_only_the_last_version_in_a_file_is_sent(desk: Link):
+    rows = ("V1,NEW,Buy,F1,31,", "V1,AMEND,Buy,F1,32,", "V1,CANCEL,Buy,F1,32,")
+    assert desk.send(table(HEADER, *rows).replace(b"V1", b"V2")) == []
+    assert desk.send(table(HEADER, *rows[:2])) == ["F1=32"]
+    assert desk.send(table(HEADER, *rows)) == ["cancel"]
+    amended, cancelled = (one.messages[0] for one in desk.run.submissions[-2:])
+    assert (amended.reference, amended.replaces, cancelled.cancels) == ("V1", None, "V1")
 
 
 def test_an_unread_cell_is_compared_with_earlier_trades(desk: Link):
@@ -309,8 +239,10 @@ def test_sound_corrections_of_numbered_trades(desk: Link):
     assert desk.run.submissions[-1].messages[0].replaces
     assert send("K1,CANCEL,Buy,F1,84,", "K2,NEW,Buy,F1,85,K1") == ["cancel", "F1=85"]
     assert send("K3,AMEND,Buy,F1,86,K2") == ["F1=86"]
-    assert send("K1,CANCEL,Buy,F1,84,", "K2,NEW,Buy,F1,85,K1", "K4,CANCEL,Buy,F1,86,K2")[-1] == "cancel"
-    assert desk.run.submissions[-1].messages[0].cancels == "K3"
+    send("K1,CANCEL,Buy,F1,84,", "K2,NEW,Buy,F1,85,K1", "K4,CANCEL,Buy,F1,86,K2")
+    assert [one.messages[0].cancels for one in desk.run.submissions if one.messages[0].reference == "K4"] == [
+        "K3"
+    ]
 
 
 def priced(price: str, *rows: str) -> bytes:
@@ -328,13 +260,13 @@ def test_identifiers_tell_trades_without_a_number_apart(unnumbered: Link):
         ("10", "AL1,O1,NEW,Buy,F1,5", ["F1=5"]),
         ("11", "AL1,O2,NEW,Buy,F2,5", []),
         ("10", "AL2,O1,NEW,Buy,F1,5", ["F1=5"]),
-        ("10", "AL3,O1,CANCEL,Buy,F1,5 AL4,O1,NEW,Buy,F1,6", ["cancel"]),  # of nothing
+        ("10", "AL3,O1,CANCEL,Buy,F1,5 AL4,O1,NEW,Buy,F1,6", []),
         ("10", "AL1,O1,CANCEL,Buy,F1,5 AL1,O1,NEW,Buy,F2,5", ["cancel", "F2=5"]),
         ("12", ",O1,NEW,Buy,F1,9", []),
         ("20.2533", ",,NEW,Buy,F1,8", ["F1=8"]),
         ("20.25", ",,NEW,Buy,F1,8", []),
         ("20.27", ",,NEW,Buy,F1,8", ["F1=8"]),
-        ("30", ",,NEW,Buy,F1,1 ,,CANCEL,Buy,F1,1 ,,NEW,Buy,F1,2", ["F1=1", "cancel", "F1=2"]),
+        ("30", ",,NEW,Buy,F1,1 ,,CANCEL,Buy,F1,1 ,,NEW,Buy,F1,2", ["F1=2"]),
     ):
         assert unnumbered.send(priced(price, *rows.split())) == sent, rows
 
@@ -380,12 +312,8 @@ def test_a_cancellation_at_the_old_price_spares_the_corrected_trade(desk: Link):
         return desk.send(table(HEADER) + "".join(lines).encode())
 
     assert send("NEW 2800") == ["F1=17"]
-    first = desk.run.submissions[-1].messages[0]
-    accepted = resolve(desk.run.connection, desk.client.sender, "Q1").list_accepted
-    before = accepted(first)
-    assert "cancel" not in send("NEW 2900", "CANCEL 2800")
-    assert accepted(first) == before  # matching rejects the reused number
-    assert send("CANCEL 2800", "NEW 2900") == ["F1=17"]
+    assert send("NEW 2900", "CANCEL 2800") == ["F1=17"]
+    assert desk.run.submissions[-1].messages[0].replaces == "Q1"
     assert send("CANCEL 2800") == []
     assert send("CANCEL 2900") == ["cancel"]
 
@@ -397,9 +325,9 @@ def test_a_rebooked_commission_does_not_only_cancel_its_trade(unnumbered: Link):
         return raw.replace(b"JP3633400001,2800,JPY", b"US5949181045,400,USD")
 
     assert unnumbered.send(file("NEW,60")) == ["F1=300"]
-    assert unnumbered.send(file("CANCEL,60", "NEW,70")) == []
+    assert unnumbered.send(file("CANCEL,60", "NEW,70")) == ["cancel", "F1=300"]
     assert unnumbered.send(file("NEW,70", "CANCEL,60")) == []
-    assert unnumbered.upload(file("NEW,70")) == ["replace"]
+    assert unnumbered.upload(file("NEW,80")) == ["replace"]
 
 
 def test_an_upload_gives_an_allocation_id_to_one_trade(unnumbered: Link):

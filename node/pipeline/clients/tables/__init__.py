@@ -3,5 +3,5 @@
 adapters.formats.delimited.table finds the header and the rows, and sheets joins several. layout and proposals
 settle the meaning of each column, units its unit, and questions records what a person has confirmed. rows
 reads the cells; drafts, rates and charges build the messages; totals checks sums. reader joins these steps.
-identity, overlaps and earlier_trades compare rows with the trades that were sent before.
+identity joins the versions of a trade in one file, and earlier_trades compares the last with sent_trades.
 """

@@ -48,7 +48,7 @@ from node.pipeline.clients.tables.meanings import (
 )
 from node.pipeline.clients.tables.questions import Question, Scope, options_of
 from node.pipeline.clients.tables.rates import apply_rates
-from node.pipeline.clients.tables.row_groups import iter_other_values, iter_versions
+from node.pipeline.clients.tables.row_groups import iter_versions
 from node.pipeline.clients.tables.rows import NEW, Row
 from node.pipeline.clients.tables.units import OF_BLOCK
 from node.pipeline.clients.tables.unread import AMEND, CANCEL
@@ -78,7 +78,7 @@ class Draft:
     """The rows of one trade. terms: the values that they share, by meaning.
 
     shares: each fund's row, code and quantity. messages: empty where there is an error.
-    removed: the rows of a correction that give a fund the quantity 0, or cancel what it rebooks.
+    removed: the rows of a correction that give a fund the quantity 0. successor: the file's next version.
     """
 
     rows: list[Row]
@@ -89,6 +89,7 @@ class Draft:
     errors: list[Finding] = field(default_factory=list)
     warnings: list[Finding] = field(default_factory=list)
     removed: list[Row] = field(default_factory=list[Row])
+    successor: "Draft | None" = field(default=None, repr=False, compare=False)
 
     @property
     def target(self) -> str:
@@ -123,25 +124,16 @@ class Draft:
         return Finding("", row.line, layout.column(meaning), problem=problem)
 
 
-@dataclass(slots=True)
-class _GeneratedNames:
-    """The references of a file's trades without a number, by their content."""
-
-    counts: Counter[str] = field(default_factory=Counter[str])
-    standing: dict[str, str] = field(default_factory=dict[str, str])
-
-
 def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
     """Return the trades in the order of their first rows."""
-    versions = (Draft(own, removed=old) for own, old in iter_versions(layout, rows))
-    drafts = sorted(versions, key=lambda one: one.line)
+    drafts = sorted(map(Draft, iter_versions(layout, rows)), key=lambda one: one.line)
     for draft in drafts:
         _merge_terms(layout, draft)
         _collect_shares(layout, draft)
     if _are_ratios(layout, drafts):
         for draft in drafts:
             _apply_ratios(layout, draft)
-    seen = _GeneratedNames()
+    seen = Counter[str]()
     cancelled = {one.terms.get(EARLIER, one.terms.get(REFERENCE)) for one in drafts if one.cancels}
     for draft in drafts:
         if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:
@@ -151,20 +143,7 @@ def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
             _complete(layout, draft, seen)
         elif COUNTERPARTY not in draft.terms and not draft.errors:
             draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
-    _reject_unclear_cancellations(drafts)
     return drafts
-
-
-def _reject_unclear_cancellations(drafts: Sequence[Draft]) -> None:
-    """Reject a cancellation beside new rows with its reference and other figures: they may rebook it."""
-    previous = dict[tuple[object, str], Draft]()
-    for draft in (one for one in drafts if one.messages):
-        key = (draft.terms.get(COUNTERPARTY), draft.reference)
-        pair = {one.terms[ACTION]: one for one in (previous.get(key, draft), draft)}
-        previous[key] = draft
-        if (old := pair.get(CANCEL)) and (new := pair.get(NEW)):
-            if any(isinstance(one, Decimal) for one in iter_other_values(old.rows, new.rows)):
-                old.errors.append(Finding("cancels_unclear", old.line, values={"line": str(new.line)}))
 
 
 def _merge_terms(layout: Layout, draft: Draft) -> None:
@@ -177,9 +156,6 @@ def _merge_terms(layout: Layout, draft: Draft) -> None:
                 draft.errors.append(Finding("differs_in_trade", row.line, layout.column(meaning), values))
         if REFERENCE in layout.columns and REFERENCE not in row.values:
             draft.errors += _missing(layout, row, REFERENCE)
-    for row in draft.removed:
-        draft.errors += row.errors
-        draft.terms[ACTION] = AMEND
 
 
 def _collect_shares(layout: Layout, draft: Draft) -> None:
@@ -220,7 +196,7 @@ def _apply_ratios(layout: Layout, draft: Draft) -> None:
 
 
 def _states_no_trade(draft: Draft) -> bool:
-    return not draft.terms.keys() >= {SECURITY, SIDE, PRICE, TRADE_DATE}
+    return not all(map(draft.terms.get, (SECURITY, SIDE, PRICE, TRADE_DATE)))
 
 
 def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:
@@ -230,7 +206,7 @@ def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:
         yield Finding("missing", row.line, index, {"meaning": label_of(meaning)})
 
 
-def _complete(layout: Layout, draft: Draft, seen: _GeneratedNames) -> None:
+def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     """Check that the rows describe a whole trade, and build its messages."""
     has_funds = layout.known.own.role is Role.INVESTOR or ACCOUNT in layout.columns
     for meaning in _REQUIRED:
@@ -258,19 +234,13 @@ def _complete(layout: Layout, draft: Draft, seen: _GeneratedNames) -> None:
         _check_arithmetic(layout, draft, rules.rules)
 
 
-def _name_trade(layout: Layout, draft: Draft, document: Tree, seen: _GeneratedNames) -> str:
+def _name_trade(layout: Layout, draft: Draft, document: Tree, seen: Counter[str]) -> str:
     """Generate a reference. The page asks about equal blocks; on a link, funds and order tell them apart."""
     funds = sorted(f"{code} {row.values.get(ALLOCATION_ID, '')}".strip() for row, code, _ in draft.shares)
     block, detail = generate_reference(document), f"{funds} {draft.terms.get(ORDER)} "
-    content = block + detail
-    if draft.cancels and content in seen.standing:
-        return seen.standing.pop(content)
-    key, detail = (block, "") if layout.form.is_attended else (f"{content}{draft.cancels}", detail)
-    seen.counts[key] += 1
-    name = generate_reference(document, detail if seen.counts[key] == 1 else f"{detail}{seen.counts[key]}")
-    if not draft.cancels:
-        seen.standing[content] = name
-    return name
+    key, detail = (block, "") if layout.form.is_attended else (f"{block}{detail}{draft.cancels}", detail)
+    seen[key] += 1
+    return generate_reference(document, detail if seen[key] == 1 else f"{detail}{seen[key]}")
 
 
 def _ask_settlement_date(layout: Layout, terms: Tree) -> None:
@@ -341,12 +311,15 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules)
             {**one, "settlement_currency": currency} for one, currency in zip(shares, currencies, strict=True)
         ]
     amounts, funds = list[Tree](), list[tuple[Row, RowBasis]]()
-    for row in draft.rows if not draft.cancels else ():
+    for row in draft.rows:
         own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
         funds.append(
             (row, RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent=False))
         )
-    is_sent = sends_amounts(layout, funds, is_bond="bond" in document["terms"]) and not draft.cancels
+    if draft.cancels:  # its amounts only tell which version it means
+        apply_rates(layout, funds, [], [])
+        return
+    is_sent = sends_amounts(layout, funds, is_bond="bond" in document["terms"])
     funds = [(row, one._replace(is_sent=is_sent)) for row, one in funds]
     apply_rates(layout, funds, draft.errors, draft.warnings)
     for row, figures in funds:

@@ -1,184 +1,233 @@
-"""Reject the rows of a link's table that may repeat an earlier trade, or change more of it than they say."""
+"""Decides which earlier trade a table's rows mean, and what they do to it.
 
-import sqlite3
-from collections.abc import Collection, Iterator
+The page asks the user about a verdict, and a link acts on it or rejects the rows. Neither decides anew.
+"""
+
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from enum import Enum, auto
+from typing import NamedTuple
 
-from canonical.message import Cancellation, Kind, Message
-from canonical.problems import Problem
-from canonical.submission import Submission
-from node.consortium.network.network_file import Institution
-from node.pipeline.clients.client import Client
-from node.pipeline.clients.message_parser import ParsedSubmission
+from canonical.identifiers import Party
+from canonical.message import Cancellation, Message
 from node.pipeline.clients.tables.findings import Finding
-from node.pipeline.clients.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange, RowIdentity
-from node.pipeline.clients.tables.link_file import build_finding_problem
-from node.pipeline.clients.tables.overlaps import OverlapFinder, SentTrade, may_repeat
-from node.pipeline.clients.tables.summary import summarise
-from node.pipeline.history.by_reference import find_pending_messages, find_pending_submissions
-from node.pipeline.history.pending_submissions import find_similar_unnumbered
-from node.pipeline.history.received_messages import MessageIdentity, find_accepted, find_queued
-from node.pipeline.history.references import State, resolve, resolve_sent
-from node.pipeline.history.sides import is_replaceable, list_messages_in_force
-from node.pipeline.history.versions import SentVersions, find_own_versions, find_versions
+from node.pipeline.clients.tables.identity import RowIdentity, shares_id
+from node.pipeline.clients.tables.rows import NEW
+from node.pipeline.clients.tables.sent_trades import SentTrade, SentTrades
+from node.pipeline.clients.tables.summary import UploadedTrade
+from node.pipeline.clients.tables.trade_figures import TradeFigures
+from node.pipeline.clients.tables.unread import AMEND, CANCEL
+from node.pipeline.history.pending_submissions import UNNUMBERED
+from node.pipeline.history.references import State, resolve_sent
 
 
-def check_table_rows(
-    connection: sqlite3.Connection, client: Client, ready: ParsedSubmission
-) -> Submission | Problem:
-    """Return a table's trade as it is submitted; or why it is rejected, where the page would ask the user."""
-    said = ready.submission
-    if IDENTITY not in ready.echo:
-        return said
-    rows, first = RowIdentity.model_validate_json(ready.echo[IDENTITY]), said.messages[0]
-    if not (target := _get_target(first)):
-        found = _check_new(connection, client, ready, rows)
-    elif ready.is_resend:
-        return said
-    else:
-        versions = find_own_versions(connection, said, target)
-        if isinstance(first, Cancellation) and (
-            name := find_later_number(connection, client.institution, versions)
-        ):
-            said = replace(said, messages=(replace(first, cancels=name),))
-            versions = find_own_versions(connection, said, name)
-        found = _check_change(connection, client, first, rows, versions)
-    return build_finding_problem(found, str(found.values.get("heading", "row"))) if found else said
+class Relation(Enum):
+    """The relation of rows to the trades that were sent."""
+
+    NEW = auto()
+    CORRECTS = auto()
+    CANCELS = auto()
+    REBOOKS = auto()  # new figures under the reference of a cancelled trade
+    UNCHANGED = auto()  # the trade stands as they state it
+    CANCELLED = auto()  # they cancel a trade that is cancelled already
+    WITHDRAWN = auto()  # the file states and cancels a trade that was never sent
+    SUPERSEDED = auto()  # they were sent, and the trade has been corrected by other means since
+    REVIVES = auto()  # they repeat or correct a cancelled trade
+    DIFFERS = auto()  # other figures under the reference of a trade, and no mark of a correction
+    OTHER_VERSION = auto()  # they correct another version than the one in force
+    MENTIONS = auto()  # an unread cell has a trade's number
+    ALLOCATED = auto()  # a trade has one of their allocation IDs
+    OVERLAPS = auto()  # they may repeat all or part of a trade
+    RESEMBLES = auto()  # a fund has the same quantity in another trade
+    MAY_CANCEL = auto()  # they describe a trade in force, and also one that they have cancelled before
+    UNKNOWN = auto()  # they change a trade that was never sent
+    INVALID = auto()
 
 
-def find_later_number(connection: sqlite3.Connection, own: Institution, versions: SentVersions) -> str:
-    """Return the reference in force of a trade that was amended under another number; else empty."""
-    if not versions.latest or isinstance(last := versions.latest[0], Cancellation):
-        return ""
-    sides = resolve_sent(connection, own.lei, last.reference).iter_sides(last)
-    parts = (
-        one for side in sides if side.role is own.role for one in list_messages_in_force(connection, side)
-    )
-    names = {one.reference for _, part in parts for one in part if one.replaces}
-    is_own = any(one[0].reference in names for one in versions.sent if one)
-    return names.pop() if len(names) == 1 and not is_own else ""
+class Verdict(NamedTuple):
+    """A relation, with the trades in force that it concerns. error: the cause of INVALID or MENTIONS."""
+
+    relation: Relation
+    trades: Sequence[SentTrade] = ()
+    error: Finding | None = None
 
 
-def _get_target(message: Message) -> str | None:
-    return message.cancels if isinstance(message, Cancellation) else message.replaces
+def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: UploadedTrade | None) -> Verdict:
+    """Compare rows with what was sent. stated: the trade in their messages; None for a cancellation."""
+    earlier = [one for name in dict.fromkeys((*rows.targets, reference)) for one in sent.list_versions(name)]
+    if stated is None:
+        judge = _judge_cancellation if rows.is_numbered else _judge_unnumbered_cancellation
+        return judge(sent, rows, earlier)
+    current = _find_corrected(sent, rows, reference)
+    if len(current) > 1:
+        return Verdict(Relation.OVERLAPS, current)
+    is_repeated = any(one.summary == stated for one in earlier)
+    if current:
+        own = sent.find_versions(reference)
+        last = sent.read(own.in_force or own.latest)
+        is_resent = bool(last and last.summary == stated) if rows.is_numbered else is_repeated
+        return _judge_correction(sent, rows, stated, current[0], earlier, is_resent=is_resent)
+    if rows.is_unclear:
+        return _reject("cancels_unclear")
+    if not earlier and rows.start != NEW:
+        return Verdict(Relation.UNKNOWN)
+    is_reinstated = bool(rows.history and earlier) and rows.history[-1].describes(earlier[-1].figures)
+    if (verdict := _judge_new(sent, rows)).relation not in (Relation.NEW, Relation.RESEMBLES) or not earlier:
+        return verdict
+    is_old = rows.action == AMEND or (is_repeated and not is_reinstated)
+    return Verdict(Relation.REVIVES if is_old else Relation.REBOOKS)
 
 
-def _check_change(
-    connection: sqlite3.Connection, client: Client, first: Message, rows: RowIdentity, versions: SentVersions
-) -> Finding | None:
-    own = client.institution
-    before = summarise(versions.in_force, own.role)
-    if before is None:  # the correction of a rejected trade becomes a new one
-        is_new = not versions.sent and not isinstance(first, Cancellation)
-        found = _check_rebooking(connection, client, rows) if is_new else None
-        return found or _check_mentions(connection, own, rows)
-    if isinstance(first, Cancellation):
-        return None if rows.cancels_whole(before) and not rows.has_errors else Finding("cancels_other_trade")
-    omitted = rows.list_omitted_funds(before)
-    return Finding("funds_omitted", values={"fund": omitted[0]}) if omitted else None
+def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list[SentTrade]:
+    """Find a trade by its references. Without a number, a correction names it by allocation ID or order."""
+    if named := next(filter(None, map(sent.find_current, (*reversed(rows.targets), reference))), None):
+        if rows.is_numbered or not rows.is_change or not rows.expected[0].has_other_ids(named.figures):
+            return [named]
+    if rows.is_numbered or rows.start == NEW == rows.action:
+        return []
+    own = rows.figures
+    allocated = [one for one in sent.list_allocated(own) if one.summary.counterparty == sent.counterparty]
+    return allocated or _without_siblings(sent, rows, sent.search(own, lambda one: shares_id(own, one)))
 
 
-def _check_new(
-    connection: sqlite3.Connection, client: Client, ready: ParsedSubmission, rows: RowIdentity
-) -> Finding | None:
-    first, own = ready.submission.messages[0], client.institution
-    sent = resolve_sent(connection, own.lei, first.reference)
-    if not rows.is_numbered and (stated := summarise(ready.submission.messages, own.role)):
-        if sent.submitted:
-            return Finding("maybe_repeated", values={"stated": first.reference})
-        finder = OverlapFinder(connection, own, find_similar_unnumbered(connection, own.lei, first))
-        for _, other in finder.find(stated, first, rows.siblings):
-            if may_repeat(stated, other):
-                return Finding("maybe_repeated", values={"stated": other.reference})
-    if ready.is_resend:
-        return None
-    if rows.has_unread and sent.list_accepted(first):
-        return Finding("number_used", values={"stated": first.reference})
-    return _check_rebooking(connection, client, rows, first.reference) or _check_mentions(
-        connection, own, rows
-    )
-
-
-def _check_rebooking(
-    connection: sqlite3.Connection, client: Client, rows: RowIdentity, reference: str = ""
-) -> Finding | None:
-    """Reject a new trade that would stand beside one that it was to replace."""
-    own, changed = client.institution, {reference}
-    if len(rows.changes) > SIBLINGS_MAX:
-        return Finding("too_many_changes", values={"limit": SIBLINGS_MAX})
-    for change in rows.changes:
-        if (target := _find_changed(connection, client, change)) is None:
-            return Finding("change_rejected", values={"line": str(change.line)})
-        changed.add(target)
-    for _, other in list_allocated(connection, own, rows, changed):
-        return Finding("allocation_used", values={"stated": other.reference})
-    return None
-
-
-def _find_changed(connection: sqlite3.Connection, client: Client, change: FileChange) -> str | None:
-    """Return the reference that a change ends. None: it is rejected, or the matching will reject it."""
-    own = client.institution
-    versions = find_versions(
-        connection, own.lei, own.role, change.counterparty, change.reference, is_upload=False
-    )
-    names = [
-        MessageIdentity(one[0].reference, own.lei, "", change.content[::-1]) for one in versions.sent if one
-    ]
-    for found in filter(
-        None, (find(connection, one) for find in (find_accepted, find_queued) for one in names)
+def _judge_correction(
+    sent: SentTrades,
+    rows: RowIdentity,
+    stated: UploadedTrade,
+    current: SentTrade,
+    earlier: Sequence[SentTrade],
+    *,
+    is_resent: bool,
+) -> Verdict:
+    """Judge rows that state a trade in force. is_resent: they may repeat an earlier file."""
+    is_expected = _is_expected(rows, current, earlier)
+    if rows.is_unclear and (not is_expected or any(one.summary == stated for one in (*earlier, current))):
+        return _reject("cancels_unclear", current)
+    if current.summary == stated and (
+        rows.start != CANCEL or any(rows.history[0].describes(one.figures, is_exact=False) for one in earlier)
     ):
-        first = found.submission.messages[0]
-        if not (target := _get_target(first)) or not found.is_queued:
-            return target or ""
-        rivals = (one[0] for one in find_pending_submissions(connection, target, own.lei))
-        is_taken = any(one.replaces == target and one.reference != first.reference for one in rivals)
-        return target if _stands(connection, own, target, first) and not is_taken else None
-    cited = resolve(connection, client.sender, change.target)
-    return change.target if not cited.submitted and cited.is_in(State.CANCELLED) else None
+        return Verdict(Relation.UNCHANGED, [current])
+    if is_resent and stated != current.summary and not (rows.history and is_expected):
+        return Verdict(Relation.SUPERSEDED, [current])
+    if not rows.is_change:
+        return Verdict(Relation.DIFFERS, [current])
+    if rows.start == AMEND or not is_expected:
+        if omitted := rows.expected[0].list_omitted_funds(current.figures):
+            if not any(one.describes(current.figures) for one in rows.history):
+                return _reject("funds_omitted", current, fund=omitted[0])
+    if sent.find_agreed_reference(current) != current.reference:
+        return _reject("awaits_consent", current)
+    return Verdict(Relation.CORRECTS if is_expected else Relation.OTHER_VERSION, [current])
 
 
-def _stands(connection: sqlite3.Connection, own: Institution, reference: str, like: Message) -> bool:
-    """Tell whether a trade with the reference is in force, or on its way to the ledger."""
-    if records := resolve_sent(connection, own.lei, reference).list_accepted(like):
+def _is_expected(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTrade]) -> bool:
+    """Tell whether a change applies to the version in force, or to a later one that was declined."""
+    references = [one.reference for one in earlier]
+    later = earlier[references.index(current.reference) :] if current.reference in references else [current]
+    if rows.start == AMEND or any(own.describes(one.figures) for own in rows.expected for one in later):
+        return True
+    first = rows.expected[0]  # a cancelling row may round the price, unless that is an earlier version's
+    is_outdated = any(first.describes(one.figures) for one in earlier)
+    return rows.start == CANCEL and not is_outdated and first.describes(current.figures, is_exact=False)
+
+
+def _judge_cancellation(sent: SentTrades, rows: RowIdentity, earlier: Sequence[SentTrade]) -> Verdict:
+    if not (current := _find_corrected(sent, rows, rows.targets[0])):
+        return _judge_absent(rows, is_sent=bool(earlier))
+    is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
+    if rows.has_errors or is_part or len(current) > 1 or not _is_expected(rows, current[0], earlier):
+        return _reject("cancels_other_trade", current[0])
+    return Verdict(Relation.CANCELS, current)
+
+
+def _judge_unnumbered_cancellation(
+    sent: SentTrades, rows: RowIdentity, earlier: Sequence[SentTrade]
+) -> Verdict:
+    """Find the trade by its figures. As many equal trades remain as the file still states."""
+    if rows.start == AMEND:
+        return _judge_cancellation(sent, rows, earlier)
+
+    def is_meant(one: TradeFigures, *, is_exact: bool = True) -> bool:
         return any(
-            one.source.kind is not Kind.CANCELLATION and is_replaceable(connection, one) for one in records
+            own.describes(one, is_exact=is_exact) and not own.has_other_ids(one) for own in rows.expected
         )
-    return any(
-        one.kind is not Kind.CANCELLATION for one in find_pending_messages(connection, reference, own.lei)
+
+    own = rows.expected[-1]
+    found = {one.reference: one for each in rows.expected for one in sent.search(each, is_meant)}
+    was_cancelled = any(
+        is_meant(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
     )
+    if not found and not was_cancelled and rows.start == CANCEL:
+        found = {one.reference: one for one in sent.search(own, lambda one: is_meant(one, is_exact=False))}
+        if len({one.figures.price for one in found.values()}) > 1:
+            return _reject("cancels_other_trade")
+    if len(found) > rows.twins:
+        meant = _without_siblings(sent, rows, list(found.values())) or list(found.values())
+        return Verdict(Relation.MAY_CANCEL if was_cancelled else Relation.CANCELS, meant[-1:])
+    if rows.twins and rows.start == CANCEL and not was_cancelled:
+        return _reject("cancels_unclear")
+    similar = sent.search(
+        own,
+        lambda one: (own.may_repeat(one) and own.overlaps(one)) or (not rows.history and own.describes(one)),
+    )
+    if not (found or was_cancelled) and (others := _without_siblings(sent, rows, similar)):
+        return _reject("cancels_other_trade", others[0])
+    return _judge_absent(rows, is_sent=was_cancelled)
 
 
-def list_allocated(
-    connection: sqlite3.Connection, own: Institution, rows: RowIdentity, besides: Collection[str]
-) -> list[SentTrade]:
-    """List the firm's standing trades that have one of the rows' allocation IDs."""
-    found, seen = list[SentTrade](), set(besides)
-    for name in rows.allocation_ids:
-        for messages in resolve_sent(connection, own.lei, name).iter_submissions():
-            trade = None if messages[0].reference in seen else summarise(messages, own.role)
-            if (
-                trade
-                and any(one.allocation_id == name for one in trade.funds)
-                and rows.may_cite(name, trade.terms.instrument.isin or "")
-                and _stands(connection, own, trade.reference, messages[0])
-            ):
-                seen.add(trade.reference)
-                found.append((messages, trade))
-    return found
+def _judge_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
+    unsent = Relation.WITHDRAWN if rows.start == NEW else Relation.UNKNOWN
+    return Verdict(Relation.CANCELLED if is_sent else unsent)
 
 
-def _check_mentions(connection: sqlite3.Connection, own: Institution, rows: RowIdentity) -> Finding | None:
-    for word in iter_mentioned(connection, own, rows):
-        return Finding("mentions", values={"heading": rows.mentions[word], "stated": word})
-    return None
+def _judge_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
+    """Look for a trade that rows repeat under another reference. Two numbers are two trades."""
+    for word in _iter_mentioned(sent, rows):
+        error = Finding("mentions", values={"heading": rows.mentions[word], "stated": word})
+        return Verdict(Relation.MENTIONS, [one for one in (sent.find_current(word),) if one], error)
+    if allocated := sent.list_allocated(own := rows.figures):
+        return Verdict(Relation.ALLOCATED, allocated)
+    found = sent.search(own, own.overlaps) if sent.is_upload or not rows.is_numbered else []
+    found = [one for one in found if not rows.is_numbered or UNNUMBERED.fullmatch(one.reference)]
+    if not (found := _without_siblings(sent, rows, found)):
+        return Verdict(Relation.NEW)
+    found.sort(key=lambda one: not own.may_repeat(one.figures))
+    return Verdict(Relation.OVERLAPS if own.may_repeat(found[0].figures) else Relation.RESEMBLES, found)
 
 
-def iter_mentioned(connection: sqlite3.Connection, own: Institution, rows: RowIdentity) -> Iterator[str]:
+def _without_siblings(sent: SentTrades, rows: RowIdentity, trades: list[SentTrade]) -> list[SentTrade]:
+    """Leave out the trades that other rows of the file stand for."""
+    if trades := [one for one in trades if one.reference not in rows.siblings]:
+        claimed = {one.reference for one in map(sent.find_current, rows.siblings) if one}
+        return [one for one in trades if one.reference not in claimed]
+    return trades
+
+
+def _iter_mentioned(sent: SentTrades, rows: RowIdentity) -> Iterator[str]:
     """Yield the references of the firm's trades that stand in unread cells."""
     for word in rows.mentions:
-        cited = resolve_sent(connection, own.lei, word)
-        trades = (summarise(one, own.role) for one in (cited.iter_submissions() if cited.submitted else ()))
-        if cited.is_in(State.WAITING) or any(
-            one and rows.may_cite(word, one.terms.instrument.isin or "") for one in trades
-        ):
+        cited = resolve_sent(sent.connection, sent.own.lei, word)
+        trades = map(sent.read, cited.iter_submissions() if cited.submitted else ())
+        if cited.is_in(State.WAITING) or any(one and rows.may_cite(word, one.figures.isin) for one in trades):
             yield word
+
+
+def _reject(code: str, *trades: SentTrade, **values: str) -> Verdict:
+    return Verdict(Relation.INVALID, trades, Finding(code, values=values))
+
+
+def build_version(messages: Sequence[Message], reference: str, old: SentTrade | None) -> tuple[Message, ...]:
+    """Return messages as a new trade, or as the replacement of `old`."""
+    replaced = {one.kind: one.reference for one in old.messages} if old else {}
+    return tuple(replace(one, reference=reference, replaces=replaced.get(one.kind)) for one in messages)
+
+
+def build_cancellation(sent: SentTrades, reference: str, trade: SentTrade) -> Cancellation:
+    """Build the cancellation of a whole trade, even if an amendment of it awaits consent."""
+    first = trade.messages[0]
+    return Cancellation(
+        reference=reference,
+        cancels=sent.find_agreed_reference(trade),
+        broker=Party(lei=first.broker.lei),
+        investor=Party(lei=first.investor.lei),
+    )

@@ -1,34 +1,25 @@
-"""Collects the evidence in a trade's rows of which earlier trade they repeat, cite or change."""
+"""Joins the versions of each trade in a file, and collects the evidence of which earlier trade they mean.
+
+A file may tell a trade's history. Only the last version counts, so that a change is never applied by half.
+"""
 
 import re
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
-from decimal import Decimal
 from typing import Final, NamedTuple
 
 from pydantic import BaseModel
 
 from adapters.formats.delimited.cell_values import is_date
-from canonical.amounts import total
-from node.pipeline.clients.tables.column_guess import SECURITY
+from node.pipeline.clients.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
 from node.pipeline.clients.tables.drafts import Draft
 from node.pipeline.clients.tables.findings import Finding
 from node.pipeline.clients.tables.layout import Layout
-from node.pipeline.clients.tables.meanings import (
-    ACCOUNT,
-    ALLOCATION_ID,
-    BLOCK_QUANTITY,
-    IGNORED,
-    ORDER,
-    PRICE,
-    REFERENCE,
-    SIDE,
-    TRADE_DATE,
-)
-from node.pipeline.clients.tables.overlaps import has_price
+from node.pipeline.clients.tables.meanings import ACCOUNT, ALLOCATION_ID, IGNORED, ORDER, REFERENCE
 from node.pipeline.clients.tables.questions import Question, options_of
-from node.pipeline.clients.tables.summary import UploadedTrade
-from node.pipeline.clients.tables.unread import iter_unread_cells
+from node.pipeline.clients.tables.rows import NEW
+from node.pipeline.clients.tables.trade_figures import TradeFigures
+from node.pipeline.clients.tables.unread import AMEND, CANCEL, iter_unread_cells
 
 IDENTITY: Final = "@identity"
 """The echo key of a RowIdentity."""
@@ -38,118 +29,181 @@ _REFERENCE: Final = re.compile(r"(?!\d{1,2}$)\S{2,64}")  # shorter numbers are c
 
 
 class FileChange(NamedTuple):
-    """A cancellation, correction or reversal in a link's file.
-
-    content: its rows' fingerprint, reversed: an echo that contains a fingerprint marks that very message.
-    """
+    """A cancellation, correction or reversal in a link's file. source: the digest of its message."""
 
     line: int
-    counterparty: str
-    reference: str
+    source: str
     target: str
-    content: str
+    start: str
 
 
-class RowIdentity(BaseModel, frozen=True):
+class RowIdentity(BaseModel):
     """The facts of a trade's rows that its messages lack, for the comparison with earlier trades.
 
+    history: the versions that the file states above these rows, oldest first; start: the first row's action.
+    targets: the references under which the trade may have been sent.
+    is_unclear: the file leaves open whether its cancellation comes before or after its new rows.
+    siblings: the references of the file's similar trades without a number; twins: how many are equal.
     mentions: unread words that may be references, with their headings. has_unread: a skipped cell is filled.
-    funds: those that the rows name. is_whole: the rows state the block too.
-    siblings: the file's other trades without a number that have the same terms, and price or order.
-    changes: those of the file that must take effect before the rows become a new trade.
+    changes: the changes in a link's file that these rows may rebook.
     """
 
+    figures: TradeFigures = TradeFigures()
+    action: str = NEW
+    start: str = NEW
+    history: tuple[TradeFigures, ...] = ()
+    targets: tuple[str, ...] = ()
     is_numbered: bool = True
-    mentions: dict[str, str] = {}
-    has_unread: bool = False
-    isin: str = ""
-    side: str = ""
-    quantity: Decimal | None = None
-    price: Decimal | None = None
-    funds: tuple[str, ...] = ()
-    is_whole: bool = False
+    is_unclear: bool = False
     has_errors: bool = False
     siblings: tuple[str, ...] = ()
-    order: str = ""
-    allocation_ids: tuple[str, ...] = ()
+    twins: int = 0
+    mentions: dict[str, str] = {}
+    has_unread: bool = False
     changes: tuple[FileChange, ...] = ()
+
+    @property
+    def expected(self) -> tuple[TradeFigures, ...]:
+        """The versions that a change may find in force."""
+        return self.history or (self.figures,)
+
+    @property
+    def is_change(self) -> bool:
+        """Whether the rows correct, cancel or rebook a trade."""
+        return self.action != NEW or bool(self.history)
 
     def may_cite(self, word: str, isin: str) -> bool:
         """Tell whether a mention means the trade with that reference. Digits can be equal by chance."""
-        return not word.isdecimal() or isin == self.isin
-
-    def list_omitted_funds(self, before: UploadedTrade) -> list[str]:
-        """List the funds that a correction would remove without saying so. A move to another fund says so."""
-        old = {one.account for one in before.funds}
-        is_moved = self.quantity == before.quantity and not old.issuperset(self.funds)
-        return [] if self.is_whole or is_moved or not self.funds else sorted(old.difference(self.funds))
-
-    def cancels_whole(self, before: UploadedTrade) -> bool:
-        """Tell whether all that a cancellation states is true of the whole earlier trade."""
-        funds = {one.account for one in before.funds}
-        ids = {one.allocation_id for one in before.funds if one.allocation_id}
-        has_its_ids = (not ids or ids.issuperset(self.allocation_ids)) and len(
-            {self.order, before.order} - {""}
-        ) <= 1
-        return (
-            (self.is_numbered or has_its_ids)
-            and self.isin in ("", before.terms.instrument.isin)
-            and self.side in ("", before.terms.side.value)
-            and self.quantity in (None, before.quantity)
-            and (self.price is None or has_price(before, self.price))
-            and (not funds or not self.funds or funds == set(self.funds))
-        )
+        return not word.isdecimal() or isin == self.figures.isin
 
 
 def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIdentity]:
-    """Return each trade's identity by its line. A trade that mentions another of the file is asked about."""
+    """Return each draft's identity by its line. A trade that mentions another of the file is asked about."""
+    found = {one.line: _identify(layout, one) for one in drafts}
+    above = defaultdict[object, deque[Draft]](lambda: deque(maxlen=SIBLINGS_MAX))
     numbered = {one.reference: one.terms.get(SECURITY, "") for one in drafts if REFERENCE in one.terms}
-    alike, found = defaultdict[object, list[str]](list), dict[int, RowIdentity]()
-    for draft in (one for one in drafts if REFERENCE not in one.terms):
-        for key in _list_sibling_keys(draft):
-            alike[key].append(draft.reference)
     for draft in drafts:
-        siblings = {one for key in _list_sibling_keys(draft) for one in alike[key][:SIBLINGS_MAX]}
-        identity = found[draft.line] = _identify(layout, draft, sorted(siblings))
-        layout.form.line = draft.line
-        for word, heading in identity.mentions.items():
-            is_cited = word in numbered and identity.may_cite(word, numbered[word])
+        rows, layout.form.line = found[draft.line], draft.line
+        keys = _list_keys(draft, rows)
+        candidates = [one for key in keys for one in reversed(above[key]) if not one.successor]
+        if old := _find_predecessor(draft, candidates, found):
+            _join(old, draft, found)
+        for key in keys:
+            above[key].append(draft)
+        for word, heading in rows.mentions.items():
+            is_cited = word in numbered and rows.may_cite(word, numbered[word])
             if is_cited and layout.form.ask(_build_question(heading, word)) == "matters":
-                draft.errors.append(
-                    Finding("mentions", draft.line, values={"heading": heading, "stated": word})
-                )
+                values = {"heading": heading, "stated": word}
+                draft.errors.append(Finding("mentions", draft.line, values=values))
+    for draft in drafts:
+        rows = found[draft.line]
+        rows.has_errors = bool(draft.errors)
+        if not rows.is_numbered:
+            alike = {
+                one.line: one for key in _list_keys(draft, rows) for one in above[key] if not one.cancels
+            }
+            _note_siblings(draft, rows, [(one, found[line].figures) for line, one in alike.items()])
     return found
 
 
-def _list_sibling_keys(draft: Draft) -> list[object]:
-    terms, price = tuple(map(draft.terms.get, (SECURITY, SIDE, TRADE_DATE))), draft.terms.get(PRICE, 0)
-    shared = (price, draft.terms.get(ORDER), *((code, quantity) for _, code, quantity in draft.shares))
-    return [(terms, one) for one in shared if one]
+def _note_siblings(draft: Draft, rows: RowIdentity, alike: Sequence[tuple[Draft, TradeFigures]]) -> None:
+    """Note the similar trades. Cancellations go first, so for other rows their trades should be gone."""
+    if rows.action == CANCEL:
+        rows.twins = sum(
+            _is_same(rows.expected[-1], figures)
+            for one, figures in alike
+            if not one.successor or one.line > draft.line
+        )
+    kept = (one for one, _ in alike if rows.action == CANCEL or not (one.successor and one.successor.cancels))
+    rows.siblings = tuple(sorted({one.reference for one in kept}.difference(rows.targets)))
 
 
-def _identify(layout: Layout, draft: Draft, siblings: Sequence[str]) -> RowIdentity:
-    codes = {code for _, code, _ in draft.shares}
-    if ACCOUNT in layout.columns:
-        codes |= {row.values[ACCOUNT] for row in (*draft.rows, *draft.removed) if ACCOUNT in row.values}
+def _identify(layout: Layout, draft: Draft) -> RowIdentity:
     skipped = (row.source.cells[at].text for row in draft.rows for at in layout.columns.get(IGNORED, ()))
-    block = getattr(draft.messages[0], "block", None) if draft.messages else None
+    action = AMEND if draft.target != draft.reference and not draft.cancels else draft.terms[ACTION]
     return RowIdentity(
-        is_numbered=REFERENCE in draft.terms,
+        figures=TradeFigures.from_draft(layout, draft),
+        action=action,
+        start=action,
+        targets=(draft.target,),
+        is_numbered=REFERENCE in draft.terms or EARLIER in draft.terms,
         mentions=dict(_iter_mentions(layout, draft)),
         has_unread=any(one and not is_date(one) for one in skipped),
-        isin=draft.terms.get(SECURITY, ""),
-        side=draft.terms.get(SIDE, ""),
-        quantity=block.quantity if block else total(one for _, _, one in draft.shares) or None,
-        price=block.price.value if block else None,
-        funds=tuple(sorted(layout.known.own_fund(one) or one for one in codes)),
-        is_whole=BLOCK_QUANTITY in draft.terms or bool(layout.fund_columns),
-        has_errors=bool(draft.errors),
-        siblings=tuple(siblings),
-        order=draft.terms.get(ORDER, ""),
-        allocation_ids=tuple(
-            filter(_REFERENCE.fullmatch, (row.values.get(ALLOCATION_ID, "") for row in draft.rows))
-        ),
     )
+
+
+def _list_keys(draft: Draft, rows: RowIdentity) -> list[object]:
+    """List the keys that a draft shares with other versions of its trade, and with similar trades."""
+    party, own = draft.terms.get(COUNTERPARTY), rows.figures
+    if rows.is_numbered:
+        return [(party, one) for one in dict.fromkeys((draft.target, draft.reference))]
+    shared = (
+        own.price,
+        own.order,
+        (own.quantity,),
+        *((code, one.quantity) for code, one in own.funds.items()),
+    )
+    keys = (*sorted(own.allocation_ids), *((own.position, one) for one in shared if one))
+    return [(party, one) for one in keys]
+
+
+def _find_predecessor(draft: Draft, above: Sequence[Draft], found: dict[int, RowIdentity]) -> Draft | None:
+    """Return the draft that a later one corrects, cancels or rebooks. above: the latest first."""
+    rows = found[draft.line]
+    if rows.action == NEW:
+        own = (one for one in above if rows.is_numbered and one.reference == one.target == draft.reference)
+        return next((one for one in own if one.cancels), None)
+    stated = [(one, found[one.line].figures) for one in above if not one.cancels]
+    if rows.is_numbered:
+        return stated[0][0] if stated else None
+    if rows.action == AMEND:
+        meant = {one.line: one for one, figures in stated if shares_id(rows.figures, figures)}
+        return meant.popitem()[1] if len(meant) == 1 else None
+    fitting = (
+        one
+        for is_exact in (True, False)
+        for one, figures in stated
+        if _is_same(rows.figures, figures, is_exact=is_exact)
+    )
+    return next(fitting, None)
+
+
+def _is_same(stated: TradeFigures, other: TradeFigures, *, is_exact: bool = True) -> bool:
+    return stated.describes(other, is_exact=is_exact) and not stated.has_other_ids(other)
+
+
+def shares_id(one: TradeFigures, other: TradeFigures) -> bool:
+    """Tell whether two trades have an allocation ID in common or, without such IDs, their order."""
+    if one.allocation_ids and other.allocation_ids:
+        return one.isin == other.isin and not one.allocation_ids.isdisjoint(other.allocation_ids)
+    return bool(one.order) and one.order == other.order and not one.funds.keys().isdisjoint(other.funds)
+
+
+def _join(old: Draft, new: Draft, found: dict[int, RowIdentity]) -> None:
+    """Make a draft the next version of another, and check it against that one."""
+    before, rows = found[old.line], found[new.line]
+    if new.cancels and not rows.figures.describes(before.figures, is_exact=False):
+        if new.reference != old.reference:
+            return  # it may mean a version from another file
+        if before.is_change:
+            new.errors.append(Finding("cancels_other_trade", new.line))
+        else:  # the rebooking may stand above its cancellation
+            old, new, before, rows = new, old, rows, before
+            rows.is_unclear = True
+    if before.start == CANCEL and not before.history:
+        rows.is_unclear |= before.figures.describes(rows.figures, is_exact=False)
+    if not rows.is_numbered:
+        new.reference, rows.targets = old.reference, ()
+    old.successor, rows.start = new, before.start
+    rows.history = before.expected if old.cancels else (*before.history[-SIBLINGS_MAX:], before.figures)
+    rows.targets = tuple(dict.fromkeys((*rows.targets, *before.targets[:SIBLINGS_MAX])))
+    if old.cancels:
+        new.errors += old.errors[:1]
+    elif omitted := rows.figures.list_omitted_funds(before.figures):
+        new.errors += (
+            () if new.cancels else (Finding("funds_omitted", new.line, values={"fund": omitted[0]}),)
+        )
+        rows.figures = before.figures  # later rows are checked against the last valid version
 
 
 def _iter_mentions(layout: Layout, draft: Draft) -> Iterator[tuple[str, str]]:

@@ -38,7 +38,6 @@ from node.pipeline.clients.tables.reader import TableTrades, read_trades
 from node.pipeline.clients.tables.rows import NEW
 from node.pipeline.clients.tables.sheets import SHEET_COLUMN, locate_line
 from node.pipeline.clients.tables.standing_answers import OF_ONE_FILE, StandingAnswers
-from node.pipeline.clients.tables.unread import AMEND
 
 _NEEDED: Final = (REFERENCE, ACTION, COUNTERPARTY, TRADE_DATE, SIDE, SECURITY, PRICE, ACCOUNT, QUANTITY)
 _UNKNOWN: Final = {
@@ -51,8 +50,10 @@ _RULES: Final = {
     "_differ": Rule.SUM,
     "too_": Rule.TOO_LARGE,
     "no_table": Rule.EMPTY,
+    "nothing_to": Rule.UNKNOWN_REFERENCE,
     **dict.fromkeys(
-        ("maybe_repeated", "_used", "_rejected", "mentions", "_omitted", "cancels_"), Rule.NOT_ALLOWED
+        ("maybe_repeated", "_used", "_rejected", "mentions", "_omitted", "cancel", "_version", "_consent"),
+        Rule.NOT_ALLOWED,
     ),
 }
 _MAY_REVERSE: Final = (
@@ -110,17 +111,12 @@ class LinkFile:
             known.own.role.value: {"lei": known.own.lei},
             known.other.value: {"lei": terms.get(COUNTERPARTY)},
         }
-        is_change = draft.cancels or terms.get(ACTION) == AMEND
-        target = draft.target
-        document["reference"] = reference
-        is_new = not is_change and target == reference
+        document["reference"], is_new = reference, not self.identities[draft.line].is_change
         if not is_new:
-            document["cancels" if draft.cancels else "replaces"] = target
+            document["cancels" if draft.cancels else "replaces"] = draft.target
         problems, messages = self._list_problems(draft), list[Message | None]()
-        if not is_change and target != reference and ACTION in self.layout.columns:
+        if terms[ACTION] == NEW and draft.target != reference and ACTION in self.layout.columns:
             problems.append(self.describe(Finding("new_cites", draft.line, self.layout.column(EARLIER))))
-        if terms.get(ACTION) == AMEND and terms.keys().isdisjoint((REFERENCE, EARLIER)):
-            problems.append(self.describe(Finding("bad_reference", draft.line)))
         if draft.cancels:
             messages.append(try_validate(Cancellation, document))
         for one in () if draft.cancels else draft.messages:
@@ -141,16 +137,22 @@ class LinkFile:
         """Tell whether rows change an earlier trade, or are rejected because they may reverse one."""
         doubts = {one.topic for row in draft.rows for one in self.form.unanswered[row.line].values()}
         doubts |= {one.code for one in draft.errors}
-        is_marked = any(row.values[ACTION] != NEW for row in (*draft.rows, *draft.removed))
-        return is_marked or draft.target != draft.reference or not doubts.isdisjoint(_MAY_REVERSE)
+        is_marked = any(row.values[ACTION] != NEW for row in draft.rows)
+        return is_marked or self.identities[draft.line].is_change or not doubts.isdisjoint(_MAY_REVERSE)
 
-    def digest_rows(self, draft: Draft) -> str:
-        """Digest a trade's cells, by which its resend is recognised whatever the master data."""
-        cells = [
-            sorted(zip(self.headings, (one.text for one in row.source.cells), strict=True))
-            for row in (*draft.rows, *draft.removed)
-        ]
-        return hashlib.sha256(repr(cells).encode()).hexdigest()
+    def iter_last_versions(self) -> Iterator[tuple[Draft, str]]:
+        """Yield each number's last version, with a digest of all cells that identifies a resend."""
+        earlier = dict[int, str]()
+        for draft in sorted(self.drafts, key=lambda one: len(self.identities[one.line].history)):
+            cells = [
+                sorted(zip(self.headings, (one.text for one in row.source.cells), strict=True))
+                for row in (*draft.rows, *draft.removed)
+            ]
+            digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
+            if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
+                earlier[later.line] = digest
+            else:
+                yield draft, digest
 
     def _list_problems(self, draft: Draft) -> list[Problem]:
         """List a trade's problems. Its errors may only follow from an open question, which goes first."""
@@ -159,6 +161,7 @@ class LinkFile:
             _build_question_problem(one, row.line)
             for row in (*draft.rows, *draft.removed)
             for one in self.form.unanswered[row.line].values()
+            if not (draft.cancels and one.topic == "minus")  # its side is stated, and its sign is not read
         ]
         unknown = {one.rule for one in errors} & {Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACCOUNT}
         if unknown and draft.cancels and draft.terms.keys() >= {REFERENCE, COUNTERPARTY}:

@@ -2,32 +2,23 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
-from decimal import Decimal
 from itertools import pairwise
 from typing import Final
 
-from node.pipeline.clients.tables.column_guess import ACTION, EARLIER
+from node.pipeline.clients.tables.column_guess import ACTION
 from node.pipeline.clients.tables.layout import Layout
-from node.pipeline.clients.tables.meanings import (
-    ACCOUNT,
-    BLOCK_QUANTITY,
-    OF_TRADE,
-    QUANTITY,
-    REFERENCE,
-    REMARKS,
-)
+from node.pipeline.clients.tables.meanings import ACCOUNT, BLOCK_QUANTITY, OF_TRADE, QUANTITY, REFERENCE
 from node.pipeline.clients.tables.rows import NEW, Row
 from node.pipeline.clients.tables.unread import AMEND, CANCEL
 
 _IDENTIFYING: Final = tuple(one for one in OF_TRADE if one not in (BLOCK_QUANTITY, ACTION))
-Version = tuple[list[Row], list[Row]]
-"""The rows that state a version, and the cancelling rows that it rebooks."""
+_OUT_OF_ORDER: Final = frozenset(((AMEND, NEW), (CANCEL, AMEND)))
 
 
-def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
+def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
     """Rows are one trade if they have one number or, with a row for each fund, agree in all terms."""
     groups, ended = defaultdict[Hashable, list[Row]](list), Counter[Hashable]()
-    booked = dict[Hashable, int]()
+    booked, amended = dict[Hashable, int](), Counter[Hashable]()
     for row in rows:
         terms, action = tuple(map(row.values.get, _IDENTIFYING)), row.values[ACTION]
         share = (terms, row.values.get(ACCOUNT), row.values.get(QUANTITY))
@@ -38,24 +29,26 @@ def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
             ended[terms] += booked.get(share) == ended[terms]
         else:
             booked[share] = ended[terms]
-            groups[terms, action, ended[terms]].append(row)
+            amended[share[:2]] += action == AMEND
+            groups[terms, action, ended[terms], action == AMEND and amended[share[:2]]].append(row)
     for group in groups.values():
-        yield from _split_versions(group)
+        versions = _split_versions(_order_by_version(group))
+        is_ordered = _OUT_OF_ORDER.isdisjoint(pairwise(one[0].values[ACTION] for one in versions))
+        yield from versions if is_ordered else [group]  # as one trade, its rows contradict each other
 
 
-def _split_versions(rows: list[Row]) -> list[Version]:
-    """Split one number's rows into trade, corrections and cancellation, if they come in that order."""
-    versions = list[Version]()
-    for run in _split_runs(rows):
-        is_rebooking = bool(versions) and _rebooks(versions[-1][0], run)
-        versions.append((run, versions.pop()[0] if is_rebooking else []))
-    actions = [AMEND if old else run[0].values[ACTION] for run, old in versions]
-    funds = [{row.values.get(ACCOUNT) for row in (*run, *old)} for run, old in versions]
-    is_restated = all(old <= new or new == {None} for old, new in pairwise(funds))
-    return versions if is_restated and NEW not in actions[1:] and CANCEL not in actions[:-1] else [(rows, [])]
+def _order_by_version(rows: list[Row]) -> list[Row]:
+    """Reorder a trade's rows if they give the same history for one fund after another."""
+    by_fund = defaultdict[str | None, list[Row]](list)
+    for row in rows:
+        by_fund[row.values.get(ACCOUNT)].append(row)
+    histories = {tuple(row.values[ACTION] for row in own) for own in by_fund.values()}
+    if len(histories) > 1 or len({*histories.pop()}) == 1:
+        return rows
+    return [row for version in zip(*by_fund.values(), strict=True) for row in version]
 
 
-def _split_runs(rows: list[Row]) -> list[list[Row]]:
+def _split_versions(rows: list[Row]) -> list[list[Row]]:
     """Split where the action changes, or where a history that began with the trade amends a fund again."""
     runs, funds = list[list[Row]](), set[str | None]()
     for row in rows:
@@ -67,21 +60,3 @@ def _split_runs(rows: list[Row]) -> list[list[Row]]:
         runs[-1].append(row)
         funds.add(fund)
     return runs
-
-
-def _rebooks(old: list[Row], new: list[Row]) -> bool:
-    """Tell whether new rows correct cancelled ones. Equal ones may be a history with the newest row first."""
-    if (old[0].values[ACTION], new[0].values[ACTION]) != (CANCEL, NEW):
-        return False
-    return any(iter_other_values(old, new))
-
-
-def iter_other_values(cancelling: Sequence[Row], new: Sequence[Row]) -> Iterator[object]:
-    """Yield the values of cancelling rows that the new rows do not have, whatever their sign."""
-    by_fund = {row.values.get(ACCOUNT): row for row in new}
-    for row in cancelling:
-        other = by_fund.get(row.values.get(ACCOUNT), new[0])
-        for meaning, value in row.values.items():
-            same = (value, -value) if isinstance(value, Decimal) else (value,)
-            if value and meaning not in (ACTION, EARLIER, REMARKS) and other.values.get(meaning) not in same:
-                yield value

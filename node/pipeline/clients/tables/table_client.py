@@ -3,7 +3,6 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import islice
 from typing import BinaryIO
 
 from typing_extensions import override
@@ -21,16 +20,16 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.fingerprints import fingerprint
+from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.clients.security_kind import KIND
-from node.pipeline.clients.tables.column_guess import COUNTERPARTY, EARLIER, SECURITY
+from node.pipeline.clients.tables.column_guess import EARLIER
 from node.pipeline.clients.tables.drafts import Draft
 from node.pipeline.clients.tables.findings import Finding
 from node.pipeline.clients.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange
 from node.pipeline.clients.tables.limits import LINK_ROWS_MAX
 from node.pipeline.clients.tables.link_file import LinkFile, build_finding_problem
 from node.pipeline.clients.tables.master_data import build_lookup
-from node.pipeline.clients.tables.meanings import REFERENCE, SIDE, TRADE_DATE
+from node.pipeline.clients.tables.meanings import REFERENCE
 from node.pipeline.clients.tables.reader import read_table
 from node.pipeline.clients.tables.sheets import locate_line
 from node.pipeline.clients.tables.units import PERCENT
@@ -50,9 +49,12 @@ class TableClient(Client):
         return self.read_file(raw, self._network, NEWEST)
 
     def read_file(
-        self, raw: bytes, state: NetworkState | Network, contract: str | None
+        self, raw: bytes, state: NetworkState | Network, contract: str | None, digest: str = ""
     ) -> tuple[NativeMessage, ...]:
-        """Read a file's trades. Rows without a number may belong to any trade, so one error rejects all."""
+        """Read a file's trades. Rows without a number may belong to any trade, so one error rejects all.
+
+        digest: the file's, by which a rebooking finds the answer to its cancellation.
+        """
         known = build_lookup(state, self.institution.lei, contract, codes=self.settings.counterparties)
         table, mapping = read_table(raw, known, LINK_ROWS_MAX), self.mapping(self._name)
         if not isinstance(table, Table):
@@ -68,41 +70,17 @@ class TableClient(Client):
         trades = tuple(
             TableTrade(
                 self._native,
-                {"@rows": file.digest_rows(one), "@titles": titles},
+                {"@rows": cells, "@titles": titles},
                 line=locate_line("", one.line)[1],
                 file=file,
                 draft=one,
                 result=file.read(one),
             )
-            for one in file.drafts
+            for one, cells in sorted(file.iter_last_versions(), key=lambda last: last[0].line)
         )
         if any(one.result.problems and REFERENCE not in one.draft.terms for one in trades):
             return self._reject([problem for one in trades for problem in one.result.problems])
-        return tuple(self._order_changes_first(file, trades))
-
-    def _order_changes_first(self, file: LinkFile, trades: Sequence["TableTrade"]) -> Iterator["TableTrade"]:
-        """Yield each trade with the changes that it may rebook, after them unless it is changed itself."""
-        changing = {one.draft.line: one.draft for one in trades if file.may_change(one.draft)}
-        targets = {one.target for one in changing.values()}
-        keys = {*targets, *map(_get_position, changing.values())}
-
-        def is_deferred(trade: TableTrade) -> bool:
-            draft = trade.draft
-            is_rebooking = _get_position(draft) in keys or draft.rows[0].values.get(EARLIER) in keys
-            return is_rebooking and draft.line not in changing and draft.reference not in targets
-
-        above = defaultdict[object, dict[str, FileChange]](dict)  # by position, and by target
-        for trade in sorted(trades, key=is_deferred):
-            draft, alike = trade.draft, above[_get_position(trade.draft)]
-            if draft.line in changing:
-                alike.pop(draft.target, None)  # only a trade's last change counts
-            cited = {} if draft.line in changing else above[draft.rows[0].values.get(EARLIER)]
-            changes = dict.fromkeys((*cited.values(), *islice(alike.values(), SIBLINGS_MAX + 1)))
-            yield replace(trade, changes=tuple(changes)) if changes and not draft.cancels else trade
-            if draft.line in changing:
-                party, content = draft.terms.get(COUNTERPARTY, ""), fingerprint(self.format, [trade])
-                change = FileChange(trade.line or 0, party, draft.reference, draft.target, content[::-1])
-                alike[draft.reference], above[draft.target] = change, {draft.reference: change}
+        return tuple(_order_changes_first(file, trades, digest))
 
     def _reject(self, problems: Sequence[Problem]) -> tuple[NativeMessage]:
         return (NativeMessage("", {}, tuple(dict.fromkeys(problems))[:PROBLEMS_PER_MESSAGE_MAX]),)
@@ -164,5 +142,35 @@ class TableTrade(NativeMessage):
     changes: tuple[FileChange, ...] = ()
 
 
-def _get_position(draft: Draft) -> object:
-    return tuple(map(draft.terms.get, (SECURITY, SIDE, TRADE_DATE)))
+def _order_changes_first(file: LinkFile, trades: Sequence[TableTrade], digest: str) -> Iterator[TableTrade]:
+    """Yield each trade with the changes that it may rebook, after them unless it is changed itself."""
+    keys = {one.draft.line: _list_rebooking_keys(file, one.draft) for one in trades}
+    changing = {one.draft.line for one in trades if file.may_change(one.draft)}
+    changed = {key for line in changing for key in keys[line]}
+
+    def is_deferred(trade: TableTrade) -> bool:
+        draft = trade.draft
+        return not (draft.line in changing or draft.successor or changed.isdisjoint(keys[draft.line]))
+
+    above = defaultdict[object, list[FileChange]](list)
+    for number, trade in enumerate(sorted(trades, key=is_deferred)):
+        draft = trade.draft
+        changes = {one for key in keys[draft.line] for one in above[key][: SIBLINGS_MAX + 1]}
+        yield trade if draft.cancels else replace(trade, changes=tuple(sorted(changes)))
+        for key in keys[draft.line] if draft.line in changing and not draft.successor else ():
+            above[key].append(
+                FileChange(
+                    trade.line or 0,
+                    digest_item(digest, number),
+                    draft.target,
+                    file.identities[draft.line].start,
+                )
+            )
+
+
+def _list_rebooking_keys(file: LinkFile, draft: Draft) -> list[object]:
+    """List what a rebooking shares with its trade, even if it corrects security, side or trade date."""
+    own = file.identities[draft.line].figures
+    cited = draft.rows[0].values.get(EARLIER, draft.reference)
+    shared = (("order", own.order), (own.quantity, own.price, *sorted(own.funds)))
+    return [own.position, cited, *(one for one in shared if all(one))]

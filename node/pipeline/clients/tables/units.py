@@ -263,7 +263,12 @@ class UnitFinder:
         question = Question("per_row", name, options_of("unit", "per_fund"), proposed="per_fund")
         if not form.is_attended and (is_proved or form.known_answer(question)) and form.ask(question):
             return []
-        unequal = (rows for rows in groups.values() if len({one.cells[quantity].text for one in rows}) > 1)
+        varying = [at for at, one in self.meanings.items() if one == ACCOUNT or at == quantity]
+        unequal = (
+            rows
+            for rows in groups.values()
+            if all(len({one.cells[at].text for one in rows}) > 1 for at in varying)
+        )
         return [row.line for rows in unequal for row in rows]
 
 

@@ -6,13 +6,12 @@ from canonical.answer import AnswerStatus
 from canonical.message import AllocationResponse, ChangeResponse, Kind, Role, whole_reference
 from canonical.result import Source
 from canonical.submission import Submission
-from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.direct_replies import DirectReply, build_status_answer
 from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.by_reference import find_pending_submissions
 from node.pipeline.history.message_state import MessageState, build_consent_echo, find_consented_funds
 from node.pipeline.history.pending_submissions import list_fund_lines
 from node.pipeline.history.references import resolve_answered, resolve_sent
-from node.pipeline.inbound.part_replies import build_status_answer
 
 _Response = AllocationResponse | ChangeResponse
 

@@ -2,6 +2,7 @@
 
 import sqlite3
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final, NamedTuple, TypeAlias
 
 from canonical.contracts import WITH_AGREED_TRADE
@@ -13,7 +14,8 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.permissions import get_access_rights
-from node.pipeline.clients.tables.earlier_trades import check_table_rows
+from node.pipeline.clients.tables.identity import IDENTITY
+from node.pipeline.clients.tables.link_changes import apply_table_rows
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.short_references import expand_aliases
@@ -68,9 +70,7 @@ Step: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
 
 def apply_rewrites(sent: RewriteContext) -> RewriteResult:
     """Apply all rewrites in order, stopping at the first result that is not a submission."""
-    client, name = sent.client, sent.ready.name
-    if isinstance(said := check_table_rows(sent.connection, client, sent.ready), Problem):
-        return said
+    client, name, said = sent.client, sent.ready.name, sent.ready.submission
     traits = {
         "trust_bank": bool(client.settings.drop_copy),
         "party": not client.settings.drop_copy,
@@ -110,7 +110,8 @@ def _check_blockers(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 
 def _cancel_unsubmitted(sent: RewriteContext, said: Submission) -> RewriteResult:
-    if (asked := extract_cancellation(sent.ready, sent.client.institution.role)) is None:
+    ready = replace(sent.ready, submission=said) if IDENTITY in sent.ready.echo else sent.ready
+    if (asked := extract_cancellation(ready, sent.client.institution.role)) is None:
         return said
     cited = resolve_target(sent.connection, sent.client, asked.cancels, sent.parser)
     return None if requires(Action.SUPERSEDE, Intent.CANCELLATION, cited) and sent.take_back(asked) else said
@@ -146,6 +147,7 @@ def _apply_ssis(sent: RewriteContext, said: Submission) -> RewriteResult:
 REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (lambda sent, said: with_cited_relationship(sent.connection, said, sent.parser.directory),),
     (_with_store(expand_aliases),),
+    (lambda sent, said: apply_table_rows(sent.connection, sent.client, sent.ready, said),),
     (_select_agreed_parts, "trust_bank", "since_v6"),
     (_with_store(with_first_issue), "trust_bank"),
     (_with_store(with_affirmed_accounts),),

@@ -10,9 +10,13 @@ from canonical.answer import AnswerStatus
 from canonical.answer_text import problem_text
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Rule
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.direct_replies import (
+    DirectReply,
+    build_answer_source,
+    build_rejection,
+    build_status_answer,
+)
 from node.pipeline.history.waiting_messages import WaitingMessage
-from node.pipeline.inbound.part_replies import build_status_answer
 from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code
 
 REQUESTED: Final = {"@requested": "Y"}

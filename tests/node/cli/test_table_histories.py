@@ -1,0 +1,214 @@
+"""A firm's book changes and is exported in several styles. The trades in force must always equal the book."""
+
+import os
+from collections import Counter
+from collections.abc import Iterator
+from decimal import Decimal
+from itertools import count
+from random import Random
+from typing import NamedTuple
+
+import pytest
+from table_links import MANAGER, Link, add
+
+from canonical.contracts.facade import Half
+from canonical.message import InvestorCalculation, Role
+from node.operations.enrolment.stand_in import build_missing_messages
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.history.sides import list_messages_in_force
+
+pytestmark = pytest.mark.heavy
+SEEDS = int(os.environ.get("YAKUJO_TABLE_HISTORIES", "1"))
+HEADER = "Allocation ID,Action,Side,Fund,Qty,Price,Commission,Trade Date,Settle Date,ISIN,Currency"
+NUMBERS = "Ref,Orig Trade ID,"
+
+
+class Trade(NamedTuple):
+    """A purchase, with each fund's quantity. settles: the day of the month."""
+
+    quantities: tuple[int, ...] = (100,)
+    price: Decimal = Decimal("50.25")
+    commission: int = 1
+    settles: int = 23
+
+    def write(self, action: str, number: str = "", ids: str = "") -> list[str]:
+        """Write a row for each fund. The second pays 100 times the commission."""
+        return [
+            f"{number}{ids and f'{ids}-{fund}'},{action},Buy,F{fund},{quantity},{self.price},"
+            f"{self.commission * 100 ** (fund - 1)}.00,2026-11-20,2026-11-{self.settles},US5949181045,USD"
+            for fund, quantity in enumerate(self.quantities, start=1)
+        ]
+
+
+def build_file(rows: list[str], *, is_numbered: bool) -> bytes:
+    return "\n".join([NUMBERS * is_numbered + HEADER, *rows, ""]).encode()
+
+
+@pytest.fixture(scope="module")
+def links(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[bool, Link]]:
+    def start(number: str):
+        sample = build_file(Trade((100, 300)).write("NEW", number, "AL"), is_numbered=bool(number))
+        return add(tmp_path_factory.mktemp("history"), sample)
+
+    with start("T1,,") as numbered, start("") as unnumbered:
+        yield {True: numbered, False: unnumbered}
+
+
+def list_sides(link: Link) -> Iterator[tuple[Half, list]]:
+    connection = link.run.connection
+    for (text,) in connection.execute("SELECT value FROM state WHERE class = 'Half'").fetchall():
+        if (side := Half.model_validate_json(text)).role is Role.INVESTOR and side.statements:
+            yield side, [one for _, part in list_messages_in_force(connection, side) for one in part]
+
+
+def count_in_force(link: Link) -> Counter[Trade]:
+    return Counter(
+        Trade(
+            tuple(fund.quantity for fund in one.funds),
+            one.funds[0].price.value,
+            one.funds[0].commission.amount,
+            one.terms.settlement_date.day,
+        )
+        for _, messages in list_sides(link)
+        for one in messages
+        if isinstance(one, InvestorCalculation)
+    )
+
+
+def agree_to_all(link: Link) -> None:
+    """Have the broker consent to every request, and confirm every open trade."""
+    link.run.assume_answers(MANAGER, (), {})
+    for side, messages in list(list_sides(link)):
+        if not side.agreed:
+            confirmed = build_missing_messages(messages, None)[Role.BROKER]
+            link.run.receive(staff_name(side.broker), encode_staff_messages(confirmed))
+
+
+def iter_bookings(random: Random, style: str) -> Iterator[tuple[list[str], Counter[Trade]]]:
+    """Yield the rows of one booking after another, with the book after it. No figures recur."""
+    book, numbers = dict[int, Trade](), dict[int, str]()
+
+    def write(key: int, action: str, *, renumber: str = "") -> list[str]:
+        number = f"{renumber},{numbers[key]}," if renumber else f"{numbers[key]},,"
+        numbers[key] = renumber or numbers[key]
+        return book[key].write(action, number * ("number" in style), f"AL{key}" * (style == "allocation IDs"))
+
+    for step in count(2):
+        kind = random.choice(("new", "amend", "rebook", "rebook", "cancel")) if book else "new"
+        key, fresh = step if kind == "new" else random.choice(list(book)), f"T{step}"
+        old = book.setdefault(key, Trade((100, 300)[: random.randint(1, 2)], Decimal(f"{step}0.25")))
+        numbers.setdefault(key, fresh)
+        changes = (
+            {"quantities": (100 + step, *old.quantities[1:])},
+            {"price": old.price + Decimal(random.choice(("0.0049", "0.5")))},
+            {"commission": step},
+            {"settles": old.settles + 1} if old.settles < 25 else {"commission": step},
+        )
+        rows = write(key, "NEW" if kind == "new" else "CANCEL")
+        if kind == "cancel":
+            del book[key]
+        elif kind != "new":
+            book[key] = old._replace(**random.choice(changes))
+            if kind == "amend" and style != "no IDs":
+                rows = write(key, "AMEND", renumber=fresh * (style == "new numbers"))
+            else:
+                numbers[key] = fresh if style == "new numbers" else numbers[key]
+                rows += write(key, "NEW")
+        yield rows, Counter(book.values())
+
+
+@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("channel", ["send", "upload"])
+@pytest.mark.parametrize("export", ["growing", "changes"])
+@pytest.mark.parametrize("style", ["one number", "new numbers", "allocation IDs", "no IDs"])
+def test_the_trades_in_force_follow_the_book(links, style: str, export: str, channel: str, seed: int):
+    random, files, rows = Random(f"{style} {export} {seed}"), [], []
+    bookings, is_agreed = iter_bookings(random, style), random.random() < 0.5
+    with links["number" in style].restart() as link:
+        for _ in range(5):
+            batch = [next(bookings) for _ in range(random.randint(1, 3) if export == "growing" else 1)]
+            rows = [*rows * (export == "growing"), *(row for new, _ in batch for row in new)]
+            files.append(build_file(rows, is_numbered="number" in style))
+            resent = random.choice(files) + b"\n" * random.randint(0, 1) if channel == "send" else files[-1]
+            for file in (files[-1], resent):
+                print(file.decode(), getattr(link, channel)(file), link.take_rejections())
+                if is_agreed:
+                    agree_to_all(link)
+                assert count_in_force(link) == batch[-1][1]
+
+
+VERSIONS = {
+    "a": Trade(),
+    "b": Trade(price=Decimal("51.25")),
+    "c": Trade(commission=2),
+    "d": Trade(settles=24),
+    "r": Trade(price=Decimal("50.2549")),
+    "t": Trade((100, 200)),
+    "u": Trade((100, 250)),
+    "0": Trade(price=Decimal(0), commission=0),
+}
+ACTIONS = {"+": "NEW", "-": "CANCEL", "~": "AMEND"}
+EITHER = (
+    # files; the versions in force afterwards; the rejection of the last file
+    ("+a | -a +c | -a", "c", None),
+    ("+a | -a +d | -a", "d", None),
+    ("+a | -a +r | -a", "r", None),
+    ("+a | -a +r | -r", "", ""),
+    ("+a | -a +c | -c", "", ""),
+    ("+a | -a +b | -b +a", "a", ""),
+    ("+a | -a | +c", "c", ""),
+    ("+a | +c -a", "c", ""),
+    ("+r | -a", "", ""),
+    ("+r | +r -a", "", ""),
+    ("+a | +r -a", "a", "differs from the trade in force"),
+    ("+a | -a +a", "a", "which is later"),
+    ("+a | +a -a | +a -a +a", "a", ""),
+    ("+a | +a -a | +a -a +a | +a -a", "a", None),
+    ("+a | +a -a +b -b +a | +a -a +b -b +a -a", "", ""),
+    ("+a | -a | +a", "", None),
+    ("-a | +a", "", "sent a cancellation"),
+    ("+a -a | +a", "", "sent a cancellation"),
+    ("+t | -a", "t", "differs from the trade in force"),
+    ("+t | +t -a", "t", None),
+    ("+t | -a +b", "t", None),
+    ("+t | -t +u", "u", ""),
+    ("+a | -b +c | -b +c", "a", None),
+    ("+a | -b +c | -a +b", "b", ""),
+)
+NUMBERED = (
+    ("+a | -0", "", ""),
+    ("+a | ~b | ~a", "a", ""),
+    ("+a | ~b -b", "", ""),
+    ("+t | ~a -a", "t", "differs from the trade in force"),
+    ("+t | +t ~a ~a", "t", "would remove fund F2"),
+    ("+a ~b ~c | +a ~b", "c", "other figures now"),
+    ("+a | ~b | +a ~b", "b", ""),
+    ("+a | -0 | +b | -0", "b", "has replaced this message"),
+    ("~b | ~b", "", "No trade with this counterparty"),
+)
+
+
+@pytest.mark.parametrize(
+    ("number", "files", "in_force", "rejection"),
+    [*(("", *one) for one in EITHER), *(("T1,,", *one) for one in (*EITHER, *NUMBERED))],
+)
+def test_a_link_applies_a_change_whole_or_not_at_all(links, number, files, in_force, rejection):
+    with links[bool(number)].restart() as link:
+        for file in files.split("|"):
+            rows = [row for sign, name in file.split() for row in VERSIONS[name].write(ACTIONS[sign], number)]
+            print(link.take_rejections(), link.send(build_file(rows, is_numbered=bool(number))))
+            agree_to_all(link)
+        told = link.take_rejections()
+        assert count_in_force(link) == Counter(map(VERSIONS.get, in_force)), told
+        assert rejection is None or (rejection in told if rejection else not told), told
+
+
+def test_a_rebooking_may_be_written_fund_by_fund(links):
+    old, new = VERSIONS["t"], VERSIONS["u"]
+    pairs = zip(old.write("CANCEL", "T1,,"), new.write("NEW", "T1,,"), strict=True)
+    with links[True].restart() as link:
+        link.send(build_file(old.write("NEW", "T1,,"), is_numbered=True))
+        assert link.send(build_file([row for pair in pairs for row in pair], is_numbered=True)) == [
+            "F1=100 F2=250"
+        ]
+        assert count_in_force(link) == {new: 1}
