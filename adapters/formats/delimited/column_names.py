@@ -74,7 +74,7 @@ NAMES: dict[str, str] = {
         証券会社コード 証券会社 証券会社bic 証券会社lei 会員番号 会員コード 取引参加者コード ブローカーコード
         ブローカー broker brokercode brokerid brokerbic brokerlei executingbroker dealer execbroker
         execbrokercode executionbroker 執行証券会社 makler courtier brokername executingbrokercode
-        executingbrokerid executingbrokerbic executionbrokerid 証券会社名
+        executingbrokerid executingbrokerbic executionbrokerid 証券会社名 brokerlongname brokershortname
     """,
     "investor": """
         運用会社コード 運用会社 運用会社bic 運用会社lei 投資顧問コード 投資顧問 委託会社コード 委託会社
@@ -90,7 +90,7 @@ NAMES: dict[str, str] = {
     "terms/side": """
         売買区分 売買 売買別 取引区分 bs buysell buyorsell side direction buysellindicator kaufverkauf
         geschaftsart geschaeftsart richtung seite sens achatvente tradeside orderside sidecode buysellcode
-        buysellflag bsindicator boughtsold purchasesale 売買種別 売買の別 买卖方向 買賣
+        buysellflag bsindicator boughtsold purchasesale 売買種別 売買の別 买卖方向 買賣 segno
     """,
     "terms/instrument/isin": """
         isin isinコード isincode isinno codeisin
@@ -98,14 +98,15 @@ NAMES: dict[str, str] = {
     "terms/instrument": """
         銘柄コード 銘柄 証券コード 銘柄番号 コード code securitycode security securityid stockcode stock
         localcode instrument wertpapier titre codevaleur instrumentid instrumentcode assetid productid
-        identifier securityidvalue symbolcusip cusipsymbol 证券代码 股票代码 股份代號
+        identifier securityidvalue symbolcusip cusipsymbol 证券代码 股票代码 股份代號 securityisin
     """,
     "terms/instrument/cusip": "cusip cusipcode cusipno",
     "terms/instrument/sedol": "sedol sedolcode sedolno",
     "terms/instrument/ticker": """
         symbol ticker tickersymbol tickercode stocksymbol securitysymbol tradingsymbol tidm epic ric riccode
         bloomberg bloombergcode bloombergticker bbgticker ティッカー ティッカーコード シンボル
-        instrumentsymbol instrumentticker securityticker stockticker localticker exchangesymbol
+        instrumentsymbol instrumentticker securityticker stockticker localticker exchangesymbol symbole
+        simbolo tickerexchange bbg
     """,
     "terms/trade_date": """
         約定日 約定年月日 取引日 売買日 売買年月日 tradedate traded dealdate executiondate trddate td date
@@ -113,18 +114,20 @@ NAMES: dict[str, str] = {
         handelstag handelsdatum schlusstag abschlussdatum ausfuhrungstag datum datedenegociation
         datenegociation datedoperation dateoperation datedexecution transactiondate tradingdate dateoftrade
         tradedatetime datetime tradingdatetime 成交日期 交易日期 geschaftstag geschaeftstag
-        ausfuhrungsdatum eventdate filldate bargaindate dealingdate
+        ausfuhrungsdatum eventdate filldate bargaindate dealingdate datetransaction dataoperazione
+        dataeseguito fechaoperacion transactiedatum handelsdato tradesdate
     """,
     "terms/settlement_date": """
         受渡日 受渡年月日 受渡予定日 決済日 決済年月日 settlementdate settledate settles settdate valuedate
         likviddag setdt
         deliverydate sd stldate contractualsettlementdate contractualsettledate valuta valutadatum valutatag
         erfullungstag abwicklungsdatum datedereglement datereglement datedevaleur datevaleur
-        settlementdatetarget dateofsettlement intendedsettlementdate settle 交收日期 结算日期
+        settlementdatetarget dateofsettlement intendedsettlementdate settle 交收日期 结算日期 datavaluta
+        dataregolamento fechavalor fechaliquidacion oppgjorsdag 国内受渡日 settleddate
     """,
     "terms/venue": """
         市場 市場コード 取引所 取引所コード market exchange mic venue placeoftrade borse boerse handelsplatz
-        marche bourse executionvenue tradingvenue exchangecode 執行市場
+        marche bourse executionvenue tradingvenue exchangecode 執行市場 beurs mercato mercado
     """,
     "security_name": """
         銘柄名 銘柄名称 銘柄略称 securityname securitydescription stockname instrumentname issuename
@@ -135,7 +138,7 @@ NAMES: dict[str, str] = {
         listingexchange listingmarket primaryexchange primarymarket securityexchange 上場市場 上場取引所
         exchange exchangecode exchangename stockexchange market marketcode markets mkt venue executionvenue
         tradingvenue placeoftrade borse boerse handelsplatz marche bourse
-        市場 市場名 市場コード 取引所 取引所コード 執行市場
+        市場 市場名 市場コード 取引所 取引所コード 執行市場 beurs mercato mercado
     """,
     "security_country": """
         country countrycode ctry listingcountry countryoflisting issuecountry countryofissue tradecountry
@@ -151,6 +154,7 @@ NAMES: dict[str, str] = {
         tradecurrency tradingcurrency dealcurrency pricecurrency transactioncurrency currencyprimary
         currencypriceshare localcurrency issuecurrency 取引通貨 約定通貨 币种 貨幣
         instrumentcurrency securitycurrency executioncurrency handelswahrung tradecurrencycode valuta divisa
+        deviseprix devisecours valutakoers kurswahrung moneda assetcurrency
     """,
     "block/quantity": """
         合計数量 総数量 合計株数 総株数 約定株数合計 約定数量合計 totalquantity totalqty blockquantity
@@ -163,7 +167,8 @@ NAMES: dict[str, str] = {
         tradeprice executionprice cleanprice execprice fillprice kurs preis durchschnittskurs ausfuhrungskurs
         prix cours prixmoyen coursmoyen prixunitaire localprice executedprice 価格 約定価格 transactionprice
         grossprice tprice shareprice pricepershare priceshare averageexecutionprice 成交价格 成交價 价格
-        unitcost priceperunit filledprice averagefillprice tradedprice dealtprice dealingprice
+        unitcost priceperunit filledprice averagefillprice tradedprice dealtprice dealingprice prezzo precio
+        koers prijs pris assetprice securityprice stockprice
     """,
     "remarks": """
         備考 摘要 メモ remarks remark comment comments memo note notes narrative bemerkung kommentar remarque
@@ -183,18 +188,19 @@ NAMES: dict[str, str] = {
         quantite qte nombre nombredetitres face par parvalue noofshares numberofshares sharequantity
         sharespar sharesface quantityshares transactionquantity numberofunits 成交数量 數量
         originalface tradedquantity dealquantity quantitytraded noofunits quantityallocated antal aantal
-        cantidad quantita
+        cantidad quantita antall titulos tradeface stucknominale stucknominal stucknom sharesorparvalue
     """,
     "fund/gross": """
         約定代金 約定金額 売買代金 gross grossamount principal principalamount consideration tradeamount
         kurswert brutto bruttobetrag brut montantbrut grossconsideration grossproceeds grossvalue
-        grosstradeamount grossmoney trademoney tradevalue 成交金额
+        grosstradeamount grossmoney trademoney tradevalue 成交金额 controvalore totaltradevalue
     """,
     "fund/commission": """
         手数料 委託手数料 売買手数料 売買委託手数料 commission comm commissionamount brokerage provision
         courtage kommission commissions brokercommission ibcommission tradecommission 佣金
         totalcommission commissionsandfees commissionandfees commissionsfees commissionfee feescommission
-        dealingcharge dealingfee brokeragefee brokerageamount brokerfee 手数料諸経費
+        dealingcharge dealingfee brokeragefee brokerageamount brokerfee 手数料諸経費 commissioni commissione
+        comision comisiones provisie kurtage kurtasje
     """,
     "fund/consumption_tax": """
         消費税 消費税額 手数料消費税 tax consumptiontax vat gst salestax taxamount mwst ust
@@ -203,7 +209,7 @@ NAMES: dict[str, str] = {
     "fund/fees[kind=exchange]": """
         取引所手数料 exchangefee exchangefees ecnfee ecnfees
     """,
-    "fund/fees[kind=stamp]": "印紙税 stamp stampduty stamptax sdrt stampdutyreservetax",
+    "fund/fees[kind=stamp]": "印紙税 stamp stampduty stamptax stampfee sdrt stampdutyreservetax",
     "fund/fees[kind=levy]": "賦課金 levy ptmlevy sfclevy afrclevy frclevy transactionlevy",
     "fund/fees[kind=transaction_tax]": "取引税 有価証券取引税 transactiontax ftt",
     "fund/fees[kind=other]": """
@@ -242,7 +248,10 @@ CONVERSION_NAMES: dict[str, str] = {
         決済金額 決済代金 円貨受渡金額 円貨決済金額 決済通貨建て金額 settlementamount settleamount
         settlementamt amountinsettlementcurrency
     """,
-    "fund/exchange_rate": "為替レート 適用為替 為替 exchangerate fxrate fx",
+    "fund/exchange_rate": """
+        為替レート 適用為替 為替 exchangerate fxrate fx conversionrate devisenkurs wechselkurs cambio
+        wisselkoers tauxchange currencyrate
+    """,
 }
 
 SIDED_QUANTITIES: dict[str, str] = {
@@ -260,7 +269,8 @@ SIDED_QUANTITIES: dict[str, str] = {
 SIDE_OR_OTHER = """
     action actioncode actiontype tradeaction orderaction type transaction transactiontype transactioncode
     tradetype dealtype ordertype activity activitytype operation instruction 区分 取引 取引種別 取引種類
-    recordtype
+    recordtype typetransaction typeoperation typemutatie transaktionstyp transaktionsart typ tipo
+    tipooperazione tipooperacion transactietype orderart auftragsart
 """
 """Names of a column that is the side if it has B and S. Elsewhere these may mean bond and stock."""
 
@@ -282,9 +292,28 @@ INFORMATIVE_FIGURES = """
     項番 行 orderqty orderquantity ordqty orderedqty leavesqty remainingqty limit limitprice limitpx
     stopprice arrivalprice closingprice yield ytm couponrate coupon time tradetime executiontime row line seq
     wkn valor conid version sequence closeprice orderprice targetquantity targetprice benchmarkprice
-    注文単価 注文価格
+    注文単価 注文価格 tradecount tradescount fillcount numberoffills
 """
 """Names of numbers that change nothing of an executed trade."""
+
+INFORMATIVE_WORDS = """
+    gain gains loss profit pnl pl gl realized realised unrealized realizedgains cashbalance bid ask yield
+    costbasis 売買損益 実現損益
+"""
+"""Words in the names of such numbers."""
+
+AMOUNT_WORDS = """
+    amount value proceeds money cash total cost market transaction operation flow betrag wert montant belopp
+    importe importo bedrag waarde 金額
+"""
+FEE_WORDS = """
+    fee fees charge charges levy taf nscc ecn finra orf gebuhr gebuhren spesen frais spese kosten gastos
+"""
+FEE_KINDS = """
+    trading transaction handling settlement clearing regulatory reg security exchange other misc add remove
+    amount
+"""
+"""Words of headings that state no unit, and whose meaning the sums must prove. SEC expands to "security"."""
 
 _ENDINGS = {  # common abbreviations of name endings
     **dict.fromkeys(
@@ -298,10 +327,10 @@ _ENDINGS = {  # common abbreviations of name endings
 _ABBREVIATIONS = {
     short: row.split()[0]
     for row in """
-        account acct acc acnt; accrued accr; allocation alloc; amount amt; average avg; broker brkr bkr;
+        account acct acc acnt; accrued accr; allocation alloc; amount amt; average avg; broker brk brkr bkr;
         code cd; commission comm comms commn commision; counterparty cpty ctpy;
-        currency ccy curr cur crncy crrncy curncy; date dt; local loc; type typ; total tot;
-        description desc; exchange exch; execution exec; id identifier; indicator ind; instrument instr;
+        currency ccy curr cur crcy crncy crrncy curncy; date dt; local loc; type typ; total tot;
+        description desc; exchange exc exch; execution exec; id identifier; indicator ind; instrument instr;
         interest int; original orig; portfolio port; price px prc; principal prin; quantity qty; security sec;
         settlement settle settl sett setl stl sttl stlmt; trade trd; transaction txn trans tran trx
     """.split(";")  # noqa: SIM905 - a table
@@ -312,7 +341,10 @@ _LOCAL = re.compile(
     r"(?:現地(?:通貨)?|外貨)(?:建て?)?"
 )
 """Says that a figure is in the trade's own currency, or a date in the market's time."""
-_IDENTIFIERS = ("id", "no", "number", "ref", "reference", "key", "time")
+_PARTICLE = re.compile(r" (?:de|du|d|di|del|la|l)(?= )| (?:paid|payee)$")
+_FILLER = re.compile(r"(?<=fee) ?\d$| de l\W", re.IGNORECASE)
+_NOUN_FIRST = re.compile(r"^(fee|date|amount|quantity) (?:of )?(\w+)$")
+_IDENTIFIERS = ("id", "no", "nr", "number", "ref", "reference", "key", "time")
 _DATE_PATTERN = re.compile(r"\((?:yy|mm|dd)[ymd/. -]+\)", re.IGNORECASE)
 _ASIAN = "\u3040-\u9fff\uac00-\ud7af"
 _OTHER_LANGUAGE = re.compile(rf"(?<=[{_ASIAN}])[ /(]+(?=[A-Za-z])|(?<=[A-Za-z.])[ /(]+(?=[{_ASIAN}])| / ")
@@ -372,6 +404,11 @@ def expand_words(heading: str) -> list[str]:
     return [_ABBREVIATIONS.get(word, word) for word in split_words(heading.replace("#", " no"))]
 
 
+def has_only_words(heading: str, known: str) -> bool:
+    """Tell whether all words of a heading are known, apart from the number in "Fee 2"."""
+    return set(expand_words(_FILLER.sub(" ", heading))) <= set(known.split())
+
+
 @lru_cache(maxsize=512)
 def _index_names(names: str) -> dict[str, int]:
     return {name: rank for rank, name in reversed(list(enumerate(names.split())))}
@@ -383,7 +420,9 @@ def _list_readings(heading: str) -> tuple[str, ...]:
     if not (literal := normalize_name(without_accents(heading))):
         return ()
     words = " ".join(expand_words(_DATE_PATTERN.sub("", heading)))
-    forms = (literal, *map(normalize_name, (words, _LOCAL.sub("", words), words.removeprefix("local "))))
+    plain = _LOCAL.sub("", words)
+    reworded = (_PARTICLE.sub("", plain), _NOUN_FIRST.sub(r"\2 \1", plain))
+    forms = (literal, *map(normalize_name, (words, plain, words.removeprefix("local "), *reworded)))
     return tuple(dict.fromkeys(one for form in forms for one in (form, *sorted(_list_spellings(form)))))
 
 

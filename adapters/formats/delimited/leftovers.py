@@ -10,8 +10,11 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from adapters.formats.delimited.column_names import (
+    AMOUNT_WORDS,
+    FEE_KINDS,
+    FEE_WORDS,
     GROUPS,
-    expand_words,
+    has_only_words,
     is_figure_name,
     normalize_name,
     split_languages,
@@ -44,7 +47,8 @@ _TITLE_WORDS: Final = """
     summary the to today trade traded trades trading transactions value handelstag schlusstag valuta
     約定 取引 売買 注文 配分 明細 一覧 連絡 報告 通知 確認 照合 結果 内容 株式 債券 国内 外国 本日 日次 受渡
     決済 作成 出力 発行 日時 日付 年月日 買付 売付 御中 宛先 以上 以下余白 社外秘 通貨 ファンド 口座 データ
-    アロケーション 株式会社 証券会社 表 票 書 日 分 の は 様 注
+    アロケーション 株式会社 証券会社 表 票 書 日 分 の は 様 注 履歴 照会 明細数 history activity transaction
+    number creation depot depotnummer konto
 """
 """Words of titles that cannot state a unit, in any combination."""
 _SUBJECT_WORDS: Final = """
@@ -53,11 +57,10 @@ _SUBJECT_WORDS: Final = """
     建て 建 金額 代金 数量 株数 額面 単価 手数料 単位 株 には です ております ています ます
 """
 """Words that say what a unit, currency or tax applies to. They are understood only beside one."""
-_HEADER_WORDS: Final = """
-    accrued allocated allocation amount and average broker cash charge charges clearing client commission deal
-    done duty exchange executed execution fee fees fill filled interest last levy local market misc money of
-    other price principal proceeds quantity regulatory settlement size stamp tax taxes traded transaction
-    commissions costs value total trading handling betrag wert montant belopp importe bedrag
+_HEADER_WORDS: Final = f"""
+    accrued allocated allocation and average broker client commission commissions costs deal done duty
+    executed execution fill filled interest last local of price principal quantity size tax taxes traded
+    stamp {AMOUNT_WORDS} {FEE_WORDS} {FEE_KINDS}
 """
 """Words of headers that cannot state a unit, in any combination."""
 _WORD: Final = re.compile(r"[a-zà-ÿ]+|\d+|[^\W\d_a-zà-ÿ]+")
@@ -81,7 +84,7 @@ def find_header_leftover(
 def _is_plain(cell: str) -> bool:
     """Tell whether a header cell only says which figure a column has, in each of its languages."""
     return is_figure_name(cell) or all(
-        is_figure_name(part) or set(expand_words(part)) <= set(_HEADER_WORDS.split())
+        is_figure_name(part) or has_only_words(part, _HEADER_WORDS)
         for part in split_languages(strip_hints(cell))
     )
 

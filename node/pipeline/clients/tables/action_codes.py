@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 
 from adapters.layout import SampleColumn
-from node.pipeline.clients.tables.column_guess import BUY, SELL, is_cancelled
+from node.pipeline.clients.tables.column_guess import BUY, SELL, find_side_word, is_cancelled
 
 _FAMILIES = (  # each row is one system's codes for new, corrected and cancelled
     ("新規", "訂正", "取消"),
@@ -23,7 +23,6 @@ _FAMILIES = (  # each row is one system's codes for new, corrected and cancelled
     ("0", "1", "2"),
 )
 _AMENDED = ("AMEND", "CORRECT", "REPLAC", "MODIF", "CHANGE", "UPDATE", "訂正", "変更", "修正")
-_AROUND_SIDE = re.compile(r"^(?:MARKET|LIMIT|STOP|STOP LIMIT|YOU) | (?:LONG|TO COVER)$")
 _EXCHANGE = {"1": "sell", "3": "buy"}  # as Japan's exchanges number the sides
 _FIX = {"1": "buy", "2": "sell"}
 
@@ -92,7 +91,7 @@ def infer_side_codes(column: SampleColumn | None) -> dict[str, str]:
     found: dict[str, str] = {}
     for value in seen or ("B",):
         for own, others, side, other in ((BUY, SELL, "buy", "sell"), (SELL, BUY, "sell", "buy")):
-            if (word := _AROUND_SIDE.sub("", value.upper())) in own:
+            if (word := find_side_word(value)) in own:
                 place = own.index(word)
                 partner = match_case(others[place], value)
                 found |= {value: side}

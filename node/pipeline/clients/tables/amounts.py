@@ -5,7 +5,13 @@ from decimal import Decimal
 from itertools import permutations
 from typing import Final
 
-from adapters.formats.delimited.column_names import expand_words, simplify_name
+from adapters.formats.delimited.column_names import (
+    AMOUNT_WORDS,
+    FEE_KINDS,
+    FEE_WORDS,
+    has_only_words,
+    simplify_name,
+)
 from adapters.layout import SampleColumn
 from node.pipeline.clients.tables.column_guess import has_word, is_number, parse_numbers
 from node.pipeline.clients.tables.meanings import (
@@ -21,14 +27,7 @@ from node.pipeline.clients.tables.meanings import (
 
 _ORDER: Final = (QUANTITY, PRICE, COMMISSION, TAX, NET)
 _OTHER_FEE: Final = "fund/fees[kind=other]"
-_VAGUE: Final = {
-    **dict.fromkeys(
-        (GROSS, NET), "amount value proceeds money cash total betrag wert montant belopp importe bedrag 金額"
-    ),
-    COMMISSION: "costs",
-    ACCRUED: "interest",
-    _OTHER_FEE: "fee fees charge charges levy trading transaction handling settlement clearing regulatory",
-}
+_VAGUE: Final = {COMMISSION: "costs", ACCRUED: "interest", _OTHER_FEE: f"{FEE_WORDS} {FEE_KINDS}"}
 _CENT: Final = Decimal("0.01")
 _COLUMNS_MAX: Final = 8  # all combinations are tried
 _TAX_MAX: Final = Decimal("0.2")  # as a fraction of the commission
@@ -51,16 +50,37 @@ def infer_amount_columns(
     return {}
 
 
-def prove_amount_column(column: SampleColumn, read: Sequence[tuple[str, SampleColumn]]) -> str:
-    """Return the one meaning that the sums of all rows give a vague column such as "Amount"; else empty."""
-    words, found = set(expand_words(simplify_name(column.name)[0])), dict(read)
-    allowed = [
-        to for to, known in _VAGUE.items() if to not in found and words and words <= set(known.split())
+def prove_amount_columns(
+    free: Sequence[SampleColumn], read: Sequence[tuple[str, SampleColumn]]
+) -> dict[str, str]:
+    """Return the meanings, by place, that the sums of all rows give columns such as "Amount" and "Fees"."""
+    found, proved = dict(read), dict[str, str]()
+    free = [one for one in free if any(parse_numbers(one))]
+    totals = [one for one in free if _has_only(one, f"{AMOUNT_WORDS} local")]
+    parts = [
+        (to, one)
+        for to, words in _VAGUE.items()
+        for one in free
+        if one not in totals and _has_only(one, words) and (to == _OTHER_FEE or to not in found)
     ]
-    proved = [to for to in allowed if any(parse_numbers(column)) and _is_balanced([*read, (to, column)], to)]
-    proved = [to for to in proved if to != _OTHER_FEE or COMMISSION in found]  # else it may be the commission
-    has_charges = not found.keys().isdisjoint(CHARGES)
-    return proved[0] if len(proved) == 1 or (proved == [GROSS, NET] and not has_charges) else ""
+    has_charges = any(to in CHARGES for to, _ in (*read, *parts))
+    for column in totals:
+        fitting = {to for to in (GROSS, NET) if _is_balanced([*read, *parts, (to, column)], to)}
+        if not fitting and _is_balanced([*read, (NET, column)], NET):
+            fitting = {NET}  # the unread fees are part of the commission
+        fitting -= found.keys()
+        if len(fitting) == 1 or (fitting and not has_charges):
+            proved[column.place] = to = GROSS if GROSS in fitting else NET
+            found[to] = column
+    if NET in found and _is_balanced([*read, *parts, (NET, found[NET])], NET):
+        has_commission = COMMISSION in found or COMMISSION in dict(parts)  # else a fee may be the commission
+        proved |= {one.place: to for to, one in parts if to != _OTHER_FEE or has_commission}
+    return proved
+
+
+def _has_only(column: SampleColumn, known: str) -> bool:
+    words, letters = simplify_name(column.name)
+    return bool(letters) and has_only_words(words, known)
 
 
 def is_net_amount(column: SampleColumn, read: Sequence[tuple[str, SampleColumn]]) -> bool:

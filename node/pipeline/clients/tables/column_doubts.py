@@ -41,6 +41,7 @@ from node.pipeline.clients.tables.column_guess import (
     SIDE,
     UNNAMED,
     VENUE,
+    find_side_word,
     has_word,
     is_blank,
     is_isin,
@@ -57,7 +58,8 @@ _GENERIC_WORDS: Final = """
     order コード 番号 名称 名 約定 取引 執行 現地
 """
 _PLAIN_WORDS: Final = {
-    SIDE: f"{SIDE_OR_OTHER} {NAMES[ACTION]} b s buy sell or indicator flag way description fund client 方向",
+    SIDE: f"{SIDE_OR_OTHER} {NAMES[ACTION]} b s buy sell or indicator flag way description fund client 方向"
+    " category event",
     SECURITY: "primary local asset product value bbg reuters bond share issue",
     CURRENCY: "price local per share iso",
     MARKET: "last mkt place iso",
@@ -89,7 +91,7 @@ _CONTRACT_DETAIL: Final = re.compile(r"(?i:cfd|swap)|^[^%]*\d[^%]*$")
 _NO: Final = re.compile(r"(?i:n|no|false|none|n/a|[0.]+)")
 _CASH_PRODUCT: Final = re.compile(
     r"(?i:(?:(?:cash|common|ordinary|ord|listed|domestic|foreign|equity|equities|stocks?|shares?|etfs?|etp|reit"
-    r"|aktien?|com|eqty|e)\b[ /-]*)+)|(?:国内|外国|米国|普通|現物)?株式?"
+    r"|security|aktien?|com|eqty|e)\b[ /-]*)+)|(?:国内|外国|米国|普通|現物)?株式?"
 )
 _MOST: Final = 0.5
 
@@ -189,7 +191,9 @@ def _find_topic(
 
 def is_settlement_detail(column: SampleColumn) -> bool:
     """Tell whether an unread column may name a settlement party, a place or a further account."""
-    is_numbered = any(map(str.isdecimal, "".join(column.values))) and not has_word(column.name, "name 名")
+    is_numbered = any(map(str.isdecimal, "".join(column.values))) and not has_word(
+        column.name, "name type 名"
+    )
     return (
         is_named(column.name, _SSI_NAMES)
         or (has_word(column.name, _SETTLEMENT_WORDS) and not find_meaning(column.name))
@@ -228,4 +232,5 @@ def _repeats(column: SampleColumn, other: SampleColumn) -> bool:
 
 
 def _fold(text: str) -> str:
-    return BUY[0] if text.upper() in BUY else SELL[0] if text.upper() in SELL else text
+    word = find_side_word(text)
+    return BUY[0] if word in BUY else SELL[0] if word in SELL else text

@@ -66,6 +66,7 @@ _MIC_LETTERS = 4
 _SHOWN_CHARACTERS_MAX = 30
 _MIC = re.compile(r"X[A-Z]{3}")
 _NUMBER = re.compile(r"-?[0-9]+(\.[0-9]+)?|-?\.[0-9]+")
+_FEE = re.compile(r"-?(?:0|\d{0,3}\.\d+)")
 _LETTERS_MIN, _KANJI_MIN = 3, 2  # shortest meaningful part of a name
 _ATTRIBUTE = ".@"  # prefix of an XML attribute's name
 _NAMES_OF_THINGS = ("name", "名", "名称", "description", "desc")  # labels that accompany codes
@@ -85,10 +86,13 @@ _SIDE_PAIRS = """
     B/S BUY/SELL 買/売 買付/売付 買い/売り 買付け/売付け BOT/SLD BOUGHT/SOLD PURCHASE/SALE BUYI/SELL BY/SL
     PURCHASED/SOLD 現物買/現物売 株式現物買/株式現物売 購入/売却 KAUF/VERKAUF ACHAT/VENTE COMPRA/VENTA
     ACQUISTO/VENDITA KOOP/VERKOOP KÖP/SÄLJ 买入/卖出 買入/賣出 매수/매도 BUYL/SELLL
-    KÖPT/SÅLT KJØPT/SOLGT KØBT/SOLGT
+    KÖPT/SÅLT KJØPT/SOLGT KØBT/SOLGT 現買/現売 KJØP/SALG KØB/SALG AANKOOP/VERKOOP
 """
 BUY, SELL = (tuple(pair.split("/")[at] for pair in _SIDE_PAIRS.split()) for at in (0, 1))
 _SIDE_PHRASE = re.compile(r"SS|BC|[BS]T[OC]|(?:\w+ )?(?:BUY|SELL|BOUGHT|SOLD)(?:[ _-]\w+){0,2}")
+_AROUND_SIDE = re.compile(
+    r"\b(?:MARKET|LIMIT|STOP|YOU|LONG|TO COVER|TRADE|SHARES|STOCK|FONDSEN|COMPTANT)\b|^(?:国内|株式|現物)+"
+)
 _CODE = re.compile(r"[A-Z0-9][A-Z0-9./&-]{0,14}(?:[a-z]?\.[A-Z]+| [A-Z]{1,2})?(?i: equity)?")
 UNNAMED = re.compile(r"(?:field \d+)?")
 _OTHER_SECURITY = "underlying parent old previous benchmark collateral 原資産 旧"
@@ -135,7 +139,15 @@ def is_security_code(text: str) -> bool:
 
 def states_side(text: str) -> bool:
     """Return whether a cell says buy or sell, if only in a phrase such as "Sell short"."""
-    return text.upper() in (*BUY, *SELL) or _SIDE_PHRASE.fullmatch(text.upper()) is not None
+    return bool(find_side_word(text) or _SIDE_PHRASE.fullmatch(text.upper()))
+
+
+def find_side_word(text: str) -> str:
+    """Return a cell's word of BUY or SELL, if its other words change nothing, as in "Buy - Limit"."""
+    if (whole := text.upper()) in (*BUY, *SELL):
+        return whole
+    word = _AROUND_SIDE.sub("", whole.replace("_", " ")).strip(" -")
+    return word if word in (*BUY, *SELL) and len(word.encode()) >= _LETTERS_MIN else ""
 
 
 def is_cancelled(text: str) -> bool:
@@ -285,6 +297,8 @@ def _may_be(column: SampleColumn, to: str) -> bool:
     if (to.startswith(SECURITY) and has_word(column.name, _OTHER_SECURITY)) or (
         to == "reference" and normalize_name(column.name).endswith(("exchange", "market", "price", "rate"))
     ):
+        return False
+    if to == SECURITY and measure_share(column, _FEE.fullmatch) == 1:  # "SEC" is also a fee
         return False
     if has_word(column.name, PEOPLE):
         return to == "remarks"

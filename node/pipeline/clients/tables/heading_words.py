@@ -20,7 +20,7 @@ from node.pipeline.clients.tables.meanings import ALLOCATION_ID, REFERENCE, TRAD
 
 _NUMBER: Final = "id no nr num nbr number ref reference ticket key"
 _TRADE: Final = "trade deal transaction ticket master block bargain booking confirm confirmation contract"
-_FILLER: Final = "our client external internal unique sender system source oms note of"
+_FILLER: Final = "our client external internal unique sender system source oms note record of"
 _EARLIER: Final = (
     "original prev previous prior old replaces replaced amends amended corrects corrected supersedes"
 )

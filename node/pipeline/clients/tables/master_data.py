@@ -31,6 +31,7 @@ _CODE: Final = r"(?P<code>[0-9][0-9A-Za-z]{3}|[A-Z]{2}[0-9A-Z]{10})"
 _CODE_AND_NAME: Final = (
     re.compile(rf"[(\[<]?{_CODE}(?:0|(?![0-9A-Za-z])[)\]> :/]*(?P<name>.{{0,100}}))"),
     re.compile(rf"(?P<name>.{{1,100}}?) ?[(\[<]{_CODE}[)\]>]"),
+    re.compile(rf"(?P<name>.{{1,100}}?)[ /,]+ISIN:? {_CODE}"),
 )
 _ISIN_FORM: Final = re.compile(r"[A-Z]{2}[0-9A-Z]{8,10}[0-9]")  # also a mistyped one
 _VENDOR_SUFFIX: Final = re.compile(r"(?:[.\- ]?(?:T|JP|JT|TYO|TSE|OS))?(?: equity)?", re.IGNORECASE)
@@ -144,9 +145,9 @@ class MasterDataLookup:
             _without_legal_form, self.own.names
         )
 
-    def security(self, text: str) -> str:
-        """Return the ISIN that a cell identifies outside its row. A word or number is taken for no ticker."""
-        facts = StatedFacts(market=JAPAN)
+    def security(self, text: str, currency: str = "") -> str:
+        """Return the ISIN that a cell identifies. Without a currency, a word or number is no ticker."""
+        facts = StatedFacts(currency=currency) if currency else StatedFacts(market=JAPAN)
         isin = resolve_security(self._securities, [self.read_code(text, facts)[0]], facts).isin
         return isin if self._securities.accepts(isin) else ""
 
@@ -200,6 +201,8 @@ class MasterDataLookup:
             return NameCheck.UNKNOWN
         if any(_is_abbreviation(stated, other) for other in self._stems.get(stated[:_LETTERS_MIN], ())):
             return NameCheck.OTHER_SECURITY
+        if (listed := self._securities.get(isin)) and _shortens_words(name, listed.name_in("en")):
+            return NameCheck.AGREES
         is_comparable = any(one and stated.isascii() == one.isascii() for one in own)
         return NameCheck.DIFFERS if is_comparable else NameCheck.UNKNOWN
 
@@ -286,6 +289,17 @@ def _short(name: str) -> str:
 def _stems_of(security: Security) -> tuple[str, ...]:
     """Return the stems of a security's name and of its English name."""
     return tuple(dict.fromkeys(map(stem_name, (security.name, security.english_name or security.name))))
+
+
+def _shortens_words(stated: str, known: str) -> bool:
+    """Tell whether a name begins with all words of another, one of them shortened: INTL, GRP."""
+    short, full = (re.findall(r"\w+", _LEGAL_FORM.sub(" ", one).casefold()) for one in (stated, known))
+    unequal = [(one, word) for one, word in zip(short, full, strict=False) if one != word]
+    if not len(short) >= len(full) > len(unequal) == 1:
+        return False
+    [(one, word)] = unequal
+    letters = iter(word)
+    return len(one) > _LETTERS_MIN and one[0] == word[0] and all(letter in letters for letter in one)
 
 
 def _is_abbreviation(one: str, other: str) -> bool:

@@ -17,8 +17,10 @@ from adapters.formats.delimited.cell_values import (
 from adapters.formats.delimited.column_names import (
     COMMISSION_RATES,
     CONVERSION_NAMES,
+    FEE_WORDS,
     FUND_NAMES,
     INFORMATIVE_FIGURES,
+    INFORMATIVE_WORDS,
     NAMES,
     OTHER_DATES,
     ROW_NUMBERS,
@@ -38,7 +40,7 @@ from adapters.formats.delimited.table import TableColumn
 from adapters.layout import SampleColumn
 from canonical.message import Role
 from node.pipeline.clients.tables.action_codes import is_action_word
-from node.pipeline.clients.tables.amounts import infer_amount_columns, is_net_amount, prove_amount_column
+from node.pipeline.clients.tables.amounts import infer_amount_columns, is_net_amount, prove_amount_columns
 from node.pipeline.clients.tables.column_doubts import find_column_doubts, list_qualifiers
 from node.pipeline.clients.tables.column_guess import (
     ACTION,
@@ -116,9 +118,9 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
         else ""
         for one in named
     } | worded
-    for column in (one for one in named if not certain[one.place] and one.place not in doubts):
-        read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
-        certain[column.place] = prove_amount_column(column, read)
+    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
+    free = [one for one in named if not certain[one.place] and one.place not in doubts]
+    certain |= prove_amount_columns(free, read)
     read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
     certain |= {one.place: NET for to, one in read if to == GROSS and is_net_amount(one, read)}
     return {int(place): meaning for place, meaning in certain.items()}
@@ -350,7 +352,9 @@ def has_no_effect(name: str, values: Sequence[str]) -> bool:
     """Tell whether a column of unknown meaning has only zeros or, as a multiplier or rate, only ones."""
     numbers = (read_number_text(one, POINT) or read_number_text(one, COMMA) for one in set(values) if one)
     neutral = 1 if _MULTIPLIER.search(name) else 0
-    return not find_meaning(name) and all(one is not None and one.value == neutral for one in numbers)
+    return find_meaning(name) in ("", SECURITY) and all(
+        one is not None and one.value == neutral for one in numbers
+    )
 
 
 def is_copy(column: TableColumn, others: Sequence[TableColumn]) -> bool:
@@ -363,6 +367,8 @@ def is_copy(column: TableColumn, others: Sequence[TableColumn]) -> bool:
 def _may_matter(column: SampleColumn) -> bool:
     """Tell whether a column without a meaning could hold a figure, a date or a currency of the trade."""
     if is_named(column.name, INFORMATIVE_FIGURES, OTHER_DATES, CONVERSION_NAMES[EXCHANGE_RATE]):
+        return False
+    if has_word(column.name, INFORMATIVE_WORDS) and not has_word(column.name, f"tax 税 {FEE_WORDS}"):
         return False
     if has_no_effect(column.name, column.values) or is_identifier_name(column.name):
         return False

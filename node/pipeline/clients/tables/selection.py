@@ -30,7 +30,7 @@ from node.pipeline.clients.tables.sheets import sheet_of
 from node.pipeline.clients.tables.unread import AMEND, CANCEL, SEND, SKIP, ask_about_status
 
 _CASH_EVENT: Final = re.compile(
-    r"(?:(?:cash|qualified|ordinary|bank|credit|margin) )?(?:c?div|dividend[eo]?s?|interest|int|coupon"
+    r"(?:(?:cash|qualified|ordinary|bank|credit|margin) )?(?:c?div|dividend[eo]?s?|interest|int|coupon|top.up"
     r"|deposit|withdrawal|withholding tax|fee|ach|wire|utdelning|zinsen|配当金?|分配金|利金|入金|出金)"
     r"(?: \((?!reinv).*\))?",
     re.IGNORECASE,
@@ -113,7 +113,8 @@ def _ask_about_cash_event(layout: Layout, row: GridRow) -> str:
     question = Question(
         "status", subject, options_of("status", SKIP, SEND), proposed=SKIP if is_known else ""
     )
-    return SKIP if layout.form.ask(question) == SKIP else ""
+    answer = layout.form.ask(question)  # while it is open, the page asks nothing else about the row
+    return SKIP if answer == SKIP or (layout.form.is_attended and not answer) else ""
 
 
 def _check_note(layout: Layout, row: GridRow) -> Iterator[Finding]:

@@ -12,7 +12,7 @@ from typing import Any, Final
 from zipfile import BadZipFile, ZipFile
 
 from adapters.formats.delimited.cell_values import is_blank, looks_numeric
-from adapters.formats.delimited.column_names import PEOPLE
+from adapters.formats.delimited.column_names import PEOPLE, expand_words, is_named
 from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
 from adapters.formats.delimited.table import column_letter
@@ -49,10 +49,14 @@ _FLAG: Final = re.compile(
 )
 _DESCRIPTIVE: Final = f"""
     {PEOPLE} capacity country exchange market venue route desk book strategy sector region rating liquidity
-    series tif open solicited name currency ccy symbol ticker unit sheet
+    series tif open solicited name currency ccy symbol ticker unit sheet liq oc office branch repcode cust
+    destination algo timeinforce industry team sales sleeve location language taxlot
 """
 """Words in the headings of columns whose short codes are no status."""
+_ACCOUNT_KINDS: Final = "accounttype 預り区分 口座区分 税区分 課税区分"
+_ORDINARY_ACCOUNT: Final = re.compile(r"(?i:[12cm]|margin|brokerage|individual|特定|一般|nisa|申告|源泉)")
 _DENIALS: Final = ("N", "NO", "FALSE")
+_ASKS_WHETHER: Final = re.compile(r"^(?:trade[ _]?)?(?:is[ _]?)?", re.IGNORECASE)
 _COMMENTS: Final = re.compile(r"xl/(?:comments/)?comments?\d*\.xml", re.IGNORECASE)
 
 
@@ -62,8 +66,9 @@ def ask_about_status(layout: Layout, row: GridRow) -> str:
     for index, name, text in iter_unread_cells(layout, row):
         is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
         if find_status_word(text) or _may_be_flag(name, text) or (is_status and text.upper() not in SIDES):
-            is_denied = text.upper() in _DENIALS and is_cancelled(name)
-            proposed = SEND if is_ordinary_status(text) or is_denied else ""
+            is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
+            is_label = is_named(name, _ACCOUNT_KINDS) and _ORDINARY_ACCOUNT.fullmatch(text)
+            proposed = SEND if is_ordinary_status(text) or is_denied or is_label else ""
             options = options_of("status", SEND, SKIP, AMEND, CANCEL)
             question = Question("status", f"{name}: {shortened(text)}", options, proposed=proposed)
             answers.add(layout.form.ask(question, is_implied=bool(proposed)))
@@ -75,7 +80,7 @@ def _may_be_flag(heading: str, text: str) -> bool:
     codes = (one.strip(" .") for one in re.split(r"[;,|]", text))
     flags = (one for one in codes if _FLAG.fullmatch(one) and one.upper() not in _DENIALS)
     is_unknown = any(not states_side(one) and not is_ordinary_status(one) for one in flags)
-    return is_unknown and not has_word(heading, _DESCRIPTIVE)
+    return is_unknown and not has_word(" ".join(expand_words(heading)), _DESCRIPTIVE)
 
 
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
