@@ -68,6 +68,8 @@ def prove_amount_columns(
         fitting = {to for to in (GROSS, NET) if _is_balanced([*read, *parts, (to, column)], to)}
         if not fitting and _is_balanced([*read, (NET, column)], NET):
             fitting = {NET}  # the unread fees are part of the commission
+        if GROSS in fitting and GROSS in proved.values():
+            continue  # it may be the gross amount again, in the account's currency
         fitting -= found.keys()
         if len(fitting) == 1 or (fitting and not has_charges):
             proved[column.place] = to = GROSS if GROSS in fitting else NET

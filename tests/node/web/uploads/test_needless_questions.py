@@ -46,6 +46,7 @@ def test_another_phrase_proposes_none(text: str):
         ("Trade is busted", "Y", ["status"]),
         ("Realized P/L", "12.5", []),
         ("Capital Gains Tax", "12.5", ["column"]),
+        ("Local Value,Value", "2050,2050", ["column"]),
         ("Balance", "40", ["column"]),
         ("Commission", "0.70", []),
         ("Commission", "0.25", ["amount_unit"]),
