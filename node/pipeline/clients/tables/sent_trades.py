@@ -187,4 +187,4 @@ class SentTrades:
     def read(self, messages: Messages) -> SentTrade | None:
         """Return the trade that messages state, if any."""
         summary = summarise(messages, self.own.role)
-        return summary and SentTrade(messages, summary)
+        return SentTrade(messages, summary) if summary else None
