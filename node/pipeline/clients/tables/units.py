@@ -83,7 +83,6 @@ _BARE_PERCENT: Final = re.compile(r"(?<![\d ]) ?%|percent|pct|prozent", re.IGNOR
 _STATED_RATE: Final = re.compile(r"\d ?%")
 _RATE_WORDS: Final = re.compile(r"\b[bc]ps?\b|basis.?point|per.?share|ベーシス|株[当あ]", re.IGNORECASE)
 _UNIT_WORD: Final = re.compile(r"単位|\b(?:units?|in)\b", re.IGNORECASE)
-_RATE_MAX, _SMALL_QUANTITY_MAX = Decimal("0.5"), 200  # 0.70 is a usual commission for 200 shares
 _HUNDREDTH: Final = (Decimal("0.009"), Decimal("0.011"))  # leaves room for charges and interest
 
 
@@ -193,11 +192,8 @@ class UnitFinder:
         return found
 
     def _looks_like_rate(self, index: int) -> bool:
-        """Tell whether a commission that no net amount checks is too small for the amount of its trades."""
-        largest, quantity = self._find_largest(index), self._column(QUANTITY)
-        if self._column(NET) is not None or not 0 < largest < 1:
-            return False
-        return largest <= _RATE_MAX or quantity is None or self._find_largest(quantity) > _SMALL_QUANTITY_MAX
+        """Tell whether all of a column's numbers are below 1, and no net amount checks them."""
+        return self._column(NET) is None and 0 < self._find_largest(index) < 1
 
     def _find_largest(self, index: int) -> Decimal:
         cells = (row.cells[index] for row in self.table.trade_rows)

@@ -48,7 +48,7 @@ def test_another_phrase_proposes_none(text: str):
         ("Capital Gains Tax", "12.5", ["column"]),
         ("Local Value,Value", "2050,2050", ["column"]),
         ("Balance", "40", ["column"]),
-        ("Commission", "0.70", []),
+        ("Commission", "0.70", ["amount_unit"]),
         ("Commission", "0.25", ["amount_unit"]),
         ("Net Amount", "2055", ["unsent_amounts"]),
     ],
