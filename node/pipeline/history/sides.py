@@ -3,6 +3,7 @@
 import json
 import sqlite3
 from collections.abc import Iterator
+from decimal import Decimal
 from typing import Any
 
 from canonical.base import Canonical
@@ -34,6 +35,19 @@ from canonical.result import Source
 from canonical.trade import Terms
 from node.core.store import decrypted_table
 from node.core.store.statements import declare
+from node.core.store.store import fetch_all
+
+# An index key ends with a quantity, and ":" follows the digits. A card's first line is its side's id.
+_OF_DAY = """
+    SELECT side.value FROM state AS list CROSS JOIN json_each(list.value, '$.cards') AS card
+    CROSS JOIN state AS side
+    WHERE list.key > ?1 AND list.key < ?1 || ':'
+    AND side.key = ?2 || substr(card.value, 1, instr(card.value || char(10), char(10)) - 1)
+    AND (side.value ->> 'waits' OR EXISTS (
+        SELECT 1 FROM json_each(side.value, '$.statements') AS stated
+        WHERE (CAST(stated.value ->> '$.block.price' AS REAL) BETWEEN ?3 AND ?4) IS NOT FALSE
+        OR instr(stated.value -> '$.links', substr(json_quote(?5), 2)) AND ?5 <> ''))
+"""
 
 
 def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
@@ -101,15 +115,21 @@ def find_similar_sides(connection: sqlite3.Connection, message: ExecutionNotice)
 
 
 def find_sides_of_day(
-    connection: sqlite3.Connection, broker: str, investor: str, terms: Terms
+    connection: sqlite3.Connection,
+    parties: tuple[str, str],
+    terms: Terms,
+    prices: tuple[Decimal, Decimal] | None = None,
+    order: str = "",
 ) -> Iterator[Half]:
-    """Yield the unarchived sides between two firms with this side, security and trade date."""
-    alike = Half(id="", role=Role.BROKER, broker=broker, investor=investor, opened=0, terms=terms)
-    query = declare("SELECT value FROM state WHERE key > ? AND key < ?", "state")
+    """Yield the unarchived sides between a broker and an investor with this side, security and trade date.
+
+    prices: a side outside this range may be left out, unless it has `order` or a pending change.
+    """
+    alike = Half(id="", role=Role.BROKER, broker=parties[0], investor=parties[1], opened=0, terms=terms)
+    bounds = (str(prices[0]), str(prices[1])) if prices else (None, None)
     for prefix in economics_keys(alike, {"quantity": ""})[:1]:
-        for (kept,) in connection.execute(query, (prefix, f"{prefix}:")).fetchall():  # ":" follows the digits
-            cards = Index.model_validate_json(kept).cards
-            yield from filter(None, (load_side(connection, half_of(card)) for card in cards))
+        rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), *bounds, order)
+        yield from (Half.model_validate_json(kept) for (kept,) in rows)
 
 
 def find_message_records(

@@ -154,6 +154,8 @@ def _judge_unnumbered_cancellation(
 
     own = rows.expected[-1]
     found = {one.reference: one for each in rows.expected for one in sent.search(each, is_meant)}
+    named = filter(None, map(sent.find_current, rows.targets))  # a search misses archived days
+    found |= {one.reference: one for one in named if is_meant(one.figures)}
     was_cancelled = any(
         is_meant(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
     )

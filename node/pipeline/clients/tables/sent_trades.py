@@ -3,8 +3,10 @@
 import sqlite3
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from decimal import Decimal
 from functools import cached_property
 
+from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import Instrument
 from canonical.message import Cancellation, Message, Role
 from canonical.trade import Side, Terms
@@ -139,12 +141,13 @@ class SentTrades:
 
     def search(self, figures: TradeFigures, wanted: Callable[[TradeFigures], bool]) -> list[SentTrade]:
         """List the current versions of the wanted trades with some figures' security, side and trade date."""
-        if figures.position not in self._positions:
-            self._positions[figures.position] = list(filter(None, map(self.read, self._iter_stored(figures))))
+        key = figures.position if self.is_upload else (figures.position, figures.price, figures.order)
+        if key not in self._positions:
+            self._positions[key] = list(filter(None, map(self.read, self._iter_stored(figures))))
         pending = filter(None, map(self.read, self._find_pending(figures)))
         candidates = (
             one
-            for one in (*self._positions[figures.position], *pending)
+            for one in (*self._positions[key], *pending)
             if one.summary.counterparty == self.counterparty
             and one.figures.position == figures.position
             and wanted(one.figures)
@@ -159,7 +162,10 @@ class SentTrades:
         parties = (lei, other) if self.own.role is Role.BROKER else (other, lei)
         security = Instrument(isin=figures.isin)
         terms = Terms(side=Side(figures.side), instrument=security, trade_date=day, settlement_date=day)
-        for side in find_sides_of_day(self.connection, *parties, terms):
+        # An upload reads a position once. A link reads it for each trade, and needs only possible repeats.
+        price, unit = figures.price, Decimal(1).scaleb(-MINOR_UNITS.get(figures.currency, 0))
+        prices = (price - unit, price + unit) if price and not self.is_upload else None
+        for side in find_sides_of_day(self.connection, parties, terms, prices, figures.order):
             if side.role is self.own.role:
                 yield tuple(one for _, part in list_messages_in_force(self.connection, side) for one in part)
             if (change := find_pending_change(self.connection, side)) and change.by is self.own.role:
