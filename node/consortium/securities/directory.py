@@ -148,7 +148,10 @@ class SecurityDirectory:
 
     def list_candidates(self, code: str, day: date) -> list[Candidate]:
         """List the securities that have a ticker, an exchange's code or a vendor's code, in any market."""
-        spellings = dict.fromkeys((code, code.replace(".", "/"), code.replace("/", ".")))  # BRK.B is BRK/B
+        classes = (
+            f"{code[:-2]}{mark}{code[-1]}" for mark in "./ " if code[-2:-1] in (".", "/", " ")
+        )  # BRK.B
+        spellings = dict.fromkeys((code, code.replace(".", "/"), code.replace("/", "."), *classes))
         found = [
             Candidate(isin, one)
             for spelling in (spellings if self.has_imports else ())

@@ -1,10 +1,14 @@
 """The headings and security types in the lists of exchanges and vendors."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Final
 from unicodedata import normalize
+
+from stdnum import cusip
+from stdnum.gb import sedol
 
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
 from adapters.formats.delimited.hints import find_hints
@@ -35,28 +39,29 @@ HEADINGS: Final = {
     "japan_code": "銘柄コード 証券コード コード tsecode quickcode",
     "local": "localcode stockcode securitycode scripcode sccode code 股份代號 证券代码 證券代號 단축코드",
     "ticker": "symbol tickersymbol tradingsymbol mnemonic tidm ティッカー asxcode actsymbol nasdaqsymbol "
-    "valorsymbol tckrsymb tradingcode alphacode stocksymbol epic symbole kurzel securityid",
+    "valorsymbol tckrsymb tradingcode alphacode stocksymbol sym epic symbole kurzel securityid",
     "sedol": "sedolcode idsedol1 sedol1",
     "cusip": "cusipcode idcusip cusipno",
-    "ric": "reuterscode riccode",
-    "bloomberg": "bloombergticker bbgticker bloombergcode",
+    "ric": "reuterscode riccode reutersric reuters reutersticker",
+    "bloomberg": "bloombergticker bbgticker bloombergcode bbgcode bloombergsymbol tickerandexchcode",
     "name": "securityname nameofsecurities 銘柄名 銘柄名称 名称 companyname nameofcompany issuername "
     "instrumentname instrumentfullname fullname fullnm fininstrmnm longname stockname issuename scripname "
     "securitydescription description shortname company issuer instrument security nom bezeichnung 股份名稱 "
-    "证券简称 한글종목명",
+    "crpnnm 证券简称 한글종목명",
     "english_name": "nameenglish 英文名 英語名 銘柄名英語 英文銘柄名 영문종목명",
     "kind": "securitytype securitytyp instrumenttype 市場商品区分 sectionproducts mifirid mifiridcode 種類 "
-    "種別 商品区分 type producttype assettype assetclass category instrument series 分類",
+    "種別 商品区分 sctyctgynm type producttype assettype assetclass category instrument series 分類",
     "cfi": "cficode clssfctntp instrumentclassification",
     "is_etf": "etf",
     "market": "mic miccode exchangemic venuemic venue exchange 取引所 market listingexchange primaryexchange "
     "tradingvenue exchangecode tradingplatform listingmarket countryoflisting listingcountry 市場",
     "currency": "tradingcurrency tradedcurrency tradecurrency marketcurrency listingcurrency quotecurrency "
     "pricecurrency localcurrency currencycode tradingbasecurrency 取引通貨 通貨 handelswahrung "
-    "wahrung devise",
+    "tradgccy wahrung devise",
     "valid_from": "適用開始日",
     "valid_until": "validto delistingdate 適用終了日 上場廃止日",
     "status": "listingstatus instrumentstatus",
+    "is_delisted": "delisted",
     "coupon": "couponrate cpn 利率 表面利率",
     "coupon_type": "cpntyp",
     "frequency": "couponfrequency cpnfreq 利払回数",
@@ -69,7 +74,7 @@ HEADINGS: Final = {
 
 _TYPES: Final = {
     SecurityKind.SHARE: "shares?|equity|equities|eq|stocks?|cs|common|ord|ordinary|adr|gdr|shrs|dprs|aktien?"
-    "|(class.)?(common|ordinary|preferred|preference|registered|bearer|equity)(stocks?|shares?)"
+    "|eqty|(class.)?(common|ordinary|preferred|preference|registered|bearer|equity)(stocks?|shares?)"
     "|ordinaryfullypaid.*|fullypaidordinary.*|equitysecurities.*|(american|global)?deposit[ao]ry(receipt|share)s?"
     "|(chessdepositaryinterests|cdi)\\d.*|(普通|優先)?株式|.*[内外]国株式|promarket"
     "|(prime|standard|growth)market.*|股本|股票|보통주",
@@ -84,6 +89,16 @@ _TYPES: Final = {
     "|optionexpiring.*",
 }
 _SEGMENTS: Final = ("MAIN", "BOND", "CASH", "OPEN", "STAR", "PINK", "NONE")  # these only look like MICs
+_BY_HOME: Final = {
+    "IN": {"NSE": "XNSE", "BSE": "XBOM"},
+    "CA": {"TSE": "XTSE", "CSE": "XCNQ"},
+    "TW": {"TSE": "XTAI"},
+    "CN": {"SSE": "XSHG"},
+    "PL": {"WSE": "XWAR"},
+    "US": dict.fromkeys(("PINK", "OTCQX", "OTCQB"), "OTCM"),
+}
+"""The abbreviations that name an exchange only beside an ISIN of its country."""
+_OF_RECEIPTS: Final = re.compile(r"^ratio\b|\ba?dr (ratio|name|type)|^depositary", re.IGNORECASE)
 _OTHER_SECURITY: Final = re.compile(
     r"underl|undrl|parent|(?<!h)old|benchmark|previous|former|index|原資産|旧", re.IGNORECASE
 )
@@ -116,10 +131,30 @@ def find_columns(
     fields = {name: _build_field(name) for name in HEADINGS if chosen.get(name) != ""}
     if any(rank_heading(one.name, _OF_FUNDS) is not None for one in columns):
         places = {one.place: IGNORED for one in columns if _is_weak_type(one)} | places
+    for name in fields.keys() & (() if has_receipts(one.name for one in columns) else ("ric", "bloomberg")):
+        fields[name] = replace(fields[name], evidence=partial(_score_primary, fields[name].names))
     found = recognise_columns(columns, fields, places)
     positions = {name: columns.index(found[name].column) for name in fields if name in found}
     rivals = list_rivals(columns, fields, found, places)
     return positions, [one for one in rivals if not _is_weak_type(one.other)]
+
+
+def has_receipts(headings: Iterable[str]) -> bool:
+    """Return whether a list is one of depositary receipts, whose columns may describe their home shares."""
+    return any(map(_OF_RECEIPTS.search, headings))
+
+
+def _score_primary(names: str, column: SampleColumn) -> float:
+    """Take the code of the primary or composite listing, if no column is plainly named."""
+    plain = re.sub("(?i)primary|composite", "", column.name)
+    return SUGGESTIVE if plain != column.name and rank_heading(plain, names) is not None else 0
+
+
+def _score_check_digits(scheme: str, column: SampleColumn) -> float:
+    """Recognise CUSIPs or SEDOLs under a heading that names no scheme."""
+    is_neutral = rank_heading(column.name, "identifier securityidentifier securityid") is not None
+    is_valid = (cusip if scheme == "cusip" else sedol).is_valid
+    return NAMED if is_neutral and 2 * measure_share(column, is_valid) > 1 else 0
 
 
 def _is_weak_type(column: SampleColumn) -> bool:
@@ -132,7 +167,12 @@ def _build_field(name: str) -> ColumnField:
     particular = {
         "isin": ColumnField(names, evidence=_score_isins, resembles=_may_be_isins),
         "ticker": ColumnField(names, accepts=_may_be_tickers, resembles=partial(_mentions, "ticker|symbol")),
-        **dict.fromkeys(("cusip", "sedol"), ColumnField(names, resembles=partial(_mentions, name))),
+        **dict.fromkeys(
+            ("cusip", "sedol"),
+            ColumnField(
+                names, evidence=partial(_score_check_digits, name), resembles=partial(_mentions, name)
+            ),
+        ),
         "kind": ColumnField(names, evidence=partial(_score_types, names), meaning=_read_counting),
         "market": ColumnField(
             names,
@@ -198,6 +238,8 @@ def read_market(text: str, home: str = "", currency: str = "") -> str:
     home, currency: the ISIN's country and the row's currency, which tell Bloomberg's GR from Greece.
     """
     code = normalize_code(text).upper()
+    if code in _BY_HOME.get(home, ()) and currency != "JPY":
+        return _BY_HOME[home][code]
     countries = sorted(list_countries(code)) if len(code) == len("GR") else []
     paying = [one for one in countries if HOME_CURRENCIES.get(one) == currency] or countries
     if len(fitting := [one for one in paying if one == home] or paying) == 1:

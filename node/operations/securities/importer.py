@@ -9,11 +9,12 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
+from adapters.formats.delimited.column_names import expand_words
 from node.consortium.securities.cross_reference import write_cross_reference
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.record import SecurityRecord
 from node.core.base.output_model import OutputModel
-from node.operations.securities.list_reader import ROWS_AT_ONCE, Progress, SecurityListReader
+from node.operations.securities.list_reader import CODE_FIELDS, ROWS_AT_ONCE, Progress, SecurityListReader
 from node.operations.securities.merge import ListMerger
 
 LINES_MAX: Final = 1_000  # of each list in a report
@@ -124,10 +125,20 @@ def _list_warnings(reader: SecurityListReader, known: SecurityDirectory) -> Iter
         commonest = ", ".join(f"{name} ({count:,})" for name, count in types.most_common(_TYPES_SHOWN))
         more = " and others" if len(types) > _TYPES_SHOWN else ""
         yield f"the kind is not set where the type is unknown ({types.total():,} in all): {commonest}{more}"
-    if reader.unused and reader.columns.keys().isdisjoint(("kind", "cfi", "is_etf")):
-        yield "no column gives the kind of security: if one does, name it with --column kind=HEADING"
+    yield from _list_unread_fields(reader)
     for isin, record in reader.records.items():
         if (voted := known.network.by_isin.get(isin)) is not None and voted.kind is not None:
             coupon = voted.coupon.model_dump_json(exclude_none=True) if voted.coupon else ""
             if record.kind not in ("", voted.kind) or record.coupon not in ("", coupon):
                 yield f"{isin}: the members have voted for a different kind or coupon, which stays in force"
+
+
+def _list_unread_fields(reader: SecurityListReader) -> Iterator[str]:
+    if reader.unused and reader.columns.keys().isdisjoint(("kind", "cfi", "is_etf")):
+        yield "no column gives the kind of security: if one does, name it with --column kind=HEADING"
+    has_market = any(own.market for one in reader.records.values() for own in one.listings)
+    if reader.unused and has_market and reader.columns.keys().isdisjoint(CODE_FIELDS):
+        yield "no column gives a code besides the ISIN: if one does, name it, as in --column ticker=HEADING"
+    for heading in () if "currency" in reader.columns else reader.unused:
+        if "currency" in expand_words(heading):
+            yield f'no currency is read: if "{heading}" is that of trading, use --column currency=HEADING'

@@ -46,7 +46,13 @@ from node.consortium.securities.record import (
     shorten_japan_code,
 )
 from node.operations.governance.security_rows import COUPON_COLUMNS, SECURITY_COLUMNS, convert_security_row
-from node.operations.securities.columns import find_columns, read_currency, read_market, read_type
+from node.operations.securities.columns import (
+    find_columns,
+    has_receipts,
+    read_currency,
+    read_market,
+    read_type,
+)
 
 BYTES_MAX: Final = 300_000_000
 ROWS_MAX: Final = 2_000_000
@@ -59,8 +65,9 @@ _TITLE_ROWS_MAX, _NAME_MAX, _CODE_MAX = 30, 140, 34
 _SAMPLE_ROWS: Final = 500  # by whose values the columns are recognised
 _BLANK: Final = frozenset(("", "-", "--", "N/A", "n/a", "#N/A", "N.A.", "NULL", "null"))
 _ETF: Final = re.compile(r"\bETF\b")
-_OF_RECEIPTS: Final = re.compile(r"^ratio\b|\ba?dr (ratio|name|type)|^depositary", re.IGNORECASE)
-_CODES: Final = ("japan_code", LOCAL, TICKER, SEDOL, CUSIP, RIC, BLOOMBERG)
+_YES: Final = ("Y", "YES", "TRUE", "1")
+_DERIVATIVE_CFI: Final = re.compile("[OFSHJ][A-Z]{5}")
+CODE_FIELDS: Final = ("japan_code", LOCAL, TICKER, SEDOL, CUSIP, RIC, BLOOMBERG)
 
 
 class SecurityListError(YakujoError):
@@ -115,22 +122,22 @@ class SecurityListReader:
             del self.records[isin]
 
     def _find_header(self, rows: Sequence[list[str]]) -> int:
-        """Return the first row that names a code, or else the one above the first ISIN."""
+        """Return the first row that names a code, or else the one above the first ISIN and its subtitle."""
         for at, cells in enumerate(rows):
             if at and any(map(is_isin, cells)) and not any(map(is_isin, rows[at - 1])):
-                return at - 1
+                return next((one for one in reversed(range(at)) if any(rows[one][1:])), at - 1)
             headings = set(map(normalize_name, filter(None, cells)))
             chosen = {
                 name for name, text in self._headings.items() if text and normalize_name(text) in headings
             }
             named = chosen | find_columns(build_columns(cells), {})[0].keys()
-            if "isin" in named or (len(named) > 1 and not named.isdisjoint(_CODES)):
+            if "isin" in named or (len(named) > 1 and not named.isdisjoint(CODE_FIELDS)):
                 return at
         raise ValueError("no column of ISINs or codes is found: name it, as in --column isin=HEADING")
 
     def _read_header(self, rows: Sequence[list[str]]) -> dict[str, int]:
         header, *body = rows
-        self._has_receipts = any(map(_OF_RECEIPTS.search, header))
+        self._has_receipts = has_receipts(header)
         samples = build_columns(header, body)
         columns, rivals = find_columns(samples, self._headings, self._ignored)
         self._rivals = [(one, columns[one.field], samples.index(one.other)) for one in rivals]
@@ -175,18 +182,11 @@ class SecurityListReader:
         if isin and not is_isin(isin) and not is_isin(isin := normalize_code(isin)):
             raise ValueError(f"{isin[:_CODE_MAX]} is not a valid ISIN: correct it")
         kind, counted = read_type(_get_type(row), row.get("cfi", ""))
-        is_ended = row.get("status", "").lower() in ("delisted", "inactive") and "valid_until" not in row
-        if is_ended or (not counted and read_product(row.get("kind", "")) == "derivative"):
+        if cause := _find_exclusion(row, kind, counted):
             self.skipped += 1
-            self._note(
-                f"the row is skipped, as it is {row['status'].lower() if is_ended else 'a derivative'}"
-            )
+            self._note(f"the row is skipped, as it is {cause}")
             return None
         is_bond = kind.endswith("bond") or counted == "face_amount"
-        if not ("market" in row or self._market) and (
-            vendor := split_vendor_code(fold_code(row.get(TICKER, "")))
-        ):
-            row = {**row, TICKER: vendor[0], "market": vendor[1]}
         listings = tuple(dict.fromkeys(self._read_listings(row, isin, is_bond=is_bond)))
         by_code = (self._known.find_by_code(one.scheme, one.code, one.market) for one in listings if one.code)
         if not (isin := isin or next(filter(None, by_code), "")):
@@ -205,8 +205,9 @@ class SecurityListReader:
 
     def _read_listings(self, row: Mapping[str, str], isin: str, *, is_bond: bool) -> Iterator[Listing]:
         currency = read_currency(row.get("currency", ""))
-        market = read_market(row.get("market", ""), isin[:2], currency) or self._market
-        if "market" in row and not read_market(row["market"]):
+        stated = read_market(row.get("market", ""), isin[:2], currency)
+        ticker, market = _split_ticker(row, stated or self._market)
+        if "market" in row and not stated:
             effect = f"{market} is used" if market else "write its MIC, or use --market"
             self._note(f"the market {row['market'][:_CODE_MAX]} is unknown: {effect}")
         if "currency" in row and not currency:
@@ -214,10 +215,10 @@ class SecurityListReader:
         days = _read_period(row.get("valid_from", ""), row.get("valid_until", ""))
         if market or currency:
             yield Listing("", "", market, currency, *days)
-        for scheme in _CODES:
+        for scheme in CODE_FIELDS:
             if scheme not in row or (is_bond and scheme in (TICKER, BLOOMBERG)):  # the issuer's ticker
                 continue
-            code = _read_code(scheme, row[scheme])
+            code = _read_code(scheme, ticker if scheme == TICKER else row[scheme])
             if scheme in (SEDOL, CUSIP, RIC, BLOOMBERG):
                 yield Listing(scheme, code, "", "", *days)
             elif market and get_code_area(market) != JAPAN:
@@ -265,6 +266,31 @@ class SecurityListReader:
         self.notes[cause].append(self._line)
 
 
+def _find_exclusion(row: Mapping[str, str], kind: str, counted: str) -> str:
+    """Return why a row is no security that can be traded; else empty."""
+    status = "delisted" if row.get("is_delisted", "").upper() in _YES else row.get("status", "").lower()
+    if status in ("delisted", "inactive") and "valid_until" not in row:
+        return status
+    by_cfi = not kind and _DERIVATIVE_CFI.fullmatch(row.get("cfi", ""))
+    return (
+        "a derivative"
+        if not counted and (by_cfi or read_product(row.get("kind", "")) == "derivative")
+        else ""
+    )
+
+
+def _split_ticker(row: Mapping[str, str], market: str) -> tuple[str, str]:
+    """Return a row's ticker without a vendor's suffix, and its market, which a vendor's code may supply."""
+    ticker = row.get(TICKER, "")
+    for code in (fold_code(row[one]) for one in (TICKER, BLOOMBERG, RIC) if one in row):
+        bare, country = split_vendor_code(code) or ("", "")
+        is_local = get_country(market) == country and not code.endswith(" UN")  # which may mean units
+        fits = is_local or not (market or "market" in row)
+        if bare and fits and fold_code(ticker) in (code, fold_code(bare)):
+            return bare if code == fold_code(ticker) else ticker, market or country
+    return ticker, market
+
+
 def _check_isin(isin: str, row: Mapping[str, str], listings: Sequence[Listing], *, is_receipt: bool) -> None:
     """Raise ValueError if a row describes another security than its ISIN's, such as the share's ADR."""
     for one in listings:
@@ -290,7 +316,7 @@ def _get_type(row: Mapping[str, str]) -> str:
     """Return a row's type. Nasdaq's lists have a flag for ETFs, and other types behind the name."""
     if _ETF.search(row.get("name", "")) and re.search("(?i)bond|debt|fixed|govt", row.get("kind", "")):
         return "etf"  # the type is that of its holdings
-    if row.get("is_etf", "").upper() in ("Y", "YES", "TRUE"):
+    if row.get("is_etf", "").upper() in _YES:
         return "etf"
     return row.get("kind") or (row.get("name", "").partition(" - ")[2] if "is_etf" in row else "")
 

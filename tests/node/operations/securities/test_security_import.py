@@ -193,6 +193,14 @@ def test_the_exchanges_list_without_isins_is_merged(tmp_path):
         (f"Old ISIN,Holding ISIN,Type\n{MICROSOFT},{{}},ETF", "", "fund"),
         ("ISIN,Ticker,Exch Code,Ccy\n{},AB,CN,CAD", "", "CA CAD; ticker AB CA CAD"),
         ("ISIN,Exchange\n{},Nyse Euronext - Euronext Paris", "", "XPAR"),
+        ("ISIN,Symbol,MIC\n{},0700.HK,XHKG", "", "XHKG; ticker 0700 XHKG"),
+        ("ISIN,Symbol,MIC\n{},AB UN,XNYS", "", "XNYS; ticker AB UN XNYS"),
+        ("ISIN,Symbol,RIC\n{},AB,AB.N", "", "US; ticker AB US; ric AB.N"),
+        ("ISIN,bloomberg_bats,bloomberg_primary,Type\n{},AB EB,AB US,EQTY", "", "share; bloomberg AB US"),
+        ("ISIN,Type,DR Ratio,Primary RIC\n{},ADR,2:1,AB.L", "", "share"),
+        ("ISIN,Identifier\n{},037833100", "", "cusip 037833100"),
+        ("ISIN,Exchange\n{},PINK", "", "OTCM"),
+        ("Title,Number,CFI\nShares,,\nA,{},ESVUFR", "", "share"),
         ("ISIN,Name,Category\n{},Gilt ETF,Bond", "", "Gilt ETF; fund"),
         ("ISIN,Asset Class,Product Type\n{},Fixed Income,ETF", "", "fund"),
     ],
@@ -232,6 +240,8 @@ def test_a_doubtful_column_is_the_operators_choice(tmp_path, text, field, headin
         f"Symbol,Name,Ordinary ISIN\nKDDIY,KDDI,{KDDI}",
         f"Symbol,Name,ISIN\nKDDIY,KDDI ADR,{KDDI}",
         f"Symbol,ISIN,Ratio\nKDDIY,{KDDI},2:1",
+        f"Symbol,ISIN,Delisted\nAAPL,{APPLE},True",
+        f"Symbol,ISIN,CFI\nAAPLC,{APPLE},OCASPS",
         f"Symbol,ISIN,Type\nAAPLC,{APPLE},CFD",
         f"Symbol,ISIN,Status\nAAPL,{APPLE},Delisted",
         f"CUSIP,ISIN\n594918104,{APPLE}",
@@ -384,3 +394,9 @@ async def test_an_imported_coupon_gives_the_interest(tmp_path):
             load(node.settings.data_folder, terms)
         await trade(scene, "6=99.5", "12=0|13=3")
         assert told(scene.sp2, "custodian", r"(?:36B|19A)::SETT//(\S+)") == ["FAMT/1000000,", "JPY996000,"]
+
+
+def test_unread_codes_and_currencies_are_reported(tmp_path):
+    codes, currency = load(tmp_path, f"ISIN,Type,MIC,Kod,Px Base Ccy\n{APPLE},share,XNAS,AAPL,USD").warnings
+    assert "--column ticker=" in codes
+    assert "Px Base Ccy" in currency
