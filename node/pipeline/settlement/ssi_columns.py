@@ -1,6 +1,8 @@
 """The fields of an SSI, as the column recogniser finds them in custodians' and brokers' tables."""
 
+from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import compress, pairwise
 from typing import Final
 
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
@@ -8,8 +10,52 @@ from adapters.formats.delimited.recogniser import IGNORED, SUGGESTIVE, ColumnFie
 from adapters.layout import SampleColumn
 from adapters.mapping.market_names import find_country
 from canonical.settlement.participants import is_bic
-from node.pipeline.clients.tables.ssi_headings import HEADINGS, LABELS, PARTIES
+from node.pipeline.clients.tables.ssi_headings import ACCOUNT_AT_AGENT, BIC, HEADINGS, LABELS, PARTIES
 from node.pipeline.settlement.ssi_input import COLUMNS
+
+_DEPOSITORIES: Final = {
+    **dict.fromkeys(("jasdec", "ほふり", "保振", "証券保管振替機構"), "JJSDJPJT"),
+    "dtc": "DTCYUS33",
+    "fedwire": "FRNYUS33",
+    "crest": "CRSTGB22",
+    "euroclearbank": "MGTCBEBE",
+}
+"""Euroclear and Clearstream are left out: each runs several depositories."""
+
+
+def read_place(text: str) -> str:
+    """Return the BIC for a depository's name; any other text unchanged."""
+    return _DEPOSITORIES.get(normalize_name(text), text)
+
+
+def assign_by_context(columns: Sequence[tuple[SampleColumn, str]]) -> Iterator[tuple[str, SampleColumn]]:
+    """Yield the fields that follow from other columns. columns: each with the field of its own heading."""
+    read = {to: one for one, to in columns}
+    for (before, _), (one, to) in pairwise(columns):
+        if not to and rank_heading(one.name, BIC) is not None and not measure_share(before, _read_party):
+            bank = normalize_name(before.name).removesuffix("name").removesuffix("名")
+            for party in (
+                name for name, words in PARTIES.items() if bank in words.split() and name != "owner"
+            ):
+                if read.get(party, before) is before:
+                    read[party] = one
+                    yield from ((party, one), (IGNORED, before))
+    for one, to in columns:
+        if not to and "participant" not in read and "place" in read:
+            places = {read_place(text)[:8] for text in compress(read["place"].values, one.values)}
+            names = (name for name, bic in _DEPOSITORIES.items() if places == {bic})
+            if any(
+                rank_heading(one.name, f"{name}id {name}participant {name}participantid") is not None
+                for name in names
+            ):
+                read["participant"] = one
+                yield "participant", one
+        if rank_heading(one.name, ACCOUNT_AT_AGENT) is not None and read.keys() >= {"agent", "custodian"}:
+            banks = compress(zip(read["agent"].values, read["custodian"].values, strict=True), one.values)
+            is_chain = all(custodian not in ("", agent) for agent, custodian in banks)
+            if is_chain and read.keys().isdisjoint(("intermediary", "custodian_account")):
+                read["custodian_account"] = one
+                yield "custodian_account", one
 
 
 def _score_bics(names: str, column: SampleColumn) -> float:

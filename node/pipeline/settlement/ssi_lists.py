@@ -29,8 +29,8 @@ from node.core.base.list_files import (
     recognise_list,
 )
 from node.pipeline.clients.tables.ssi_headings import FREE_TEXT
-from node.pipeline.settlement.ssi_columns import SSI_FIELDS
-from node.pipeline.settlement.ssi_input import KEYS, VALUES, SsiFieldsError, parse_ssi_rows
+from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
+from node.pipeline.settlement.ssi_input import CHAIN, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
 
 _SCOPES: Final = {"account": "fund", "market": "market", "currency": "currency"}
 _EVERY: Final = re.compile(
@@ -57,6 +57,10 @@ class SsiListReader:
     def read_details(self, path: Path, prefix: str = "") -> tuple[StandingDetail, ...]:
         """Read whole SSIs for a command. prefix: of the fields in its --column. Raises SetupError."""
         rows = self.read_rows(path, read_list_file(path, SetupError), describe_column_option(prefix))
+        for _, cells in rows:  # a lone custodian in the depository's country is the agent
+            is_alone = not any(cells[one] for one in ("agent", "participant", *CHAIN) if one != "custodian")
+            if is_alone and cells["custodian"][4:6] == cells["place"][4:6] != "":
+                cells["agent"], cells["custodian"] = cells["custodian"], ""
         try:
             details = parse_ssi_rows(rows)
         except SsiFieldsError as error:
@@ -77,6 +81,7 @@ class SsiListReader:
         except ColumnChoiceError:  # reading the rows reports it
             table = recognise_list(raw, SSI_FIELDS)
         doubtful = {column.place for column, _ in _list_restricting(table)}
+        doubtful |= {column.place for column in self._list_bare(table)}
         return [(one, "" if one.place in doubtful else to) for one, to in table.columns if any(one.values)]
 
     def read_rows(self, path: Path, raw: bytes, remedy: str) -> list[ListRow]:
@@ -88,6 +93,9 @@ class SsiListReader:
             f'{path}: the column "{column.name}" may restrict an SSI that would otherwise serve every {scope}'
             for column, scope in _list_restricting(table)
         ]
+        doubts += (
+            f'{path}: "{one.name}" may be account (a fund) or safekeeping' for one in self._list_bare(table)
+        )
         if doubts:
             raise SetupError("\n".join([*doubts, remedy]))
         is_own = _is_own_layout(table)
@@ -102,13 +110,37 @@ class SsiListReader:
             raise SetupError("\n".join(f"{path}: {one}" for one in faults[:FAULTS_MAX]))
         return rows
 
+    def _list_bare(self, table: ListColumns) -> Iterator[SampleColumn]:
+        """Yield a broker's column "Account" if it names no known fund, and no other has the account."""
+        if (
+            self.is_broker
+            and not _is_own_layout(table)
+            and all(to != "safekeeping" for _, to in table.columns)
+        ):
+            for one, _ in table.columns:
+                is_open = one.name in ("Account", "ACCOUNT") and one.place not in table.chosen
+                if is_open and not all(map(self.find_fund, filter(None, one.values))):
+                    yield one
+
     def _complete_choices(self, raw: bytes) -> Sequence[tuple[str, str]]:
-        """Take a bare "A/C No" for the safekeeping account, unless it may be a fund or a cash account."""
+        """Add the columns whose meaning follows from the others.
+
+        A bare "A/C No" is the safekeeping account, unless it may be a fund or a cash account.
+        """
         try:
-            columns = recognise_list(raw, SSI_FIELDS, self.choices).columns
+            table = recognise_list(raw, SSI_FIELDS, self.choices)
         except ColumnChoiceError:  # reading the rows reports it
             return self.choices
-        read = {to for _, to in columns}
+        columns, assigned = table.columns, dict(self.choices).keys() - {IGNORED}
+        choices = [*self.choices] + [
+            (to, one.name)
+            for to, one in assign_by_context(columns)
+            if one.place not in table.chosen and to not in assigned
+        ]
+        for one, to in columns if self.is_broker else ():  # one name throughout is the broker's own
+            is_name = to == "account_name" and to not in assigned and len(set(one.values)) == 1
+            choices += [(to, one.name)] if is_name and not self.find_fund(one.values[0]) else []
+        read = {to for _, to in columns} | dict(choices).keys()
         bare = [
             one
             for one, to in columns
@@ -116,8 +148,8 @@ class SsiListReader:
         ]
         is_free = read.isdisjoint(("safekeeping", "cash_agent")) and (self.is_broker or "account" in read)
         if len(bare) != 1 or not is_free or any(map(self.find_fund, filter(None, bare[0].values))):
-            return self.choices
-        return [*self.choices, ("safekeeping", bare[0].name)]
+            return choices
+        return [*choices, ("safekeeping", bare[0].name)]
 
     def complete_rows(self, rows: Sequence[ListRow]) -> list[str]:
         """Complete the keys of one firm's rows in a list of several firms. Return the errors."""
@@ -155,15 +187,17 @@ class SsiListReader:
             )
             if market[2:] and not (find_country(market) or is_bic(market)):
                 yield f'line {line}, market: "{market}" is unknown: write a country or a depository\'s BIC'
-            if security[3:] and security.isalpha():
+            is_prefix = not security[3:] and find_country(market or security[:2]) == security[:2].upper()
+            if security[2:] and security.isalpha() and not is_prefix:
                 yield f'line {line}, security: "{security}" is not an ISIN or its prefix: skip this column'
             funds = {self.find_fund(cells[one]) for one in ("account", "fund_name") if cells[one]} - {None}
             if len(funds) > 1:
                 yield f"line {line}: {cells['account']} and {cells['fund_name']} are two funds: correct one"
 
     def _complete_keys(self, row: ListRow, *, is_own: bool) -> list[str]:
-        """Replace a fund's name by its code, and "all" by an empty cell. Return the errors."""
+        """Replace names by codes, and "all" by an empty cell. Return the errors."""
         cells = row.cells
+        cells["place"] = read_place(cells["place"])
         fund = cells["account"] or cells["fund_name"]
         code = self.find_fund(fund) if fund else None
         if fund and not (code or cells["account"] or _EVERY.fullmatch(fund)):

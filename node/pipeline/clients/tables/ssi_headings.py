@@ -8,14 +8,15 @@ PARTIES: Final = {
     "place": "place pset placeofsettlement settlementplace settlementlocation depository csd "
     "placeofsettlementpset 決済場所 決済機関",
     "agent": "agent localagent settlementagent localsettlementagent agentbank subcustodian localcustodian "
-    "clearingagent reagdeag deagreag receivingdeliveringagent deliveringreceivingagent 決済代理人 代理人",
-    "custodian": "custodian globalcustodian カストディアン グローバルカストディアン",
+    "clearingagent reagdeag deagreag receivingdeliveringagent deliveringreceivingagent 決済代理人 代理人 "
+    "subagent",
+    "custodian": "custodian globalcustodian カストディアン グローバルカストディアン custodianbank 受託銀行",
     "cash_agent": "cashagent cashcorrespondent correspondentbank cashbank 資金決済銀行",
     "owner": "owner beneficiary accountowner buyrsell buyerseller",
     "intermediary": "intermediary intermediary1",
     "intermediary2": "intermediary2",
 }
-_BIC: Final = "bic biccode swift swiftcode swiftbic bicswift"
+BIC: Final = "bic biccode swift swiftcode swiftbic bicswift swiftaddress bicコード swiftコード"
 _ACCOUNT: Final = "account accountno ac acno 口座 口座番号"
 
 
@@ -23,11 +24,12 @@ def _combine(subjects: str, endings: str) -> str:
     return " ".join(subject + ending for subject in subjects.split() for ending in endings.split())
 
 
-_ACCOUNT_AT_AGENT: Final = _combine(
-    _combine("account accountno accountnumber ac", "at with"), PARTIES["agent"]
+_ACCOUNT_AT: Final = (
+    f"{_combine('account accountno accountnumber ac', 'at with')} acno"  # the last is "A/C# @"
 )
+ACCOUNT_AT_AGENT: Final = _combine(_ACCOUNT_AT, PARTIES["agent"])
 HEADINGS: Final = {
-    **{name: f"{_combine(words, _BIC)} {words}" for name, words in PARTIES.items()},
+    **{name: f"{_combine(words, BIC)} {words}" for name, words in PARTIES.items()},
     **{
         f"{name}_account": _combine(PARTIES[name], _ACCOUNT)
         for name in ("intermediary", "intermediary2")  # "Custodian A/C" may be the bank's, or one held there
@@ -41,9 +43,10 @@ HEADINGS: Final = {
     "security": "isin isinprefix",
     "since": "effectivedate effectivefrom effective effectivesettlementdate validfrom startdate fromdate "
     "from 適用開始日 適用日",
-    "participant": "participantid participantcode csdparticipantid localagentparticipantid 参加者コード",
+    "participant": "participantid participantcode csdparticipantid localagentparticipantid 参加者コード "
+    "機構加入者コード acnodepository",
     "safekeeping": _combine("safekeeping safe securities security custody beneficiary 保管 証券", _ACCOUNT)
-    + f" {_ACCOUNT_AT_AGENT}",
+    + f" {_combine(_ACCOUNT_AT, PARTIES['custodian'])} {ACCOUNT_AT_AGENT}",
     "account_name": "safekeepingaccountname securitiesaccountname beneficiaryaccountname 口座名義",
     "cash_account": f"{_combine('cash 資金', _ACCOUNT)} iban",
     "stamp_duty": "stampstatus stampdutystatus",
@@ -51,5 +54,7 @@ HEADINGS: Final = {
 FREE_TEXT: Final = f"ssiname ssi名 ssiid {_combine(PARTIES['owner'], 'name 名')} {NAMES['remarks']}"
 """The headings of labels that may say for which trades an SSI is meant."""
 LABELS: Final = (
-    f"{_combine(' '.join(PARTIES.values()), 'name 名')} lastupdated lastmodified updatedby {FREE_TEXT}"
+    f"{_combine(' '.join(PARTIES.values()), 'name name1 名')} {FREE_TEXT} "
+    + _combine("updated modified verified reviewed created", "by on at date")
+    + f" {_combine('last', 'updated modified verified reviewed')}"
 )

@@ -6,6 +6,7 @@ import pytest
 from openpyxl import Workbook
 
 from node.consortium.setup.cards import SetupError
+from node.pipeline.settlement.ssi_input import VALUES, format_ssi
 from node.pipeline.settlement.ssi_lists import SsiListReader
 
 FUNDS, TODAY = {"F1": "F1", "F2": "F2", "Global Growth": "F1"}, date(2026, 11, 20)
@@ -59,6 +60,10 @@ def test_the_keys_of_a_list(tmp_path, text, expected):
         ("Agent BIC,Safekeeping Account,Custody Account|@,1-23,12-3", "either may be safekeeping"),
         ("Market,Agent BIC|Euroclear,@", "depository's BIC"),
         ("Security,Agent BIC|Equity,@", "not an ISIN"),
+        ("Market,Security,Agent BIC|US,TRY,@", "not an ISIN"),
+        ("PSET,DTC #|CRSTGB22,0902", "DTC #"),
+        ("Market,BIC,Agent BIC|FR,@,@", "line 1, BIC"),
+        ("PSET,Custodian BIC|DTCYUS33,@", "must begin with an agent"),
         ("Market,Agent BIC|FR,", "no details"),
         ("Fund,Portfolio,Agent BIC|F1,F2,@", "either may be account"),
         ("Fund,Fund,Agent BIC|F1,F2,@", "Fund"),
@@ -97,3 +102,36 @@ def test_a_bare_account_number_is_read_unless_it_may_be_a_fund(tmp_path):
         read(path)
     [detail] = read(write(tmp_path, "Fund,Market,PSET,Agent BIC,A/C No|F1,FR,SICVFRPP,@,0011"))
     assert (detail.account, detail.own.account) == ("F1", "0011")
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("Depository,Subcustodian,SWIFT|CREST,A Bank,@", "place=CRSTGB22 agent=@"),
+        ("PSET,DTC #,Last Verified|DTC,0902,today", "place=DTCYUS33 participant=0902"),
+        ("PSET,Custodian BIC|SICVFRPP,@", "place=SICVFRPP agent=@"),
+        ("Agent,Account at Agent|@,1", "agent=@ safekeeping=1"),
+        (
+            "Agent,Account at Agent,Custodian,Account at Custodian|@,1,CUSTJPJT,2",
+            "agent=@ safekeeping=2 custodian=CUSTJPJT custodian_account=1",
+        ),
+    ],
+)
+def test_a_column_is_read_by_the_others(tmp_path, text, expected):
+    [found] = map(format_ssi, read(write(tmp_path, text)))
+    assert [f"{one}={found[one]}" for one in VALUES if found[one]] == expected.replace(
+        "@", "PARBFRPP"
+    ).split()
+
+
+def test_a_brokers_account_is_not_taken_for_a_fund(tmp_path):
+    with pytest.raises(SetupError, match="or safekeeping"):
+        SsiListReader(FUNDS.get, TODAY, is_broker=True).read_details(write(tmp_path, "Agent,Account|@,0011"))
+
+
+def test_a_brokers_account_name_restricts_nothing_unless_it_is_a_fund(tmp_path):
+    reader = SsiListReader(FUNDS.get, TODAY, is_broker=True)
+    [found] = reader.read_details(write(tmp_path, "Agent,Account Name|@,Minato"))
+    assert (found.account, found.own.account_name) == (None, "Minato")
+    with pytest.raises(SetupError, match="every fund"):
+        reader.read_details(write(tmp_path, "Agent,Account Name|@,Global Growth"))
