@@ -13,7 +13,7 @@ from node.cli.keys_own import add_keys
 from node.cli.options import HERE, Columns, Folder, load_owner_settings, split_choices
 from node.cli.plain_table import escape_controls
 from node.cli.prose import print_prose
-from node.cli.securities import import_list
+from node.cli.securities import run_import
 from node.consortium.network.network_file import Institution
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError, build_card, check_names
@@ -38,6 +38,7 @@ from node.operations.enrolment.first_data import propose_first_data
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentRequest, read_request
 from node.operations.enrolment.sample_run import SampleReport, infer_counterparty_codes, run_samples
+from node.operations.securities.importer import ImportOptions
 from node.pipeline.clients.tables.master_data import build_lookup
 from node.pipeline.settlement.ssi import SsiProposal
 from node.reporting.inspection.store_reader import load_current_state
@@ -93,7 +94,7 @@ def add(
     options = DraftOptions(choices[""], partner, is_proved=True, answers=[*map(_split_answer, answer or ())])
     draft = _draft(client, new.firm, sample, fields, custodian, session, options=options)
     if securities:
-        import_list(securities, folder)
+        run_import(securities, folder, ImportOptions())
     new.save(draft, proposals)
     new.prove(new.add_table_mapping(draft, options) if draft.mappings.get(INBOUND_FILE) == "" else draft)
 
@@ -238,7 +239,7 @@ def _draft(
     if sample and not fields and is_fix_log(sample):
         if options.columns or options.answers:
             raise SetupError("--column and --answer need a table as the sample: leave them out")
-        return draft_fix_client(name, firm.lei, sample, link.pop("sender", ""), link)
+        return draft_fix_client(name, firm.lei, sample, link.pop("sender", ""), link, options.counterparty)
     if link:
         raise SetupError("--sender, --host, --port and --allow need a FIX log as the sample: leave them out")
     return (
@@ -314,10 +315,11 @@ def exit_on_problems(files: ClientFiles, problems: Sequence[str]) -> None:
     if problems:
         more = len(problems) - PROBLEMS_SHOWN_MAX
         lines = [*problems[:PROBLEMS_SHOWN_MAX], *([f"and {more} more"] if more > 0 else [])]
-        remedy = (
-            f"Correct {files.draft}, its mappings or its sample. `yakujo client activate` tries again.\n"
-            "To assign a column, add it with --replace and --column FIELD=HEADING, or ignored=HEADING.\n"
-            "To answer a question about a table, give --answer QUESTION=VALUE."
-        )
+        remedy = f"Correct {files.draft}, its mappings or its sample. `yakujo client activate` tries again."
+        if (files.mappings / INBOUND_FILE).exists():
+            remedy += (
+                "\nTo assign a column, use --replace and --column FIELD=HEADING, or ignored=HEADING.\n"
+                "To answer a question about a table, give --answer QUESTION=VALUE."
+            )
         print_remark("\n".join([f"{files.name} is not ready:", *lines, remedy]))
         raise typer.Exit(FOUND)

@@ -110,14 +110,20 @@ def import_list(
     headings, ignored = _split_columns(column or [])
     if market and not read_market(market):
         raise typer.BadParameter("write a MIC such as XNYS, or a country such as US", param_hint="--market")
+    options = ImportOptions(
+        since.date() if since else None, read_market(market or ""), headings, dry_run, ignored
+    )
+    if run_import(file, folder, options, as_json=as_json).rejected:
+        raise typer.Exit(1)
+
+
+def run_import(file: Path, folder: Path, options: ImportOptions, *, as_json: bool = False) -> ImportReport:
+    """Import a list and print the report. Exit if no row can be used."""
     settings = load_lenient_settings(folder)
     if (settings.data_folder / STORE_FILE).exists():
         with open_reader(settings) as view:
             check_active(view.connection, settings.sp)
     known = load_current_state(settings).securities
-    options = ImportOptions(
-        since.date() if since else None, read_market(market or ""), headings, dry_run, ignored
-    )
     with progress_bar(shown=sys.stderr.isatty(), what="importing, %") as progress, rare_collections():
         report = import_securities(file, settings.data_folder, known, options, progress)
     if as_json:
@@ -127,8 +133,7 @@ def import_list(
     if not report.added + report.changed + report.unchanged:
         make_console(stderr=True).print("Nothing was imported: no row identifies a security.")
         raise typer.Exit(1)
-    if report.rejected:
-        raise typer.Exit(1)
+    return report
 
 
 def _split_columns(column: list[str]) -> tuple[dict[str, str], tuple[str, ...]]:

@@ -21,7 +21,7 @@ from node.onboarding.fix_tools.log_evidence import TYPES, LogParties, RecordedHe
 
 _UNKNOWN = "FILL IN"
 ADMINISTRATIVE = frozenset(("0", "1", "2", "3", "4", "5", "A"))
-_TABLES = ("", "reads", "copies", "link")
+_TABLES = ("", "reads", "copies", "counterparties", "link")
 
 
 class UnsupportedFixVersionError(YakujoError):

@@ -6,6 +6,7 @@ from pathlib import Path
 from adapters.formats.fix.format import FixFormat
 from adapters.links.fix.settings import FixLinkSettings
 from canonical.message import Role
+from canonical.problems import Rule
 from node.consortium.network.network_file import Institution, Network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
@@ -25,9 +26,12 @@ from node.onboarding.fix_tools.log_evidence import (
 from node.onboarding.fix_tools.recorded_log import read_fix_log
 from node.onboarding.fix_tools.trial_parser import TrialParser, TrialRejection
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.counterparty_codes import get_addressee
 from node.reporting.inspection.store_reader import load_current_state
 
 READ_MAX = 5_000  # client messages analysed: more add little, and take minutes
+FRONT_OFFICE = frozenset("679BCDEFGHKLMNRSVWXYj")
+"""The message types of orders, quotes, news, market data and business rejects, which a sample may also have."""
 
 # Placeholder LEIs for when there is no network.
 _SOMEBODY = {Role.BROKER: "YAKUJOTRIALBROKER023", Role.INVESTOR: "YAKUJOTRIALFUNDS0017"}
@@ -55,12 +59,12 @@ class FixLogAnalysis(OutputModel):
 
 
 def analyze_log(
-    path: Path, node: NodeSettings | None, sender: str = "", institution: str = ""
+    path: Path, node: NodeSettings | None, sender: str = "", institution: str = "", counterparty: str = ""
 ) -> FixLogAnalysis:
     """Analyze a FIX log and draft the client's file. node: supplies the master data.
 
-    sender, institution: the client's CompID and LEI, if known. Raises LogFileError, ClientNotInLogError,
-    UnsupportedFixVersionError.
+    sender, institution: the client's CompID and LEI, if known. counterparty: the LEI of its only one.
+    Raises LogFileError, ClientNotInLogError, UnsupportedFixVersionError.
     """
     state = load_current_state(node) if node is not None else None
     recording = read_fix_log(path)
@@ -85,6 +89,8 @@ def analyze_log(
             draft.put("link", "port", client.link.port, InferenceConfidence.LIKELY, f"same as {client.name}")
     trial = _trial(draft, state if known else None, known.lei if known else _SOMEBODY[parties.role])
     refused = trial.refused(read)
+    if counterparty:
+        _put_addressee(draft, read, refused, parties.role, counterparty)
     return FixLogAnalysis(
         messages=len(recording.messages),
         sent=len(business),
@@ -100,6 +106,23 @@ def analyze_log(
     )
 
 
+def _put_addressee(
+    draft: ClientDraft,
+    sent: Sequence[RecordedHeader],
+    refused: Sequence[TrialRejection],
+    role: Role,
+    lei: str,
+) -> None:
+    """Let a log's only addressee stand for the counterparty, if messages are rejected for naming none."""
+    missing = {(one.type, one.field) for one in refused if one.rule is Rule.REQUIRED}
+    if missing and len(codes := {get_addressee(one.fields) for one in sent}) == 1:
+        draft.put("counterparties", code := codes.pop(), lei, InferenceConfidence.LIKELY)
+        if missing - {(one.type, one.field) for one in _trial(draft, None, _SOMEBODY[role]).refused(sent)}:
+            draft.notes.append(f"messages to {code} that name no counterparty go to {lei}")
+        else:
+            draft.settings["counterparties"].clear()
+
+
 def find_log_problems(path: Path, client: ClientSettings, role: Role) -> list[str]:
     """List why a client's settings would reject its first messages in a log, apart from master data."""
     parties, business = list_sent_messages(path, client)
@@ -112,12 +135,13 @@ def find_log_problems(path: Path, client: ClientSettings, role: Role) -> list[st
 
 
 def list_sent_messages(path: Path, client: ClientSettings) -> tuple[LogParties, list[RecordedHeader]]:
-    """Return the parties of a log, and the first business messages that a client has sent in it."""
+    """Return the parties of a log, and the first post-trade messages that a client has sent in it."""
     heard = [RecordedHeader.of(message) for message in read_fix_log(path).messages]
     link = client.link
     parties = identify_parties(heard, link.target_comp_id if isinstance(link, FixLinkSettings) else "")
     own = (one for one in heard if one.sender == parties.client and one.target in (parties.other, ""))
-    return parties, [one for one in own if one.type not in ADMINISTRATIVE][:READ_MAX]
+    skipped = ADMINISTRATIVE | FRONT_OFFICE.difference(client.reads)
+    return parties, [one for one in own if one.type not in skipped][:READ_MAX]
 
 
 def _institution(

@@ -12,7 +12,7 @@ from adapters.catalog import LAYOUTS
 from canonical.message import Role
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.package_data import shared_folder
-from node.onboarding.fix_tools.log_analysis import analyze_log
+from node.onboarding.fix_tools.log_analysis import FRONT_OFFICE, analyze_log
 from node.onboarding.fix_tools.recorded_log import read_fix_log, reframe
 from node.onboarding.fix_tools.secrets import mask_passwords
 from node.onboarding.mapping_tools.client_file import read_client_file
@@ -38,13 +38,17 @@ def is_fix_log(sample: Path) -> bool:
     return read_client_file(sample).startswith(b"8=FIX")
 
 
-def draft_fix_client(name: str, lei: str, log: Path, sender: str, link: Mapping[str, Any]) -> NewClient:
+def draft_fix_client(
+    name: str, lei: str, log: Path, sender: str, link: Mapping[str, Any], counterparty: str
+) -> NewClient:
     """Draft a FIX session's client. sender: its CompID, if known. link: settings that no log shows."""
-    found = analyze_log(log, None, sender, lei)
+    found = analyze_log(log, None, sender, lei, counterparty)
     settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name}
     settings["link"] |= link
     session = "FIX {role} on {host}:{port}, between {sender_comp_id} and the client {target_comp_id}"
     _, *notes = re.findall(r"^# (.*)$", found.file, re.MULTILINE)  # the first comment is a heading
+    if skipped := ", ".join(sorted(FRONT_OFFICE & {one.type for one in found.refused})):
+        notes.append(f"the log's 35={skipped} are skipped: the session rejects all but post-trade messages")
     guesses = [f"{one.name} guesses the meaning of the client's own codes" for one in found.dialect]
     mappings = {one.name: one.text for one in found.dialect}
     for path in (shared_folder("mappings") / str(settings["mappings"])).glob("*.toml") if mappings else ():

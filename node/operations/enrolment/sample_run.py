@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from adapters.errors import YakujoError
+from adapters.links.fix.settings import FixLinkSettings
 from canonical.message import Confirmation, ExecutionNotice, Role
 from canonical.problems import Problem, Rule
 from canonical.result import BlockState, FundState, Result, TradeStatus, parting
@@ -23,6 +24,7 @@ from node.pipeline.preview.dry_run import DryRun
 from node.reporting.breaks.relationship_items import list_missing_signatures
 
 _BROKEN: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
+_ACKS: Final = ("P", "AT", "AR")  # in a FIX log, they answer messages that the run has not sent
 _EXAMPLES_MAX: Final = 5
 _CODE_LETTERS_MIN: Final = 4  # of a code that is taken for the beginning of a firm's name
 _REMEDIES: Final = {
@@ -88,16 +90,24 @@ def _run_samples(plan: PlannedNode, only: str) -> SampleReport:
 
 
 def infer_counterparty_codes(plan: PlannedNode, name: str, named: Sequence[str]) -> dict[str, str]:
-    """Return LEIs for a sample's unknown codes: by the firm's name, or as the only one that is `named`."""
+    """Return LEIs for a sample's unknown codes: by the firm's name, or as the only one that is `named`.
+
+    A single code in the sender's own role is the sender's.
+    """
     [client] = (one for one in plan.drafts if one.name == name)
     with plan.run([client]) as run:
         _send_sample(plan, run, client)
         messages = run.describe(client.institution).messages
-    unknown = [{one.value for one in message.problems if _is_unknown_code(one)} for message in messages]
+    problems = [[*filter(_is_unknown_code, message.problems)] for message in messages]
+    own = {one.value for each in problems for one in each if one.path.startswith(plan.firm.role.value)}
+    unknown = [{one.value for one in each} - own for each in problems]
     codes = sorted(set[str]().union(*unknown))
-    if len(codes) == len(named) == 1 and all(unknown) and not client.counterparties:
-        return {codes[0]: named[0]}
-    found: dict[str, str] = {}
+    found = {code: plan.firm.lei for code in own if len(own) == 1 and code not in client.counterparties}
+    is_dedicated = (
+        isinstance(client.link, FixLinkSettings) and client.link.sender_comp_id in client.counterparties
+    )
+    if len(codes) == len(named) == 1 and (is_dedicated or (all(unknown) and not client.counterparties)):
+        return found | {codes[0]: named[0]}
     for code in codes:
         start = stem_name(code)
         firms = [one for one in plan.counterparties if any(stem_name(n).startswith(start) for n in one.names)]
@@ -146,7 +156,7 @@ def _assume_custodians(
 def _send_sample(plan: PlannedNode, run: DryRun, client: ClientSettings) -> None:
     if (sample := ClientFiles(plan.folder, client.name).sample).exists():
         logged = (
-            [one.recorded.raw for one in list_sent_messages(sample, client)[1]]
+            [one.recorded.raw for one in list_sent_messages(sample, client)[1] if one.type not in _ACKS]
             if is_fix_log(sample)
             else None
         )

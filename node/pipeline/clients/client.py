@@ -49,7 +49,7 @@ from node.consortium.network_state.guests import GuestDirectory
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
-from node.pipeline.clients.counterparty_codes import with_counterparty_codes
+from node.pipeline.clients.counterparty_codes import get_addressee, with_counterparty_codes
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.instruction_address import address_instruction, describe_recipient, select_mappings
 from node.pipeline.clients.instruction_writer import Condition, check_profiles, write_instruction
@@ -247,7 +247,8 @@ class Client:
     ) -> MappingResult:
         """Map native messages of one type to canonical ones. See `adapters.mapping.mapping.read_native`."""
         if known := self.settings.counterparties:
-            complete = with_counterparty_codes(complete, self.institution.role, known)
+            addressee = get_addressee((head or parts[0]).fields)
+            complete = with_counterparty_codes(complete, self.institution.role, known, addressee)
         return read_native(self.mapping(name), parts, given, complete, head=head)
 
     def locate_problems(

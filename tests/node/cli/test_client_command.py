@@ -196,3 +196,30 @@ def test_a_lone_sample_is_agreed_with_a_made_up_counterparty():
 def test_a_counterpartys_missing_signature_is_an_obstacle():
     done = add(*NEW, *LISTS, "--counterparty", "YAKUJOTRIALBROKER023")
     assert "must also sign the relationship with New Funds" in " ".join(done.stdout.split()), done.stderr
+
+
+def test_an_ordinary_log_needs_no_correction():
+    log = Path("broker.log")
+    text = log.read_text().replace("\x01", "|").replace("448=EXAMJPJT|447=B|452=9", "448=MNTO|447=D|452=1")
+    for body in ("9|49=BROKER|56=YAKUJO|34=3|11=C1", "P|49=BROKER|56=YAKUJO|34=4|70=J1|87=0"):
+        text += f"8=FIX.4.4|9=1|35={body}|10=000|\n"
+    log.write_text(text)
+    Path("securities.csv").write_text("isin,kind\nJP3633400001,share\nJP3633400002,share\n")
+    lists = ("--ssis", "broker-ssis.csv", "--securities", "securities.csv", "--prepared-by", "Ken Sato")
+    shown = " ".join(add_broker(*lists).split())
+    assert f"name no counterparty go to {NEW[1]}" in shown
+    assert "35=9 are skipped" in shown
+    assert "1 rejected" in shown
+    shown = add_manager()
+    assert ":19A::SETT//JPY56972601," in shown
+    assert "Obstacle" not in shown
+    assert "is made up" not in shown
+
+
+def test_an_unknown_cusip_beside_a_ticker_is_only_an_obstacle():
+    SAMPLE.write_text(
+        SAMPLE.read_text().replace("ISIN", "Symbol,CUSIP").replace("JP3633400001", "ZZ,36467W109")
+    )
+    done = add(*KNOWN)
+    assert done.returncode == 0, done.stderr
+    assert "--securities" in done.stdout

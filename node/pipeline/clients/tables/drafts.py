@@ -200,9 +200,9 @@ def _states_no_trade(draft: Draft) -> bool:
 
 
 def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:
-    """Yield a finding for an empty cell, unless the cell has one already."""
+    """Yield a finding for an empty cell, unless a cell with its meaning has one already."""
     index = layout.column(meaning)
-    if not any(error.column == index or index is None for error in row.errors):
+    if not any(index is None or error.column in layout.columns[meaning] for error in row.errors):
         yield Finding("missing", row.line, index, {"meaning": label_of(meaning)})
 
 

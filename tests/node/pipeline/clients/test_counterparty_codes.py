@@ -41,3 +41,10 @@ def test_a_code_of_another_firm_is_rejected(parties, firm):
 def test_the_setting_takes_only_an_lei_or_a_bic():
     with pytest.raises(ValidationError, match=r"MINATO.*LEI or BIC"):
         client("fix", counterparties={"MINATO": "Minato Securities"})
+
+
+def test_the_addressee_counts_only_if_no_counterparty_is_named():
+    named = allocate("453=1|448=BRKAJPJT|447=B|452=1")
+    assert allocate("128=DESK", DESK=BROKER).plaintext == named.plaintext
+    assert [one.rule for one in allocate("128=OTHER", DESK=BROKER).answer.problems] == ["required"]
+    assert [one.value for one in allocate(f"128=DESK|{BY_CODE}", DESK=BROKER).answer.problems] == ["MINATO"]
