@@ -148,9 +148,8 @@ class SecurityDirectory:
 
     def list_candidates(self, code: str, day: date) -> list[Candidate]:
         """List the securities that have a ticker, an exchange's code or a vendor's code, in any market."""
-        classes = (
-            f"{code[:-2]}{mark}{code[-1]}" for mark in "./ " if code[-2:-1] in (".", "/", " ")
-        )  # BRK.B
+        marks = "./ " if code[-2:-1] in (".", "/", " ") else ""  # BRK.B is BRK/B and BRK B
+        classes = (code[:-2] + mark + code[-1] for mark in marks)
         spellings = dict.fromkeys((code, code.replace(".", "/"), code.replace("/", "."), *classes))
         found = [
             Candidate(isin, one)

@@ -31,7 +31,7 @@ from node.reporting.inspection.store_reader import load_current_state
 
 READ_MAX = 5_000  # client messages analysed: more add little, and take minutes
 FRONT_OFFICE = frozenset("679BCDEFGHKLMNRSVWXYj")
-"""The message types of orders, quotes, news, market data and business rejects, which a sample may also have."""
+"""The message types of orders, quotes, news, market data and business rejects, which a sample may have."""
 
 # Placeholder LEIs for when there is no network.
 _SOMEBODY = {Role.BROKER: "YAKUJOTRIALBROKER023", Role.INVESTOR: "YAKUJOTRIALFUNDS0017"}

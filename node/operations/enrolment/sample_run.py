@@ -7,7 +7,6 @@ from itertools import islice
 from typing import Final
 
 from adapters.errors import YakujoError
-from adapters.links.fix.settings import FixLinkSettings
 from canonical.message import Confirmation, ExecutionNotice, Role
 from canonical.problems import Problem, Rule
 from canonical.result import BlockState, FundState, Result, TradeStatus, parting
@@ -103,9 +102,8 @@ def infer_counterparty_codes(plan: PlannedNode, name: str, named: Sequence[str])
     unknown = [{one.value for one in each} - own for each in problems]
     codes = sorted(set[str]().union(*unknown))
     found = {code: plan.firm.lei for code in own if len(own) == 1 and code not in client.counterparties}
-    is_dedicated = (
-        isinstance(client.link, FixLinkSettings) and client.link.sender_comp_id in client.counterparties
-    )
+    sample = ClientFiles(plan.folder, name).sample
+    is_dedicated = is_fix_log(sample) and list_sent_messages(sample, client)[0].other in client.counterparties
     if len(codes) == len(named) == 1 and (is_dedicated or (all(unknown) and not client.counterparties)):
         return found | {codes[0]: named[0]}
     for code in codes:

@@ -9,7 +9,6 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
-from adapters.formats.delimited.column_names import expand_words
 from node.consortium.securities.cross_reference import write_cross_reference
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.record import SecurityRecord
@@ -140,5 +139,5 @@ def _list_unread_fields(reader: SecurityListReader) -> Iterator[str]:
     if reader.unused and has_market and reader.columns.keys().isdisjoint(CODE_FIELDS):
         yield "no column gives a code besides the ISIN: if one does, name it, as in --column ticker=HEADING"
     for heading in () if "currency" in reader.columns else reader.unused:
-        if "currency" in expand_words(heading):
+        if any(word in heading.lower() for word in ("currency", "ccy", "crncy", "通貨")):
             yield f'no currency is read: if "{heading}" is that of trading, use --column currency=HEADING'

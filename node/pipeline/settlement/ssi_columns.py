@@ -34,25 +34,21 @@ def assign_by_context(columns: Sequence[tuple[SampleColumn, str]]) -> Iterator[t
     for (before, _), (one, to) in pairwise(columns):
         if not to and rank_heading(one.name, BIC) is not None and not measure_share(before, _read_party):
             bank = normalize_name(before.name).removesuffix("name").removesuffix("名")
-            for party in (
-                name for name, words in PARTIES.items() if bank in words.split() and name != "owner"
-            ):
-                if read.get(party, before) is before:
+            for party in ("agent", "custodian", "cash_agent", "intermediary"):
+                if bank in PARTIES[party].split() and read.get(party, before) is before:
                     read[party] = one
                     yield from ((party, one), (IGNORED, before))
     for one, to in columns:
         if not to and "participant" not in read and "place" in read:
             places = {read_place(text)[:8] for text in compress(read["place"].values, one.values)}
             names = (name for name, bic in _DEPOSITORIES.items() if places == {bic})
-            if any(
-                rank_heading(one.name, f"{name}id {name}participant {name}participantid") is not None
-                for name in names
-            ):
+            headings = " ".join(f"{name}id {name}participant {name}participantid" for name in names)
+            if rank_heading(one.name, headings) is not None:
                 read["participant"] = one
                 yield "participant", one
         if rank_heading(one.name, ACCOUNT_AT_AGENT) is not None and read.keys() >= {"agent", "custodian"}:
             banks = compress(zip(read["agent"].values, read["custodian"].values, strict=True), one.values)
-            is_chain = all(custodian not in ("", agent) for agent, custodian in banks)
+            is_chain = all(_read_party(bank) not in ("", _read_party(agent)) for agent, bank in banks)
             if is_chain and read.keys().isdisjoint(("intermediary", "custodian_account")):
                 read["custodian_account"] = one
                 yield "custodian_account", one

@@ -112,11 +112,8 @@ class SsiListReader:
 
     def _list_bare(self, table: ListColumns) -> Iterator[SampleColumn]:
         """Yield a broker's column "Account" if it names no known fund, and no other has the account."""
-        if (
-            self.is_broker
-            and not _is_own_layout(table)
-            and all(to != "safekeeping" for _, to in table.columns)
-        ):
+        has_account = any(to == "safekeeping" for _, to in table.columns)
+        if self.is_broker and not (has_account or _is_own_layout(table)):
             for one, _ in table.columns:
                 is_open = one.name in ("Account", "ACCOUNT") and one.place not in table.chosen
                 if is_open and not all(map(self.find_fund, filter(None, one.values))):

@@ -24,9 +24,7 @@ def _combine(subjects: str, endings: str) -> str:
     return " ".join(subject + ending for subject in subjects.split() for ending in endings.split())
 
 
-_ACCOUNT_AT: Final = (
-    f"{_combine('account accountno accountnumber ac', 'at with')} acno"  # the last is "A/C# @"
-)
+_ACCOUNT_AT: Final = _combine("account accountno accountnumber ac", "at with") + " acno"  # as in "A/C# @"
 ACCOUNT_AT_AGENT: Final = _combine(_ACCOUNT_AT, PARTIES["agent"])
 HEADINGS: Final = {
     **{name: f"{_combine(words, BIC)} {words}" for name, words in PARTIES.items()},
