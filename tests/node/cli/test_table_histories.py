@@ -37,6 +37,7 @@ class Trade(NamedTuple):
             f"{number}{ids and f'{ids}-{fund}'},{action},Buy,F{fund},{quantity},{self.price},"
             f"{self.commission * 100 ** (fund - 1)}.00,2026-11-20,2026-11-{self.settles},US5949181045,USD"
             for fund, quantity in enumerate(self.quantities, start=1)
+            if quantity
         ]
 
 
@@ -64,14 +65,15 @@ def list_sides(link: Link) -> Iterator[tuple[Half, list]]:
 def count_in_force(link: Link) -> Counter[Trade]:
     return Counter(
         Trade(
-            tuple(fund.quantity for fund in one.funds),
+            (0,) * (funds[0].account.code == "F2") + tuple(fund.quantity for fund in funds),
             one.funds[0].price.value,
-            one.funds[0].commission.amount,
+            funds[0].commission.amount / (100 if funds[0].account.code == "F2" else 1),
             one.terms.settlement_date.day,
         )
         for _, messages in list_sides(link)
         for one in messages
         if isinstance(one, InvestorCalculation)
+        and (funds := sorted(one.funds, key=lambda fund: fund.account.code))
     )
 
 
@@ -84,7 +86,7 @@ def agree_to_all(link: Link) -> None:
             link.run.receive(staff_name(side.broker), encode_staff_messages(confirmed))
 
 
-def iter_bookings(random: Random, style: str) -> Iterator[tuple[list[str], Counter[Trade]]]:
+def iter_bookings(random: Random, style: str, export: str) -> Iterator[tuple[list[str], Counter[Trade]]]:
     """Yield the rows of one booking after another, with the book after it. No figures recur."""
     book, numbers = dict[int, Trade](), dict[int, str]()
 
@@ -114,6 +116,9 @@ def iter_bookings(random: Random, style: str) -> Iterator[tuple[list[str], Count
             else:
                 numbers[key] = fresh if style == "new numbers" else numbers[key]
                 rows += write(key, "NEW")
+            if export == "growing" and style != "new numbers" and old[1:] == book[key][1:]:
+                if kind == "rebook" or style == "allocation IDs":
+                    rows = [one for one in rows if ",F1," in one]  # only this fund has changed
         yield rows, Counter(book.values())
 
 
@@ -123,7 +128,7 @@ def iter_bookings(random: Random, style: str) -> Iterator[tuple[list[str], Count
 @pytest.mark.parametrize("style", ["one number", "new numbers", "allocation IDs", "no IDs"])
 def test_the_trades_in_force_follow_the_book(links, style: str, export: str, channel: str, seed: int):
     random, files, rows = Random(f"{style} {export} {seed}"), [], []
-    bookings, is_agreed = iter_bookings(random, style), random.random() < 0.5
+    bookings, is_agreed = iter_bookings(random, style, export), random.random() < 0.5
     with links["number" in style].restart() as link:
         for _ in range(5):
             batch = [next(bookings) for _ in range(random.randint(1, 3) if export == "growing" else 1)]
@@ -145,6 +150,8 @@ VERSIONS = {
     "r": Trade(price=Decimal("50.2549")),
     "t": Trade((100, 200)),
     "u": Trade((100, 250)),
+    "2": Trade((0, 200)),
+    "3": Trade((0, 250)),
     "0": Trade(price=Decimal(0), commission=0),
 }
 ACTIONS = {"+": "NEW", "-": "CANCEL", "~": "AMEND"}
@@ -169,7 +176,13 @@ EITHER = (
     ("-a | +a", "", "sent a cancellation"),
     ("+a -a | +a", "", "sent a cancellation"),
     ("+t | -a", "t", "differs from the trade in force"),
-    ("+t | +t -a", "t", None),
+    ("+t | +t -a", "2", ""),
+    ("+a | +t -a", "2", ""),
+    ("+t -a | +t", "2", None),
+    ("+t | +t -2 +3", "u", ""),
+    ("+t | +t -2 | +t -2 -a", "", ""),
+    ("+t | +t -2 +3 | +t -2 +3 -a -3", "", ""),
+    ("+t | +t -r", "t", "differs from the trade in force"),
     ("+t | -a +b", "t", None),
     ("+t | -t +u", "u", ""),
     ("+a | -b +c | -b +c", "a", None),
@@ -184,6 +197,8 @@ NUMBERED = (
     ("+a ~b ~c | +a ~b", "c", "other figures now"),
     ("+a | ~b | +a ~b", "b", ""),
     ("+a | -0 | +b | -0", "b", "has replaced this message"),
+    ("+a | +a ~b ~c | ~b", "c", "other figures now"),
+    ("+a ~b | -b | +a", "", "sent a cancellation"),
     ("~b | ~b", "", "No trade with this counterparty"),
 )
 
@@ -212,3 +227,24 @@ def test_a_rebooking_may_be_written_fund_by_fund(links):
             "F1=100 F2=250"
         ]
         assert count_in_force(link) == {new: 1}
+
+
+@pytest.mark.parametrize(("last", "in_force"), [("AMEND", "c"), ("CANCEL", "")])
+def test_a_correction_that_the_file_supersedes_is_not_requested(links, last: str, in_force: str):
+    rows = [*VERSIONS["b"].write("AMEND", "T2,T1,"), *VERSIONS[in_force or "b"].write(last, "T3,T2,")]
+    with links[True].restart() as link:
+        for file in (VERSIONS["a"].write("NEW", "T1,,"), rows, rows):
+            assert len(link.send(build_file(file, is_numbered=True))) == 1
+            agree_to_all(link)
+        assert (count_in_force(link), link.take_rejections()) == (Counter(map(VERSIONS.get, in_force)), "")
+
+
+@pytest.mark.parametrize("channel", ["send", "upload"])
+def test_allocations_join_change_and_leave_a_growing_file(links, channel: str):
+    rows = []
+    with links[False].restart() as link:
+        for sign, name, in_force in ("+aa", "+2t", "~3u", "-a3"):
+            rows += VERSIONS[name].write(ACTIONS[sign], ids="AL")
+            getattr(link, channel)(build_file(rows, is_numbered=False))
+            agree_to_all(link)
+            assert (count_in_force(link), link.take_rejections()) == ({VERSIONS[in_force]: 1}, "")

@@ -75,13 +75,15 @@ _MEANING_OF_FIELD: Final = {
 
 @dataclass(slots=True)
 class Draft:
-    """The rows of one trade. terms: the values that they share, by meaning.
+    """A `Version` of a trade. terms: the values that its rows share, by meaning.
 
     shares: each fund's row, code and quantity. messages: empty where there is an error.
     removed: the rows of a correction that give a fund the quantity 0. successor: the file's next version.
     """
 
     rows: list[Row]
+    line: int
+    follows: int = 0
     terms: dict[str, Any] = field(default_factory=dict)
     shares: list[tuple[Row, str, Decimal]] = field(default_factory=list)
     reference: str = ""
@@ -95,11 +97,6 @@ class Draft:
     def target(self) -> str:
         """The reference of the trade that the rows change, if they change one."""
         return str(self.terms.get(EARLIER, self.reference))
-
-    @property
-    def line(self) -> int:
-        """The number of its first row."""
-        return self.rows[0].line
 
     @property
     def cancels(self) -> bool:
@@ -126,7 +123,7 @@ class Draft:
 
 def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
     """Return the trades in the order of their first rows."""
-    drafts = sorted(map(Draft, iter_versions(layout, rows)), key=lambda one: one.line)
+    drafts = [Draft(*one) for one in iter_versions(layout, rows)]
     for draft in drafts:
         _merge_terms(layout, draft)
         _collect_shares(layout, draft)

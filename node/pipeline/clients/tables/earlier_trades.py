@@ -11,7 +11,7 @@ from typing import NamedTuple
 from canonical.identifiers import Party
 from canonical.message import Cancellation, Message
 from node.pipeline.clients.tables.findings import Finding
-from node.pipeline.clients.tables.identity import RowIdentity, shares_id
+from node.pipeline.clients.tables.identity import RowIdentity
 from node.pipeline.clients.tables.rows import NEW
 from node.pipeline.clients.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.clients.tables.summary import UploadedTrade
@@ -61,11 +61,15 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     current = _find_corrected(sent, rows, reference)
     if len(current) > 1:
         return Verdict(Relation.OVERLAPS, current)
+    names = {one.reference: one for one in (*earlier, *current)}.values()
+    is_skipped = any(rows.figures.describes(old) for one in names for old in sent.list_skipped(one))
     is_repeated = any(one.summary == stated for one in earlier)
     if current:
         own = sent.find_versions(reference)
         last = sent.read(own.in_force or own.latest)
-        is_resent = bool(last and last.summary == stated) if rows.is_numbered else is_repeated
+        is_last = bool(last and last.summary == stated)
+        is_resent = is_last if rows.is_numbered else is_repeated
+        is_resent |= is_skipped and not is_repeated and (not rows.is_numbered or reference in rows.targets)
         return _judge_correction(sent, rows, stated, current[0], earlier, is_resent=is_resent)
     if rows.is_unclear:
         return _reject("cancels_unclear")
@@ -74,20 +78,30 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     is_reinstated = bool(rows.history and earlier) and rows.history[-1].describes(earlier[-1].figures)
     if (verdict := _judge_new(sent, rows)).relation not in (Relation.NEW, Relation.RESEMBLES) or not earlier:
         return verdict
-    is_old = rows.action == AMEND or (is_repeated and not is_reinstated)
+    is_old = rows.action == AMEND or ((is_repeated or is_skipped) and not is_reinstated)
     return Verdict(Relation.REVIVES if is_old else Relation.REBOOKS)
 
 
 def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list[SentTrade]:
-    """Find a trade by its references. Without a number, a correction names it by allocation ID or order."""
+    """Find a trade by its references. Without a number, a correction names it by allocation ID."""
     if named := next(filter(None, map(sent.find_current, (*reversed(rows.targets), reference))), None):
         if rows.is_numbered or not rows.is_change or not rows.expected[0].has_other_ids(named.figures):
             return [named]
-    if rows.is_numbered or rows.start == NEW == rows.action:
+    if rows.is_numbered:
         return []
-    own = rows.figures
-    allocated = [one for one in sent.list_allocated(own) if one.summary.counterparty == sent.counterparty]
-    return allocated or _without_siblings(sent, rows, sent.search(own, lambda one: shares_id(own, one)))
+    versions = (*rows.history[:1], rows.figures)
+    found = [
+        one
+        for own in versions
+        for one in sent.list_allocated(own)
+        if one.summary.counterparty == sent.counterparty
+    ]
+    if not rows.is_change:  # the file has grown by a fund
+        found = [one for one in found if one.figures.is_part_of(versions)]
+    elif rows.start == NEW and not found:
+        parts = (sent.search(own, lambda one: one.is_part_of(rows.history)) for own in rows.history)
+        found = _without_siblings(sent, rows, [one for each in parts for one in each])
+    return list({one.reference: one for one in found}.values())
 
 
 def _judge_correction(
@@ -109,8 +123,12 @@ def _judge_correction(
         return Verdict(Relation.UNCHANGED, [current])
     if is_resent and stated != current.summary and not (rows.history and is_expected):
         return Verdict(Relation.SUPERSEDED, [current])
-    if not rows.is_change:
+    # An earlier file may have ended after any fund's row.
+    is_part = rows.start == NEW and current.figures.is_part_of((*rows.history, rows.figures))
+    is_grown = is_part and current.figures.allocation_ids and len(stated.funds) > len(current.summary.funds)
+    if not (rows.is_change or is_grown):
         return Verdict(Relation.DIFFERS, [current])
+    is_expected |= is_part
     if rows.start == AMEND or not is_expected:
         if omitted := rows.expected[0].list_omitted_funds(current.figures):
             if not any(one.describes(current.figures) for one in rows.history):
@@ -135,7 +153,8 @@ def _judge_cancellation(sent: SentTrades, rows: RowIdentity, earlier: Sequence[S
     if not (current := _find_corrected(sent, rows, rows.targets[0])):
         return _judge_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
-    if rows.has_errors or is_part or len(current) > 1 or not _is_expected(rows, current[0], earlier):
+    is_meant = _is_expected(rows, current[0], earlier) or current[0].figures.is_part_of(rows.history)
+    if rows.has_errors or is_part or len(current) > 1 or not is_meant:
         return _reject("cancels_other_trade", current[0])
     return Verdict(Relation.CANCELS, current)
 
@@ -154,8 +173,10 @@ def _judge_unnumbered_cancellation(
 
     own = rows.expected[-1]
     found = {one.reference: one for each in rows.expected for one in sent.search(each, is_meant)}
-    named = filter(None, map(sent.find_current, rows.targets))  # a search misses archived days
+    named = _find_corrected(sent, rows, rows.targets[0])  # also on archived days, and with fewer funds
     found |= {one.reference: one for one in named if is_meant(one.figures)}
+    if not found and len(named) == 1 and named[0].figures.is_part_of(rows.history):
+        found = {one.reference: one for one in _without_siblings(sent, rows, named)}
     was_cancelled = any(
         is_meant(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
     )
@@ -189,12 +210,15 @@ def _judge_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
         return Verdict(Relation.MENTIONS, [one for one in (sent.find_current(word),) if one], error)
     if allocated := sent.list_allocated(own := rows.figures):
         return Verdict(Relation.ALLOCATED, allocated)
-    found = sent.search(own, own.overlaps) if sent.is_upload or not rows.is_numbered else []
+    versions = (own, *rows.history[:1]) if sent.is_upload or not rows.is_numbered else ()
+    found = list(
+        {one.reference: one for each in versions for one in sent.search(each, each.overlaps)}.values()
+    )
     found = [one for one in found if not rows.is_numbered or UNNUMBERED.fullmatch(one.reference)]
     if not (found := _without_siblings(sent, rows, found)):
         return Verdict(Relation.NEW)
-    found.sort(key=lambda one: not own.may_repeat(one.figures))
-    return Verdict(Relation.OVERLAPS if own.may_repeat(found[0].figures) else Relation.RESEMBLES, found)
+    repeated = [one for one in found if any(each.may_repeat(one.figures) for each in versions)]
+    return Verdict(Relation.OVERLAPS if repeated else Relation.RESEMBLES, repeated or found)
 
 
 def _without_siblings(sent: SentTrades, rows: RowIdentity, trades: list[SentTrade]) -> list[SentTrade]:

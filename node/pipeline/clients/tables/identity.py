@@ -43,11 +43,13 @@ class RowIdentity(BaseModel):
     history: the versions that the file states above these rows, oldest first; start: the first row's action.
     targets: the references under which the trade may have been sent.
     is_unclear: the file leaves open whether its cancellation comes before or after its new rows.
+    is_superseded: a later row with another number makes these rows void.
     siblings: the references of the file's similar trades without a number; twins: how many are equal.
     mentions: unread words that may be references, with their headings. has_unread: a skipped cell is filled.
     changes: the changes in a link's file that these rows may rebook.
     """
 
+    line: int | None = None
     figures: TradeFigures = TradeFigures()
     action: str = NEW
     start: str = NEW
@@ -55,6 +57,7 @@ class RowIdentity(BaseModel):
     targets: tuple[str, ...] = ()
     is_numbered: bool = True
     is_unclear: bool = False
+    is_superseded: bool = False
     has_errors: bool = False
     siblings: tuple[str, ...] = ()
     twins: int = 0
@@ -80,14 +83,19 @@ class RowIdentity(BaseModel):
 def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIdentity]:
     """Return each draft's identity by its line. A trade that mentions another of the file is asked about."""
     found = {one.line: _identify(layout, one) for one in drafts}
+    by_line = {one.line: one for one in drafts}
     above = defaultdict[object, deque[Draft]](lambda: deque(maxlen=SIBLINGS_MAX))
     numbered = {one.reference: one.terms.get(SECURITY, "") for one in drafts if REFERENCE in one.terms}
     for draft in drafts:
         rows, layout.form.line = found[draft.line], draft.line
         keys = _list_keys(draft, rows)
         candidates = [one for key in keys for one in reversed(above[key]) if not one.successor]
-        if old := _find_predecessor(draft, candidates, found):
+        if old := by_line.get(draft.follows) or _find_predecessor(draft, candidates, found):
             _join(old, draft, found)
+        elif draft.cancels and not rows.is_numbered:
+            stated = (found[one.line].figures for one in candidates if not one.cancels)
+            if any(rows.figures.is_part_of([one], is_exact=False) for one in stated):
+                draft.errors.append(Finding("cancels_other_trade", draft.line))
         for key in keys:
             above[key].append(draft)
         for word, heading in rows.mentions.items():
@@ -95,8 +103,16 @@ def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIde
             if is_cited and layout.form.ask(_build_question(heading, word)) == "matters":
                 values = {"heading": heading, "stated": word}
                 draft.errors.append(Finding("mentions", draft.line, values=values))
-    for draft in drafts:
-        rows = found[draft.line]
+    last = dict[int, Draft]()
+    for draft in reversed(drafts):
+        rows, later = found[draft.line], draft.successor
+        end = last[draft.line] = last.get(later.line, later) if later else draft
+        # A trade's first number stays in use, so that later files can cite it.
+        rows.is_superseded = (
+            bool(later)
+            and not end.errors
+            and (end.cancels or (rows.action == AMEND and draft.target != draft.reference))
+        )
         rows.has_errors = bool(draft.errors)
         if not rows.is_numbered:
             alike = {
@@ -122,6 +138,7 @@ def _identify(layout: Layout, draft: Draft) -> RowIdentity:
     skipped = (row.source.cells[at].text for row in draft.rows for at in layout.columns.get(IGNORED, ()))
     action = AMEND if draft.target != draft.reference and not draft.cancels else draft.terms[ACTION]
     return RowIdentity(
+        line=draft.line,
         figures=TradeFigures.from_draft(layout, draft),
         action=action,
         start=action,
@@ -157,7 +174,7 @@ def _find_predecessor(draft: Draft, above: Sequence[Draft], found: dict[int, Row
     if rows.is_numbered:
         return stated[0][0] if stated else None
     if rows.action == AMEND:
-        meant = {one.line: one for one, figures in stated if shares_id(rows.figures, figures)}
+        meant = {one.line: one for one, figures in stated if _shares_id(rows.figures, figures)}
         return meant.popitem()[1] if len(meant) == 1 else None
     fitting = (
         one
@@ -172,7 +189,7 @@ def _is_same(stated: TradeFigures, other: TradeFigures, *, is_exact: bool = True
     return stated.describes(other, is_exact=is_exact) and not stated.has_other_ids(other)
 
 
-def shares_id(one: TradeFigures, other: TradeFigures) -> bool:
+def _shares_id(one: TradeFigures, other: TradeFigures) -> bool:
     """Tell whether two trades have an allocation ID in common or, without such IDs, their order."""
     if one.allocation_ids and other.allocation_ids:
         return one.isin == other.isin and not one.allocation_ids.isdisjoint(other.allocation_ids)
@@ -185,7 +202,7 @@ def _join(old: Draft, new: Draft, found: dict[int, RowIdentity]) -> None:
     if new.cancels and not rows.figures.describes(before.figures, is_exact=False):
         if new.reference != old.reference:
             return  # it may mean a version from another file
-        if before.is_change:
+        if before.is_change or rows.figures.is_part_of([before.figures], is_exact=False):
             new.errors.append(Finding("cancels_other_trade", new.line))
         else:  # the rebooking may stand above its cancellation
             old, new, before, rows = new, old, rows, before

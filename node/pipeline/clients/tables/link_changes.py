@@ -58,9 +58,10 @@ def apply_table_rows(
     """Return the one submission that makes a trade stand as its rows state it, or else the answer to them."""
     if IDENTITY not in ready.echo:
         return said
-    found = _LinkTrade(connection, client, ready, said).apply()
+    rows = RowIdentity.model_validate_json(ready.echo[IDENTITY])
+    found = _LinkTrade(connection, client, ready, said, rows).apply()
     if isinstance(found, Finding):
-        return build_finding_problem(found, str(found.values.get("heading", "row")))
+        return build_finding_problem(replace(found, line=rows.line), str(found.values.get("heading", "row")))
     return found
 
 
@@ -68,10 +69,15 @@ class _LinkTrade:
     """The last version of a trade in a link's file."""
 
     def __init__(
-        self, connection: sqlite3.Connection, client: Client, ready: ParsedSubmission, said: Submission
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        ready: ParsedSubmission,
+        said: Submission,
+        rows: RowIdentity,
     ) -> None:
         self._connection, self._client, self._ready, self._said = connection, client, ready, said
-        self._rows, self._first = RowIdentity.model_validate_json(ready.echo[IDENTITY]), said.messages[0]
+        self._rows, self._first = rows, said.messages[0]
         first, own = self._first, client.institution
         # A waiting message that these rows have ended has passed on its own target.
         target = first.cancels if isinstance(first, Cancellation) else first.replaces
@@ -86,6 +92,8 @@ class _LinkTrade:
 
     def apply(self) -> Submission | Finding | DirectReply:
         rows, said, name = self._rows, self._said, self._first.reference
+        if rows.is_superseded:
+            return self._answer(AnswerStatus.RECEIVED, "upload_superseded")
         verdict = judge_rows(self._sent, rows, name, summarise(said.messages, self._sent.own.role))
         free = self._sent.find_versions(name).free
         is_identified = rows.is_numbered or rows.figures.allocation_ids
@@ -153,7 +161,11 @@ class _LinkTrade:
 
     def _was_withdrawn(self) -> bool:
         """Tell whether a cancellation of these figures has arrived that never reached the ledger."""
-        earlier = (one for one in self._list_unsubmitted(self._first.reference) if one.action == CANCEL)
+        earlier = (
+            one
+            for one in self._list_unsubmitted(self._first.reference)
+            if one.action == CANCEL or one.is_superseded
+        )
         versions = (each for one in earlier for each in one.expected if each.quantity)
         return any(one.describes(self._rows.expected[-1], is_exact=False) for one in versions)
 

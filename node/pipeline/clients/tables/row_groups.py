@@ -1,40 +1,109 @@
 """Groups a table's rows by trade, and a trade's rows by version."""
 
-from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from decimal import Decimal
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
-from node.pipeline.clients.tables.column_guess import ACTION
+from node.pipeline.clients.tables.column_guess import ACTION, EARLIER
 from node.pipeline.clients.tables.layout import Layout
-from node.pipeline.clients.tables.meanings import ACCOUNT, BLOCK_QUANTITY, OF_TRADE, QUANTITY, REFERENCE
+from node.pipeline.clients.tables.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    BLOCK_QUANTITY,
+    OF_TRADE,
+    QUANTITY,
+    REFERENCE,
+    REMARKS,
+)
 from node.pipeline.clients.tables.rows import NEW, Row
+from node.pipeline.clients.tables.units import PER_TRADE
 from node.pipeline.clients.tables.unread import AMEND, CANCEL
 
 _IDENTIFYING: Final = tuple(one for one in OF_TRADE if one not in (BLOCK_QUANTITY, ACTION))
-_OUT_OF_ORDER: Final = frozenset(((AMEND, NEW), (CANCEL, AMEND)))
 
 
-def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
+class Version(NamedTuple):
+    """The rows of one version of a trade. follows: the line of the version whose other funds it keeps."""
+
+    rows: list[Row]
+    line: int
+    follows: int = 0
+
+
+def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
+    """Yield the versions in the file's order. A change to some funds of a trade above keeps the others."""
+    latest = dict[Hashable, Version]()
+    is_split = any(one.basis == PER_TRADE for one in layout.units.values())
+    for run in sorted(_iter_runs(layout, rows), key=lambda one: one[0].line):
+        key, version = run[0].values.get(REFERENCE) or _get_terms(run[0]), Version(run, run[0].line)
+        if key in latest and ACCOUNT in layout.columns and not is_split:
+            version = _keep_other_funds(latest[key], run) or version
+        latest[key] = version
+        yield version
+
+
+def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
     """Rows are one trade if they have one number or, with a row for each fund, agree in all terms."""
-    groups, ended = defaultdict[Hashable, list[Row]](list), Counter[Hashable]()
-    booked, amended = dict[Hashable, int](), Counter[Hashable]()
+    groups, booked = defaultdict[tuple[Hashable, ...], list[Row]](list), set[Hashable]()
     for row in rows:
-        terms, action = tuple(map(row.values.get, _IDENTIFYING)), row.values[ACTION]
-        share = (terms, row.values.get(ACCOUNT), row.values.get(QUANTITY))
+        share = (_get_terms(row), row.values.get(ACCOUNT), row.values.get(QUANTITY))
         if REFERENCE in row.values or ACCOUNT not in layout.columns:
-            groups[row.values.get(REFERENCE, row.line)].append(row)
-        elif action == CANCEL:  # later rows do not join the trade that it ends
-            groups[terms, action, booked.get(share)].append(row)
-            ended[terms] += booked.get(share) == ended[terms]
+            groups[(row.values.get(REFERENCE, row.line),)].append(row)
+        elif row.values[ACTION] == CANCEL and share not in booked:  # of a trade in an earlier file
+            groups[share[0], CANCEL].append(row)
         else:
-            booked[share] = ended[terms]
-            amended[share[:2]] += action == AMEND
-            groups[terms, action, ended[terms], action == AMEND and amended[share[:2]]].append(row)
+            booked.add(share)
+            groups[share[0], NEW].append(row)
     for group in groups.values():
-        versions = _split_versions(_order_by_version(group))
-        is_ordered = _OUT_OF_ORDER.isdisjoint(pairwise(one[0].values[ACTION] for one in versions))
-        yield from versions if is_ordered else [group]  # as one trade, its rows contradict each other
+        if REFERENCE not in group[0].values:
+            yield from _split_versions(group, is_ordered=True)
+            continue
+        runs = _split_versions(_order_by_version(group))
+        is_valid = (AMEND, NEW) not in pairwise(one[0].values[ACTION] for one in runs)
+        yield from runs if is_valid else [group]  # as one trade, its rows contradict each other
+
+
+def _get_terms(row: Row) -> Hashable:
+    return tuple(map(row.values.get, _IDENTIFYING))
+
+
+def _keep_other_funds(old: Version, run: Sequence[Row]) -> Version | None:
+    """Return the whole trade after rows that cancel, rebook or amend only some of its funds; else None."""
+    kept = {one.values.get(ACCOUNT): one for one in old.rows if one.values.get(QUANTITY)}
+    changed, action = {one.values.get(ACCOUNT): one for one in run}, run[0].values[ACTION]
+    if old.rows[0].values[ACTION] == CANCEL or len(changed) < len(run) or any(one.errors for one in run):
+        return None
+    if len({one.values.get(ACCOUNT) for one in old.rows}) < len(old.rows):
+        return None
+    if action == NEW:
+        is_partial = bool(old.follows) and changed.keys().isdisjoint(kept)
+    else:
+        is_partial = changed.keys() < kept.keys() and all(
+            _cites(one, kept[at]) for at, one in changed.items()
+        )
+    if not is_partial:
+        return None
+    if action == CANCEL:
+        changed = {fund: _copy(one, {QUANTITY: 0}) for fund, one in changed.items()}
+    return Version([_copy(one, {ACTION: AMEND}) for one in (kept | changed).values()], run[0].line, old.line)
+
+
+def _cites(row: Row, old: Row) -> bool:
+    """Tell whether a row changes just another. Without an allocation ID, an amendment may drop funds."""
+    if row.values[ACTION] == AMEND:
+        return row.values.get(ALLOCATION_ID, "") == old.values.get(ALLOCATION_ID)
+    return all(
+        old.values.get(meaning) in (value, -value if isinstance(value, Decimal) else value)
+        for meaning, value in row.values.items()
+        if value and meaning not in (ACTION, EARLIER, REMARKS)
+    ) and bool(row.values.get(QUANTITY))
+
+
+def _copy(row: Row, values: Mapping[str, object]) -> Row:
+    return replace(row, values={**row.values, **values})
 
 
 def _order_by_version(rows: list[Row]) -> list[Row]:
@@ -48,12 +117,12 @@ def _order_by_version(rows: list[Row]) -> list[Row]:
     return [row for version in zip(*by_fund.values(), strict=True) for row in version]
 
 
-def _split_versions(rows: list[Row]) -> list[list[Row]]:
+def _split_versions(rows: list[Row], *, is_ordered: bool = False) -> list[list[Row]]:
     """Split where the action changes, or where a history that began with the trade amends a fund again."""
     runs, funds = list[list[Row]](), set[str | None]()
     for row in rows:
         action, fund = row.values[ACTION], row.values.get(ACCOUNT)
-        is_again = action == AMEND and fund in funds and len(runs) > 1
+        is_again = action == AMEND and fund in funds and (is_ordered or len(runs) > 1)
         if not runs or action != runs[-1][0].values[ACTION] or is_again:
             runs.append([])
             funds.clear()

@@ -1,5 +1,6 @@
 """Finds the trades that a firm has sent to one counterparty: by number, by position or by allocation ID."""
 
+import json
 import sqlite3
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -11,9 +12,11 @@ from canonical.identifiers import Instrument
 from canonical.message import Cancellation, Message, Role
 from canonical.trade import Side, Terms
 from node.consortium.network.network_file import Institution
+from node.pipeline.clients.tables.identity import IDENTITY, RowIdentity
 from node.pipeline.clients.tables.summary import UploadedTrade, summarise
 from node.pipeline.clients.tables.trade_figures import TradeFigures
 from node.pipeline.history.by_reference import find_pending_submissions
+from node.pipeline.history.message_state import find_senders
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import (
     find_pending_change,
@@ -82,6 +85,17 @@ class SentTrades:
             for one in sent
         )
         return list(filter(None, map(self.read, stated)))
+
+    def list_skipped(self, version: SentTrade) -> list[TradeFigures]:
+        """List the earlier versions that stood above one in a link's file."""
+        records = resolve_sent(self.connection, self.own.lei, version.reference).list_accepted(
+            version.messages[0]
+        )
+        echoes = (
+            echo for one in records[:1] for _, echo in find_senders(self.connection, one.source.raw).values()
+        )
+        stored = (json.loads(one).get(IDENTITY, "{}") for one in echoes)
+        return [old for one in stored for old in RowIdentity.model_validate_json(one).history if old.quantity]
 
     def find_current(self, number: str) -> SentTrade | None:
         """Return the latest version of a trade, also under another number; None if it is cancelled."""

@@ -1,6 +1,7 @@
 """The figures by which a table's rows are compared with each other, and with trades that were sent."""
 
 from collections import defaultdict
+from collections.abc import Sequence
 from datetime import date
 from decimal import Decimal
 from typing import NamedTuple, Self
@@ -126,6 +127,25 @@ class TradeFigures(BaseModel, frozen=True):
             and (_agree(self.price, other.price) or (not is_exact and self._has_rounded_price(other)))
             and _agree(own, theirs)
             and all(self.funds[one].describes(other.funds[one]) for one in own & theirs)
+        )
+
+    def is_part_of(self, versions: Sequence[Self], *, is_exact: bool = True) -> bool:
+        """Tell whether each fund's share is in one of some versions, on the same terms."""
+        terms = self.model_copy(update={"quantity": None, "funds": {}})
+        alike = [
+            one
+            for one in versions
+            if terms.describes(one, is_exact=is_exact) and _agree(self.order, one.order)
+        ]
+        return bool(self.funds) and all(
+            any(
+                stated.quantity
+                and stated.describes(share)
+                and _agree(stated.allocation_id, share.allocation_id)
+                for one in alike
+                if (stated := one.funds.get(code))
+            )
+            for code, share in self.funds.items()
         )
 
     def has_other_ids(self, other: Self) -> bool:
