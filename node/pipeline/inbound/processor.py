@@ -332,9 +332,10 @@ class MessageProcessor:
         if released := list(self._gathering.release_named(connection, client, ready)):
             self._keep_taken(connection, raw, released)
         take_back = partial(self._take_back, connection, client, raw, 0)
+        record = partial(self.gate.record_ended, connection, client, raw=raw.id, mapping=ready.name, echo={})
         meant = apply_rewrites(
             RewriteContext(
-                connection, client, ready, self._parser(), take_back, partial(has_ssis, connection)
+                connection, client, ready, self._parser(), take_back, partial(has_ssis, connection), record
             )
         )
         match meant:
@@ -346,7 +347,7 @@ class MessageProcessor:
                 return self.process_item(connection, raw, 0, reject_valid_message(client, ready, meant))
         if meant is not ready.submission:
             for old in list_corrected_rejections(connection, client, ready):
-                self.gate.record_ended(connection, client, old, raw.id, ready.name, {})
+                record(old)
             note_uncovered_markets(connection, self._parser().directory.securities, meant)
             if may_reuse_reference(client, ready.name):
                 ready = replace(ready, echo=ready.echo | echo_own_references(ready.submission, meant))

@@ -33,6 +33,7 @@ from node.web.uploads.plausibility import (
     RECENT_DAYS,
     RECENT_TRADES_MAX,
     collect_trades,
+    describe_block,
     find_duplicate,
     find_warnings,
 )
@@ -147,13 +148,22 @@ def build_page(
     trades = islice(index.search_all(institution, recent), RECENT_TRADES_MAX if preview.trades else 0)
     own = collect_trades(trades, network.by_lei[institution].role)
     orders = Counter(one.after.order for one in preview.sending if one.after is not None)
+    cancelled = {
+        describe_block(one.before)
+        for one in preview.trades
+        if one.before and one.draft.cancels and one.outcome is not Outcome.SKIP
+    }
     shown = []
     for trade in preview.trades:
         if preview.layout is None or trade.after is None or trade.outcome in (Outcome.SENT, Outcome.SKIP):
             shown.append(PreviewEntry(trade))
             continue
         warnings = [*trade.draft.warnings, *find_warnings(trade.after, preview.layout.known, own, today)]
-        if trade.outcome is Outcome.NEW and trade.question is None:
+        if (
+            trade.outcome is Outcome.NEW
+            and trade.question is None
+            and describe_block(trade.after) not in cancelled
+        ):
             warnings += find_duplicate(trade.after, own)
         if trade.after.order and orders[trade.after.order] > 1:
             warnings.append(Finding("order_twice", values={"order": trade.after.order}))

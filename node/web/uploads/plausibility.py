@@ -42,6 +42,12 @@ def find_duplicate(trade: UploadedTrade, recent: RecentTrades) -> Iterator[Findi
             return
 
 
+def describe_block(trade: UploadedTrade) -> tuple[object, ...]:
+    """Return what `find_duplicate` compares."""
+    terms = trade.terms
+    return trade.counterparty, terms.instrument.isin, terms.side, terms.trade_date, trade.quantity
+
+
 def find_warnings(
     trade: UploadedTrade, known: MasterDataLookup, recent: RecentTrades, today: date
 ) -> Iterator[Finding]:

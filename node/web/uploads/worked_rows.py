@@ -41,7 +41,7 @@ def work_rows(layout: Layout, drafts: Sequence[Draft]) -> tuple[WorkedRow, ...]:
     if any(one.topic.endswith("_unit") and not one.proposed for one in layout.form.open):
         return ()
     found: dict[object, WorkedRow] = {}
-    for draft in drafts:
+    for draft in sorted(drafts, key=lambda one: bool(one.successor or one.cancels)):
         row = draft.rows[0]
         key = (row.values.get(CURRENCY), row.price_unit, row.in_minor_unit)
         if key not in found and not row.errors and row.values.keys() >= {PRICE, CURRENCY}:

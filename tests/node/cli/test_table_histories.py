@@ -175,6 +175,7 @@ EITHER = (
     ("+a | -a | +a", "", None),
     ("-a | +a", "", "sent a cancellation"),
     ("+a -a | +a", "", "sent a cancellation"),
+    ("+a -a | +c", "c", ""),
     ("+t | -a", "t", "differs from the trade in force"),
     ("+t | +t -a", "2", ""),
     ("+a | +t -a", "2", ""),
@@ -199,6 +200,9 @@ NUMBERED = (
     ("+a | -0 | +b | -0", "b", "has replaced this message"),
     ("+a | +a ~b ~c | ~b", "c", "other figures now"),
     ("+a ~b | -b | +a", "", "sent a cancellation"),
+    ("+a | -a ~b", "b", ""),
+    ("+a | ~b | -b ~b", "b", "which is later"),
+    ("+a | +a -a | +a -a +b ~c", "c", ""),
     ("~b | ~b", "", "No trade with this counterparty"),
 )
 
@@ -248,3 +252,10 @@ def test_allocations_join_change_and_leave_a_growing_file(links, channel: str):
             getattr(link, channel)(build_file(rows, is_numbered=False))
             agree_to_all(link)
             assert (count_in_force(link), link.take_rejections()) == ({VERSIONS[in_force]: 1}, "")
+
+
+def test_a_cancellation_with_its_own_number_may_arrive_first(links):
+    with links[True].restart() as link:
+        for action, number in (("CANCEL", "T2,T1,"), ("NEW", "T1,,")):
+            assert link.send(build_file(Trade().write(action, number), is_numbered=True)) == []
+        assert "sent a cancellation" in link.take_rejections()

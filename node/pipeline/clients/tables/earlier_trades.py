@@ -3,7 +3,7 @@
 The page asks the user about a verdict, and a link acts on it or rejects the rows. Neither decides anew.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from typing import NamedTuple
@@ -61,8 +61,8 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     current = _find_corrected(sent, rows, reference)
     if len(current) > 1:
         return Verdict(Relation.OVERLAPS, current)
-    names = {one.reference: one for one in (*earlier, *current)}.values()
-    is_skipped = any(rows.figures.describes(old) for one in names for old in sent.list_skipped(one))
+    known = _distinct((*earlier, *current))
+    is_skipped = any(rows.figures.describes(old) for one in known for old in sent.list_skipped(one))
     is_repeated = any(one.summary == stated for one in earlier)
     if current:
         own = sent.find_versions(reference)
@@ -78,7 +78,9 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     is_reinstated = bool(rows.history and earlier) and rows.history[-1].describes(earlier[-1].figures)
     if (verdict := _judge_new(sent, rows)).relation not in (Relation.NEW, Relation.RESEMBLES) or not earlier:
         return verdict
-    is_old = rows.action == AMEND or ((is_repeated or is_skipped) and not is_reinstated)
+    is_old = (rows.action == AMEND and not rows.is_rebooked) or (
+        (is_repeated or is_skipped) and not is_reinstated
+    )
     return Verdict(Relation.REVIVES if is_old else Relation.REBOOKS)
 
 
@@ -97,11 +99,11 @@ def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list
         if one.summary.counterparty == sent.counterparty
     ]
     if not rows.is_change:  # the file has grown by a fund
-        found = [one for one in found if one.figures.is_part_of(versions)]
+        found = found if all(one.figures.is_part_of(versions) for one in found) else []
     elif rows.start == NEW and not found:
         parts = (sent.search(own, lambda one: one.is_part_of(rows.history)) for own in rows.history)
         found = _without_siblings(sent, rows, [one for each in parts for one in each])
-    return list({one.reference: one for one in found}.values())
+    return _distinct(found)
 
 
 def _judge_correction(
@@ -171,21 +173,20 @@ def _judge_unnumbered_cancellation(
             own.describes(one, is_exact=is_exact) and not own.has_other_ids(one) for own in rows.expected
         )
 
-    own = rows.expected[-1]
-    found = {one.reference: one for each in rows.expected for one in sent.search(each, is_meant)}
-    named = _find_corrected(sent, rows, rows.targets[0])  # also on archived days, and with fewer funds
-    found |= {one.reference: one for one in named if is_meant(one.figures)}
+    own, named = rows.expected[-1], _find_corrected(sent, rows, rows.targets[0])  # also on archived days
+    searched = (one for each in rows.expected for one in sent.search(each, is_meant))
+    found = _distinct(one for one in (*searched, *named) if is_meant(one.figures))
     if not found and len(named) == 1 and named[0].figures.is_part_of(rows.history):
-        found = {one.reference: one for one in _without_siblings(sent, rows, named)}
+        found = _without_siblings(sent, rows, named)
     was_cancelled = any(
         is_meant(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
     )
     if not found and not was_cancelled and rows.start == CANCEL:
-        found = {one.reference: one for one in sent.search(own, lambda one: is_meant(one, is_exact=False))}
-        if len({one.figures.price for one in found.values()}) > 1:
+        found = sent.search(own, lambda one: is_meant(one, is_exact=False))
+        if len({one.figures.price for one in found}) > 1:
             return _reject("cancels_other_trade")
     if len(found) > rows.twins:
-        meant = _without_siblings(sent, rows, list(found.values())) or list(found.values())
+        meant = _without_siblings(sent, rows, found) or found
         return Verdict(Relation.MAY_CANCEL if was_cancelled else Relation.CANCELS, meant[-1:])
     if rows.twins and rows.start == CANCEL and not was_cancelled:
         return _reject("cancels_unclear")
@@ -211,9 +212,7 @@ def _judge_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
     if allocated := sent.list_allocated(own := rows.figures):
         return Verdict(Relation.ALLOCATED, allocated)
     versions = (own, *rows.history[:1]) if sent.is_upload or not rows.is_numbered else ()
-    found = list(
-        {one.reference: one for each in versions for one in sent.search(each, each.overlaps)}.values()
-    )
+    found = _distinct(one for each in versions for one in sent.search(each, each.overlaps))
     found = [one for one in found if not rows.is_numbered or UNNUMBERED.fullmatch(one.reference)]
     if not (found := _without_siblings(sent, rows, found)):
         return Verdict(Relation.NEW)
@@ -236,6 +235,10 @@ def _iter_mentioned(sent: SentTrades, rows: RowIdentity) -> Iterator[str]:
         trades = map(sent.read, cited.iter_submissions() if cited.submitted else ())
         if cited.is_in(State.WAITING) or any(one and rows.may_cite(word, one.figures.isin) for one in trades):
             yield word
+
+
+def _distinct(trades: Iterable[SentTrade]) -> list[SentTrade]:
+    return list({one.reference: one for one in trades}.values())
 
 
 def _reject(code: str, *trades: SentTrade, **values: str) -> Verdict:

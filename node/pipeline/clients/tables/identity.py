@@ -42,6 +42,7 @@ class RowIdentity(BaseModel):
 
     history: the versions that the file states above these rows, oldest first; start: the first row's action.
     targets: the references under which the trade may have been sent.
+    is_rebooked: the file has cancelled the trade and booked it again.
     is_unclear: the file leaves open whether its cancellation comes before or after its new rows.
     is_superseded: a later row with another number makes these rows void.
     siblings: the references of the file's similar trades without a number; twins: how many are equal.
@@ -56,6 +57,7 @@ class RowIdentity(BaseModel):
     history: tuple[TradeFigures, ...] = ()
     targets: tuple[str, ...] = ()
     is_numbered: bool = True
+    is_rebooked: bool = False
     is_unclear: bool = False
     is_superseded: bool = False
     has_errors: bool = False
@@ -108,11 +110,8 @@ def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIde
         rows, later = found[draft.line], draft.successor
         end = last[draft.line] = last.get(later.line, later) if later else draft
         # A trade's first number stays in use, so that later files can cite it.
-        rows.is_superseded = (
-            bool(later)
-            and not end.errors
-            and (end.cancels or (rows.action == AMEND and draft.target != draft.reference))
-        )
+        is_first = not draft.cancels and draft.target == draft.reference
+        rows.is_superseded = bool(later) and not end.errors and (end.cancels or not is_first)
         rows.has_errors = bool(draft.errors)
         if not rows.is_numbered:
             alike = {
@@ -170,12 +169,13 @@ def _find_predecessor(draft: Draft, above: Sequence[Draft], found: dict[int, Row
     if rows.action == NEW:
         own = (one for one in above if rows.is_numbered and one.reference == one.target == draft.reference)
         return next((one for one in own if one.cancels), None)
-    stated = [(one, found[one.line].figures) for one in above if not one.cancels]
+    stated = [(one, found[one.line].figures) for one in above if not (one.cancels and draft.cancels)]
     if rows.is_numbered:
         return stated[0][0] if stated else None
     if rows.action == AMEND:
         meant = {one.line: one for one, figures in stated if _shares_id(rows.figures, figures)}
-        return meant.popitem()[1] if len(meant) == 1 else None
+        standing = [one for one in meant.values() if not one.cancels] or list(meant.values())
+        return standing[0] if len(standing) == 1 else None
     fitting = (
         one
         for is_exact in (True, False)
@@ -211,7 +211,7 @@ def _join(old: Draft, new: Draft, found: dict[int, RowIdentity]) -> None:
         rows.is_unclear |= before.figures.describes(rows.figures, is_exact=False)
     if not rows.is_numbered:
         new.reference, rows.targets = old.reference, ()
-    old.successor, rows.start = new, before.start
+    old.successor, rows.start, rows.is_rebooked = new, before.start, old.cancels or before.is_rebooked
     rows.history = before.expected if old.cancels else (*before.history[-SIBLINGS_MAX:], before.figures)
     rows.targets = tuple(dict.fromkeys((*rows.targets, *before.targets[:SIBLINGS_MAX])))
     if old.cancels:

@@ -2,8 +2,10 @@
 
 import json
 import sqlite3
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from hashlib import sha256
+from itertools import product
 from typing import Final
 
 from adapters.messages import CodedText
@@ -28,10 +30,12 @@ from node.pipeline.clients.tables.link_file import build_finding_problem
 from node.pipeline.clients.tables.rows import NEW
 from node.pipeline.clients.tables.sent_trades import SentTrades
 from node.pipeline.clients.tables.summary import summarise
+from node.pipeline.clients.tables.trade_figures import TradeFigures
 from node.pipeline.clients.tables.unread import CANCEL
 from node.pipeline.history.message_state import MessageState, find_state, list_local_echoes
 from node.pipeline.history.pending_submissions import find_pending_cancellations, find_similar_unnumbered
 from node.pipeline.history.references import ResolvedReference, State, resolve
+from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
 
 _REJECTIONS: Final = {
     Relation.UNCHANGED: "number_used",
@@ -53,13 +57,17 @@ def is_unnumbered(echo: Mapping[str, str]) -> bool:
 
 
 def apply_table_rows(
-    connection: sqlite3.Connection, client: Client, ready: ParsedSubmission, said: Submission
+    connection: sqlite3.Connection,
+    client: Client,
+    ready: ParsedSubmission,
+    said: Submission,
+    record: Callable[[SupersededMessage], None],
 ) -> Submission | Problem | DirectReply:
     """Return the one submission that makes a trade stand as its rows state it, or else the answer to them."""
     if IDENTITY not in ready.echo:
         return said
     rows = RowIdentity.model_validate_json(ready.echo[IDENTITY])
-    found = _LinkTrade(connection, client, ready, said, rows).apply()
+    found = _LinkTrade(connection, client, ready, said, rows).apply(record)
     if isinstance(found, Finding):
         return build_finding_problem(replace(found, line=rows.line), str(found.values.get("heading", "row")))
     return found
@@ -90,12 +98,18 @@ class _LinkTrade:
             is_upload=False,
         )
 
-    def apply(self) -> Submission | Finding | DirectReply:
+    def apply(self, record: Callable[[SupersededMessage], None]) -> Submission | Finding | DirectReply:
         rows, said, name = self._rows, self._said, self._first.reference
         if rows.is_superseded:
             return self._answer(AnswerStatus.RECEIVED, "upload_superseded")
         verdict = judge_rows(self._sent, rows, name, summarise(said.messages, self._sent.own.role))
-        free = self._sent.find_versions(name).free
+        if rows.action == CANCEL and verdict.relation in (Relation.WITHDRAWN, Relation.UNKNOWN):
+            for withdrawn in self._list_withdrawn():
+                record(withdrawn)
+        return self._act(verdict)
+
+    def _act(self, verdict: Verdict) -> Submission | Finding | DirectReply:
+        rows, said, free = self._rows, self._said, self._sent.find_versions(self._first.reference).free
         is_identified = rows.is_numbered or rows.figures.allocation_ids
         match verdict.relation:
             case Relation.CORRECTS:
@@ -133,7 +147,8 @@ class _LinkTrade:
         chain = list(self._resolve(self._rows.targets[-1]).iter_corrected())
         if not self._rows.is_numbered or any(one.submitted for one in chain):
             return False
-        starts = {one.start for one in self._list_unsubmitted(chain[-1].reference)}
+        echoes = list_local_echoes(self._connection, self._client.name, chain[-1].reference, IDENTITY)
+        starts = {RowIdentity.model_validate_json(one).start for one in echoes}
         return (not starts or NEW in starts) and any(map(chain[0].is_in, _UNSUBMITTED))
 
     def _check_changes(self) -> Finding | None:
@@ -152,8 +167,7 @@ class _LinkTrade:
     def _check_revival(self, verdict: Verdict) -> Finding | None:
         """Reject a cancelled trade's figures, unless they rebook a trade that the file has just cancelled."""
         rows = self._rows
-        is_rebooked = rows.action == NEW and bool(rows.history)
-        if verdict.relation is not Relation.REVIVES and (is_rebooked or not self._was_withdrawn()):
+        if verdict.relation is not Relation.REVIVES and (rows.is_rebooked or not self._was_withdrawn()):
             return None
         if not rows.is_numbered and any(map(self._is_fresh_cancellation, rows.changes)):
             return None
@@ -161,17 +175,24 @@ class _LinkTrade:
 
     def _was_withdrawn(self) -> bool:
         """Tell whether a cancellation of these figures has arrived that never reached the ledger."""
-        earlier = (
-            one
-            for one in self._list_unsubmitted(self._first.reference)
-            if one.action == CANCEL or one.is_superseded
-        )
-        versions = (each for one in earlier for each in one.expected if each.quantity)
-        return any(one.describes(self._rows.expected[-1], is_exact=False) for one in versions)
+        return bool(self._resolve(self._name_version(self._first.reference, self._rows.expected[-1])).records)
 
-    def _list_unsubmitted(self, reference: str) -> list[RowIdentity]:
-        echoes = list_local_echoes(self._connection, self._client.name, reference, IDENTITY)
-        return [RowIdentity.model_validate_json(one) for one in echoes]
+    def _list_withdrawn(self) -> Iterator[SupersededMessage]:
+        """Yield records of the versions that were cancelled unsent, so that no late file books them."""
+        for target, figures in product((self._rows.targets[0], self._rows.targets[-1]), self._rows.expected):
+            if figures.quantity and not self._resolve(name := self._name_version(target, figures)).records:
+                outline = MessageOutline(
+                    reference=name, kinds=(self._first.kind,), trade_date=figures.trade_date
+                )
+                yield SupersededMessage(
+                    source=name, outline=outline, by=self._first.reference, is_cancelled=True
+                )
+
+    def _name_version(self, reference: str, figures: TradeFigures) -> str:
+        """Name a record by its figures too: the trade's number stays free for a rebooking."""
+        return sha256(
+            f"{self._sent.counterparty} {reference} {figures.model_dump_json()}".encode()
+        ).hexdigest()
 
     def _is_fresh_cancellation(self, change: FileChange) -> bool:
         queued = find_pending_cancellations(self._connection, self._said.sender)

@@ -94,7 +94,7 @@ def _keep_other_funds(old: Version, run: Sequence[Row]) -> Version | None:
 def _cites(row: Row, old: Row) -> bool:
     """Tell whether a row changes just another. Without an allocation ID, an amendment may drop funds."""
     if row.values[ACTION] == AMEND:
-        return row.values.get(ALLOCATION_ID, "") == old.values.get(ALLOCATION_ID)
+        return bool(row.values.get(ALLOCATION_ID, "") == old.values.get(ALLOCATION_ID))
     return all(
         old.values.get(meaning) in (value, -value if isinstance(value, Decimal) else value)
         for meaning, value in row.values.items()

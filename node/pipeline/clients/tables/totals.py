@@ -26,8 +26,10 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
     """Yield a finding for each total that is the sum of no usual range of rows, and for a wrong count."""
     rows = sorted((*selection.trades, *selection.skipped), key=lambda row: row.line)
     lines = [row.line for row in rows]
-    sides = {row.line: draft.terms.get(SIDE) for draft in drafts for row in draft.rows}
-    starts = {row.line: draft.line for draft in drafts for row in draft.rows}
+    sides = {
+        row.line: draft.terms.get(SIDE) for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)
+    }
+    starts = {row.line: draft.line for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)}
     ends = [bisect_left(lines, row.line) for row in selection.totals]
     for index, meaning in layout.meanings.items() if selection.totals else ():
         if (

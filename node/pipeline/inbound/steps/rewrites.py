@@ -19,6 +19,7 @@ from node.pipeline.clients.tables.link_changes import apply_table_rows
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.short_references import expand_aliases
+from node.pipeline.history.waiting_messages import SupersededMessage
 from node.pipeline.inbound.decisions import Action, Intent, requires
 from node.pipeline.inbound.part_records import CancellationRequest, extract_cancellation
 from node.pipeline.inbound.steps.affirmable import (
@@ -60,6 +61,7 @@ class RewriteContext(NamedTuple):
     parser: MessageParser
     take_back: Callable[[CancellationRequest], bool]
     has_book: Callable[[str], bool]
+    record_ended: Callable[[SupersededMessage], None] = lambda _: None
 
 
 RewriteResult: TypeAlias = Submission | Problem | DirectReply | None
@@ -147,7 +149,7 @@ def _apply_ssis(sent: RewriteContext, said: Submission) -> RewriteResult:
 REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (lambda sent, said: with_cited_relationship(sent.connection, said, sent.parser.directory),),
     (_with_store(expand_aliases),),
-    (lambda sent, said: apply_table_rows(sent.connection, sent.client, sent.ready, said),),
+    (lambda sent, said: apply_table_rows(sent.connection, sent.client, sent.ready, said, sent.record_ended),),
     (_select_agreed_parts, "trust_bank", "since_v6"),
     (_with_store(with_first_issue), "trust_bank"),
     (_with_store(with_affirmed_accounts),),
