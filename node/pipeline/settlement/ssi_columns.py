@@ -10,7 +10,14 @@ from adapters.formats.delimited.recogniser import IGNORED, SUGGESTIVE, ColumnFie
 from adapters.layout import SampleColumn
 from adapters.mapping.market_names import find_country
 from canonical.settlement.participants import is_bic
-from node.pipeline.clients.tables.ssi_headings import ACCOUNT_AT_AGENT, BIC, HEADINGS, LABELS, PARTIES
+from node.pipeline.clients.tables.ssi_headings import (
+    ACCOUNT_AT_AGENT,
+    BANK_ACCOUNTS,
+    BIC,
+    HEADINGS,
+    LABELS,
+    PARTIES,
+)
 from node.pipeline.settlement.ssi_input import COLUMNS
 
 _DEPOSITORIES: Final = {
@@ -52,6 +59,16 @@ def assign_by_context(columns: Sequence[tuple[SampleColumn, str]]) -> Iterator[t
             if is_chain and read.keys().isdisjoint(("intermediary", "custodian_account")):
                 read["custodian_account"] = one
                 yield "custodian_account", one
+    yield from _assign_bank_accounts([one for one, _ in columns], set(read))
+
+
+def _assign_bank_accounts(columns: list[SampleColumn], read: set[str]) -> Iterator[tuple[str, SampleColumn]]:
+    """Yield a bank's own account, under the export's headings or where no other party can have it."""
+    is_own = "since" in read and all(one.name.lower().replace(" ", "_") in COLUMNS for one in columns)
+    is_direct = "safekeeping" in read and "custodian" not in read  # the account at the agent is known
+    for name in BANK_ACCOUNTS if is_own else ("agent_account",) if is_direct else ():
+        named = [one for one in columns if rank_heading(one.name, normalize_name(name)) is not None]
+        yield from ((name, one) for one in named if len(named) == 1)
 
 
 def _score_bics(names: str, column: SampleColumn) -> float:
@@ -63,6 +80,8 @@ def _build_field(name: str) -> ColumnField:
     names = f"{normalize_name(name)} {HEADINGS.get(name, '')}"
     if name in PARTIES and name != "owner":
         return ColumnField(names, evidence=partial(_score_bics, names), meaning=_read_party)
+    if name in BANK_ACCOUNTS:
+        return ColumnField(names, lambda one: one.name.lower() == name or not any(one.values), meaning=str)
     if name == "market":
         return ColumnField(names, meaning=lambda text: find_country(text) or text)
     return (

@@ -84,7 +84,7 @@ def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> Stan
 def _check_chain(chain: Mapping[str, str | None], *, has_agent: bool) -> Iterator[tuple[str, str]]:
     """Yield each faulty field of a chain with its error."""
     if any(chain.values()) and not has_agent:
-        yield "agent", "a chain must begin with an agent or a participant number"
+        yield "agent", "a chain must begin with an agent or a participant number: add that of this market"
     for name, text in chain.items():
         try:
             ChainParty(role=ChainRole.OWNER, party=text)

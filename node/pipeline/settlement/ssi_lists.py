@@ -28,7 +28,7 @@ from node.core.base.list_files import (
     read_list_rows,
     recognise_list,
 )
-from node.pipeline.clients.tables.ssi_headings import FREE_TEXT
+from node.pipeline.clients.tables.ssi_headings import ACCOUNT_AT_AGENT, BANK_ACCOUNTS, FREE_TEXT
 from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
 from node.pipeline.settlement.ssi_input import CHAIN, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
 
@@ -37,6 +37,11 @@ _EVERY: Final = re.compile(
     r"\*|(all|any)( (funds?|accounts?|markets?|currenc(y|ies)))?|すべて|全て|共通", re.I
 )
 _PLACEHOLDER: Final = re.compile(r"#?n/a|none|tb[acd]|not applicable|なし", re.IGNORECASE)
+_BARE_ACCOUNT: Final = "acno accountno 口座番号"
+_WHOSE_ACCOUNT: Final = (
+    "may be safekeeping (the owner's account at its bank), custodian_account (the custodian's at the local "
+    "agent) or agent_account (the agent's at the depository)"
+)
 _TITLE_WORDS_MAX: Final = 60
 _NAME_WORDS_MAX: Final = 8
 
@@ -81,14 +86,19 @@ class SsiListReader:
         except ColumnChoiceError:  # reading the rows reports it
             table = recognise_list(raw, SSI_FIELDS)
         doubtful = {column.place for column, _ in _list_restricting(table)}
-        doubtful |= {column.place for column in self._list_bare(table)}
+        doubtful |= {column.place for column in (*self._list_bare(table), *_list_unclear_accounts(table))}
         return [(one, "" if one.place in doubtful else to) for one, to in table.columns if any(one.values)]
 
     def read_rows(self, path: Path, raw: bytes, remedy: str) -> list[ListRow]:
         """Read the rows, each with its fund's code and date. remedy: for a column. Raises SetupError."""
         choices = self._complete_choices(raw)
+        try:
+            table = recognise_list(raw, SSI_FIELDS, choices)
+        except ColumnChoiceError as error:
+            raise SetupError(f"{path}: {error}") from error
+        if unclear := [f'{path}: "{one.name}" {_WHOSE_ACCOUNT}' for one in _list_unclear_accounts(table)]:
+            raise SetupError("\n".join([*unclear, remedy]))
         rows = read_list_rows(path, SSI_FIELDS, (), SetupError, raw=raw, choices=choices, remedy=remedy)
-        table = recognise_list(raw, SSI_FIELDS, choices)
         doubts = [
             f'{path}: the column "{column.name}" may restrict an SSI that would otherwise serve every {scope}'
             for column, scope in _list_restricting(table)
@@ -122,7 +132,7 @@ class SsiListReader:
     def _complete_choices(self, raw: bytes) -> Sequence[tuple[str, str]]:
         """Add the columns whose meaning follows from the others.
 
-        A bare "A/C No" is the safekeeping account, unless it may be a fund or a cash account.
+        A bare "A/C No" is the safekeeping account, unless it may be a fund, a cash account or a bank's.
         """
         try:
             table = recognise_list(raw, SSI_FIELDS, self.choices)
@@ -138,12 +148,9 @@ class SsiListReader:
             is_name = to == "account_name" and to not in assigned and len(set(one.values)) == 1
             choices += [(to, one.name)] if is_name and not self.find_fund(one.values[0]) else []
         read = {to for _, to in columns} | dict(choices).keys()
-        bare = [
-            one
-            for one, to in columns
-            if not to and rank_heading(one.name, "acno accountno 口座番号") is not None
-        ]
+        bare = [one for one, to in columns if not to and rank_heading(one.name, _BARE_ACCOUNT) is not None]
         is_free = read.isdisjoint(("safekeeping", "cash_agent")) and (self.is_broker or "account" in read)
+        is_free &= not read >= {"agent", "custodian"}
         if len(bare) != 1 or not is_free or any(map(self.find_fund, filter(None, bare[0].values))):
             return choices
         return [*choices, ("safekeeping", bare[0].name)]
@@ -210,6 +217,17 @@ def _is_own_layout(table: ListColumns) -> bool:
     """Return whether a list has the export's headings, under which an empty key is defined to mean all."""
     read = {to: column.name for column, to in table.columns if to not in ("", IGNORED)}
     return "since" in read and all(normalize_name(to) == normalize_name(name) for to, name in read.items())
+
+
+def _list_unclear_accounts(table: ListColumns) -> Iterator[SampleColumn]:
+    """Yield each column of accounts that may belong to several parties of the chain."""
+    filled = [(one, to) for one, to in table.columns if any(one.values)]
+    has_chain = {to for _, to in filled} >= {"agent", "custodian"}
+    names = " ".join(BANK_ACCOUNTS.values()) + (f" {ACCOUNT_AT_AGENT} {_BARE_ACCOUNT}" if has_chain else "")
+    for one, to in filled:
+        is_open = to in ("", "safekeeping") and one.place not in table.chosen
+        if is_open and rank_heading(one.name, names) is not None:
+            yield one
 
 
 def _list_restricting(table: ListColumns) -> Iterator[tuple[SampleColumn, str]]:

@@ -26,12 +26,13 @@ def _combine(subjects: str, endings: str) -> str:
 
 _ACCOUNT_AT: Final = _combine("account accountno accountnumber ac", "at with") + " acno"  # as in "A/C# @"
 ACCOUNT_AT_AGENT: Final = _combine(_ACCOUNT_AT, PARTIES["agent"])
+BANK_ACCOUNTS: Final = {
+    f"{name}_account": _combine(PARTIES[name], _ACCOUNT) for name in ("agent", "custodian")
+}
+"""Headings such as "Custodian A/C", which may mean the bank's own account or one that is held there."""
 HEADINGS: Final = {
     **{name: f"{_combine(words, BIC)} {words}" for name, words in PARTIES.items()},
-    **{
-        f"{name}_account": _combine(PARTIES[name], _ACCOUNT)
-        for name in ("intermediary", "intermediary2")  # "Custodian A/C" may be the bank's, or one held there
-    },
+    **{f"{name}_account": _combine(PARTIES[name], _ACCOUNT) for name in ("intermediary", "intermediary2")},
     "account": "fund fundcode fundid fundaccount portfolio portfoliocode portfolioid accountcode ファンド "
     "ファンドコード",
     "fund_name": FUND_NAMES.replace("accountname", "").replace("口座名", ""),

@@ -110,6 +110,12 @@ def test_a_bare_account_number_is_read_unless_it_may_be_a_fund(tmp_path):
         ("Depository,Subcustodian,SWIFT|CREST,A Bank,@", "place=CRSTGB22 agent=@"),
         ("PSET,DTC #,Last Verified|DTC,0902,today", "place=DTCYUS33 participant=0902"),
         ("PSET,Custodian BIC|SICVFRPP,@", "place=SICVFRPP agent=@"),
+        ("Agent,Agent Account,Beneficiary Account|@,1,2", "agent=@ safekeeping=2 agent_account=1"),
+        ("Agent,agent_account|@,1", "agent=@ agent_account=1"),
+        (
+            "Since,Agent,Custodian,Custodian Account|2026-11-20,@,CUSTJPJT,1",
+            "agent=@ custodian=CUSTJPJT custodian_account=1",
+        ),
         ("Agent,Account at Agent|@,1", "agent=@ safekeeping=1"),
         (
             "Agent,Account at Agent,Custodian,Account at Custodian|@,1,CUSTJPJT,2",
@@ -122,6 +128,26 @@ def test_a_column_is_read_by_the_others(tmp_path, text, expected):
     assert [f"{one}={found[one]}" for one in VALUES if found[one]] == expected.replace(
         "@", "PARBFRPP"
     ).split()
+
+
+@pytest.mark.parametrize(
+    ("text", "field"),
+    [
+        ("Local Agent Account,Local Agent BIC|7,@", "safekeeping"),
+        ("Custodian Account,Custodian BIC,PSET|7,@,SICVFRPP", "safekeeping"),
+        ("Global Custodian A/C,Global Custodian,Agent|7,CUSTJPJT,@", "safekeeping"),
+        ("Agent Account,Agent,Custodian,Safekeeping Account|7,@,CUSTJPJT,2", "custodian_account"),
+        ("Account No,Fund,Agent,Custodian|7,F1,@,CUSTJPJT", "custodian_account"),
+        ("Account at Agent,Fund,Agent,Custodian|7,F1,@,CUSTJPJT|8,F2,@,@", "custodian_account"),
+    ],
+)
+def test_the_user_says_whose_account_a_column_holds(tmp_path, text, field):
+    path, heading = write(tmp_path, text), text.partition(",")[0]
+    with pytest.raises(SetupError, match=f'"{heading}" may be safekeeping'):
+        read(path)
+    columns = SsiListReader(FUNDS.get, TODAY).list_columns(path.read_bytes())
+    assert [one.name for one, to in columns if not to] == [heading]
+    assert format_ssi(read(path, (field, heading))[0])[field] == "7"
 
 
 def test_a_brokers_account_is_not_taken_for_a_fund(tmp_path):
