@@ -215,8 +215,9 @@ class SecurityListReader:
         days = _read_period(row.get("valid_from", ""), row.get("valid_until", ""))
         if market or currency:
             yield Listing("", "", market, currency, *days)
-        for scheme in CODE_FIELDS:
-            if scheme not in row or (is_bond and scheme in (TICKER, BLOOMBERG)):  # the issuer's ticker
+        for scheme in (one for one in CODE_FIELDS if one in row):
+            if is_bond and scheme in (TICKER, BLOOMBERG):
+                self._note("a bond's ticker is left out, as it may be the issuer's: use a column local")
                 continue
             code = _read_code(scheme, ticker if scheme == TICKER else row[scheme])
             if scheme in (SEDOL, CUSIP, RIC, BLOOMBERG):
