@@ -32,7 +32,7 @@ from node.pipeline.clients.tables.reader import read_table
 from node.pipeline.clients.tables.sheets import locate_line
 from node.pipeline.clients.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
 from node.pipeline.clients.tables.table_client import TableClient, TableTrade
-from node.pipeline.clients.tables.units import AS_WRITTEN
+from node.pipeline.clients.tables.units import AS_WRITTEN, MINOR
 
 _HEAD: Final = (
     'format = "delimited"\nmessage = "trades"\nanswer = ["result", "result_fund"]\nrefusal = ["refusal"]\n'
@@ -78,6 +78,7 @@ def draft_table_mapping(
         lines.append(
             f"{format_toml(name)} = {format_toml(answer)}" + ("" if is_general else f" # {question.name!r}")
         )
+        remark += " (pence or cents)" if answer == MINOR else ""
         remarks.append(f"{render('en', f'ask_{question.topic}', subject=question.subject)} {remark}")
     remarks += (
         f"--answer {name} is saved, but answers nothing in the sample"

@@ -1,10 +1,11 @@
-"""Identify unlabelled numeric columns by how they add up to the net amount."""
+"""Identify unlabelled numeric columns and their notation by how they add up to the net amount."""
 
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from itertools import permutations
 from typing import Final
 
+from adapters.formats.delimited.cell_values import read_number
 from adapters.formats.delimited.column_names import (
     AMOUNT_WORDS,
     FEE_KINDS,
@@ -12,6 +13,7 @@ from adapters.formats.delimited.column_names import (
     has_only_words,
     simplify_name,
 )
+from adapters.formats.delimited.grid import GridRow
 from adapters.layout import SampleColumn
 from node.pipeline.clients.tables.column_guess import has_word, is_number, parse_numbers
 from node.pipeline.clients.tables.meanings import (
@@ -101,13 +103,28 @@ def _is_balanced(read: Sequence[tuple[str, SampleColumn]], meaning: str) -> bool
         return False
     for cells in zip(*(parse_numbers(one) for _, one in read), strict=True):
         pairs = [(to, abs(cell)) for (to, _), cell in zip(read, cells, strict=True)]
-        row, charges = dict(pairs), sum(cell for to, cell in pairs if to in CHARGES and result == NET)
+        row = dict(pairs)
         if not row[QUANTITY] and not row[PRICE]:  # a dividend, or other cash
             continue
-        paid = row[result] - (row.get(ACCRUED, 0) if result == NET else 0)
-        if all(abs(abs(paid - row[QUANTITY] * row[PRICE] / unit) - charges) >= _CENT for unit in (1, 100)):
+        if all(_compute_gap(pairs, result, unit) >= _CENT for unit in (1, 100)):
             return False
     return True
+
+
+def is_row_balanced(row: GridRow, meanings: Mapping[int, str], mark: str, unit: int = 1) -> bool:
+    """Tell whether a row adds up with a decimal mark: exactly, or to the cent if `unit` divides its price."""
+    numbers = ((to, read_number(row.cells[index], mark)) for index, to in meanings.items())
+    pairs = [(to, abs(one.value)) for to, one in numbers if one and one.value]
+    results = (to for to in (GROSS, NET) if dict(pairs).keys() >= {QUANTITY, PRICE, to})
+    gaps = (_compute_gap(pairs, to, unit) for to in results)
+    return any(gap < _CENT if unit > 1 else not gap for gap in gaps)
+
+
+def _compute_gap(pairs: Sequence[tuple[str, Decimal]], result: str, unit: int) -> Decimal:
+    """Return the part of a gross or net amount that the other figures do not explain, on either side."""
+    row, charges = dict(pairs), sum(cell for to, cell in pairs if to in CHARGES and result == NET)
+    paid = row[result] - (row.get(ACCRUED, 0) if result == NET else 0)
+    return abs(abs(paid - row[QUANTITY] * row[PRICE] / unit) - charges)
 
 
 def _adds_up(quantity: Decimal, price: Decimal, commission: Decimal, tax: Decimal, net: Decimal) -> bool:

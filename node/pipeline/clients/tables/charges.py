@@ -201,18 +201,27 @@ def _is_cost(layout: Layout, meaning: str) -> bool:
     return layout.positive_meanings.isdisjoint((meaning, COMMISSION)) and layout.form.ask(question) == "yes"
 
 
-def _ask_tax(layout: Layout, figures: RowBasis) -> str:
+def _ask_tax(layout: Layout, figures: RowBasis, *, is_added: bool = False) -> str:
     """Return how a row's commission is taxed. A market without the tax needs no answer."""
     if TAX not in layout.columns and figures.covering.tax_rate == 0 and not figures.covering.unusable:
         return NO_TAX
-    return layout.tax_treatment(f"({figures.terms[SECURITY][:2]}, {figures.terms[CURRENCY]})")
+    return layout.tax_treatment(
+        f"({figures.terms[SECURITY][:2]}, {figures.terms[CURRENCY]})", is_added=is_added
+    )
 
 
 def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
     """Return the commission without tax, and the tax."""
-    commission, treatment = stated[COMMISSION], _ask_tax(layout, figures)
+    commission = stated[COMMISSION]
+    taxed = {
+        GROSS: figures.current_quantity * figures.terms[PRICE],
+        TAX: figures.tax_on(commission),
+        **stated,
+    }
+    is_added = taxed[TAX] > 1 and _add_up(figures, taxed) == stated.get(NET)  # one yen may be rounding
+    treatment = _ask_tax(layout, figures, is_added=is_added)
     if treatment != TAX_INCLUDED:
-        return {TAX: stated.get(TAX, _ZERO if treatment == NO_TAX else figures.tax_on(commission))}
+        return {TAX: stated.get(TAX, _ZERO if treatment == NO_TAX else taxed[TAX])}
     if TAX in stated:
         return {COMMISSION: commission - stated[TAX]}
     unit = Decimal(1).scaleb(-figures.decimals)

@@ -32,6 +32,7 @@ from adapters.formats.delimited.leftovers import find_header_leftover
 from adapters.formats.delimited.table import Table, TableColumn, column_letter
 from canonical.message import Role
 from canonical.problems import shortened
+from node.pipeline.clients.tables.amounts import is_row_balanced
 from node.pipeline.clients.tables.column_doubts import list_qualifiers
 from node.pipeline.clients.tables.column_guess import (
     ACTION,
@@ -230,7 +231,14 @@ class Layout:
         cells = (row.cells[index] for index in counted for row in self.table.trade_rows)
         marks = (_THREE_DECIMALS.fullmatch(cell.text) for cell in cells if not cell.is_number)
         unlikely = {POINT if found[1] == "." else COMMA for found in marks if found}
-        return self._ask_notation("decimal_mark", texts, readers, unlikely) or POINT
+        return self._ask_notation("decimal_mark", texts, readers, unlikely, self._prove_mark) or POINT
+
+    def _prove_mark(self) -> str:
+        """Return the only decimal mark with which all rows add up; else empty. A scale may imitate one."""
+        rows, meanings = self.table.trade_rows, self.meanings
+        fitting = [mark for mark in _OTHER_MARK if all(is_row_balanced(row, meanings, mark) for row in rows)]
+        is_scaled = any(hints.scales for index in meanings for _, hints in self._statements(index))
+        return fitting[0] if len(fitting) == 1 and not is_scaled else ""
 
     def may_be_decimal(self, cell: GridCell, meaning: str) -> bool:
         """Tell whether only an answer about another file makes thousands of a figure such as 200,500."""
@@ -271,10 +279,12 @@ class Layout:
         texts: Sequence[str],
         readers: Mapping[str, Callable[[str], object]],
         unlikely: Collection[str] = (),
+        prove: Callable[[], str] = str,
     ) -> str:
         """Ask which notation a file uses, unless all read it alike. The one that reads most is proposed.
 
         unlikely: notations that can read the file, and are asked about again even if they were saved.
+        prove: returns the notation that other evidence proves, where two read equally many texts.
         """
         readings = {text: [read(text) for read in readers.values()] for text in dict.fromkeys(texts) if text}
         telling = {text: values for text, values in readings.items() if len(set(values)) > 1}
@@ -285,7 +295,8 @@ class Layout:
             scores.update(name for name, value in zip(readers, values, strict=True) if value is not None)
         (best, most), (_, second) = scores.most_common(2)
         doubtful = sorted(telling, key=lambda text: telling[text].count(None))
-        proposed = best if most > second and best not in unlikely else ""
+        best = best if most > second else prove()
+        proposed = "" if best in unlikely else best
         question = Question(
             topic, "", options_of(topic, *readers), Scope.LAYOUT, proposed, format_examples(doubtful)
         )
@@ -331,19 +342,20 @@ class Layout:
         names = " ".join(name for index in columns for name in self.table.names[index])
         return ACCRUED in self.columns or FACE_WORDS.search(names) is not None
 
-    def tax_treatment(self, market: str) -> str:
+    def tax_treatment(self, market: str, *, is_added: bool) -> str:
         """Return whether a market's consumption tax is added to the commission, included, or not charged.
 
         With a tax column, the answer describes the layout, and holds for all markets.
+        is_added: a net amount proves that. It cannot tell an included tax from none.
         """
         market = "" if TAX in self.columns else market
         if (index := self.column(COMMISSION)) is None:
             return TAX_ADDED
         if market not in self._tax_questions:
-            self._tax_questions[market] = self._build_tax_question(market, index)
+            self._tax_questions[market] = self._build_tax_question(market, index, is_added=is_added)
         return self.form.ask(self._tax_questions[market])
 
-    def _build_tax_question(self, market: str, index: int) -> Question:
+    def _build_tax_question(self, market: str, index: int, *, is_added: bool) -> Question:
         statements = [
             *self._statements(index),
             *(next(self._statements(i)) for i in self.columns.get(TAX, ())),
@@ -353,7 +365,7 @@ class Layout:
             one.text for one in self.notes if _TAX_WORD.search(one.text) and one.hints.includes_tax is None
         ]
         is_plain = not find_header_leftover(self.table.names[index], is_price=False)
-        usual = TAX_ADDED if TAX in self.columns and is_plain else ""
+        usual = TAX_ADDED if (is_added or TAX in self.columns) and is_plain else ""
         proposed = {(True,): TAX_INCLUDED, (False,): TAX_ADDED, (): "" if unclear else usual}.get(
             (*stated,), ""
         )

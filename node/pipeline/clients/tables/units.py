@@ -26,6 +26,7 @@ from adapters.formats.delimited.leftovers import find_format_leftover, find_head
 from adapters.formats.delimited.table import Table, column_letter
 from canonical.problems import shortened
 from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
+from node.pipeline.clients.tables.amounts import is_row_balanced
 from node.pipeline.clients.tables.column_guess import ACTION, CURRENCY, SECURITY
 from node.pipeline.clients.tables.master_data import MasterDataLookup
 from node.pipeline.clients.tables.meanings import (
@@ -234,7 +235,8 @@ class UnitFinder:
             if currency.text in QUOTED_IN_MINOR_UNITS and kind is not None and not kind.is_bond:
                 numbers = (read_number(cell, POINT) for cell in cells)
                 quantity, price, amount = (one.value if one else Decimal(0) for one in numbers)
-                shown.add(is_hundredth(amount, quantity * price))
+                sums = (is_row_balanced(row, self.meanings, mark, 100) for mark in (POINT, COMMA))
+                shown.add(is_hundredth(amount, quantity * price) or (False not in shown and any(sums)))
         return shown == {True}
 
     def _list_doubtful_rows(self, form: Questionnaire, index: int) -> list[int]:

@@ -89,6 +89,12 @@ def test_only_the_price_is_in_the_minor_unit(price: str, code: str, currency: st
     assert errors(confirmed(saved.text(head, [*row, 14578952]))) == [("M2", "net_differs")]
 
 
+@pytest.mark.parametrize(("net", "price"), [("45.25", "0.4025"), ("4030.00", "40.25")])
+def test_a_net_amount_proves_pence_beside_large_charges(net: str, price: str):
+    file = saved.text([*HEAD, "Commission", "Tax", "Net"], [*TERMS, VODAFONE, 100, "40.25", "GBP", 5, 0, net])
+    assert last_messages(confirmed(file))[0].funds[0].price.value == Decimal(price)
+
+
 def test_a_price_in_both_units_is_an_error():
     file = saved.text([*HEAD[:7], "Price (GBP)", "Ccy"], [*TERMS, VODAFONE, 2000, "72.46", "GBX"])
     assert errors(confirmed(file)) == [("H2", "pence")]

@@ -157,6 +157,24 @@ def test_an_ambiguous_decimal_mark_has_no_proposal():
     assert blocks(confirmed(file, decimal_mark="comma")) == [(1000, 2854, "JPY")]
 
 
+@pytest.mark.parametrize(
+    ("figures", "asked"),
+    [
+        (["2,000", 2800, 5600, 5606160], []),
+        (["2.000", 2800, 5600, 5606160], []),
+        (["2,000", 2800, 5600, 5605600], ["tax"]),  # included, or none
+        (["2,000", 280, 0, "560,000"], ["decimal_mark", "tax"]),  # both marks add up
+        ([100, "2,800", 0, "280,005"], ["decimal_mark", "tax"]),  # 280.005 is only nearly right
+    ],
+)
+def test_only_what_the_sums_prove_is_proposed(figures: list[object], asked: list[str]):
+    gross = [] if asked else [5600000]  # a net with unstated tax does not prove the mark
+    head = [*HEAD, "Commission", "Net", *["Gross Amount"] * len(gross)]
+    preview = confirmed(saved.text(head, [*ROW[:6], *figures, *gross]))
+    assert open_topics(preview) == asked
+    assert asked or (blocks(preview), amounts(preview)) == ([(2000, 2800, "JPY")], [(5600, 560, 5606160)])
+
+
 def test_an_ambiguous_date_order_has_no_proposal():
     file = saved.text(HEAD, ["12/01/2026", "12/03/2026", *ROW[2:]])
     assert open_topics(confirmed(file)) == ["date_order"]
