@@ -152,6 +152,8 @@ VERSIONS = {
     "u": Trade((100, 250)),
     "2": Trade((0, 200)),
     "3": Trade((0, 250)),
+    "4": Trade((0, 200), Decimal(42)),
+    "v": Trade((100, 250), Decimal(41)),
     "0": Trade(price=Decimal(0), commission=0),
 }
 ACTIONS = {"+": "NEW", "-": "CANCEL", "~": "AMEND"}
@@ -176,6 +178,7 @@ EITHER = (
     ("-a | +a", "", "sent a cancellation"),
     ("+a -a | +a", "", "sent a cancellation"),
     ("+a -a | +c", "c", ""),
+    ("+t | -2 | -t +u", "u", ""),
     ("+t | -a", "t", "differs from the trade in force"),
     ("+t | +t -a", "2", ""),
     ("+a | +t -a", "2", ""),
@@ -188,6 +191,12 @@ EITHER = (
     ("+t | -t +u", "u", ""),
     ("+a | -b +c | -b +c", "a", None),
     ("+a | -b +c | -a +b", "b", ""),
+)
+UNNUMBERED = (
+    ("+t | -2 | +b", "t", "still stands"),
+    ("+a | +2 | -t +v | +v", "a2", "still stands"),
+    ("+a | +2 | -t | -a | -2 +v", "v", ""),
+    ("+a +4 | +a +4 -4 +2", "t", ""),
 )
 NUMBERED = (
     ("+a | -0", "", ""),
@@ -209,7 +218,7 @@ NUMBERED = (
 
 @pytest.mark.parametrize(
     ("number", "files", "in_force", "rejection"),
-    [*(("", *one) for one in EITHER), *(("T1,,", *one) for one in (*EITHER, *NUMBERED))],
+    [*(("", *one) for one in (*EITHER, *UNNUMBERED)), *(("T1,,", *one) for one in (*EITHER, *NUMBERED))],
 )
 def test_a_link_applies_a_change_whole_or_not_at_all(links, number, files, in_force, rejection):
     with links[bool(number)].restart() as link:
@@ -259,3 +268,27 @@ def test_a_cancellation_with_its_own_number_may_arrive_first(links):
         for action, number in (("CANCEL", "T2,T1,"), ("NEW", "T1,,")):
             assert link.send(build_file(Trade().write(action, number), is_numbered=True)) == []
         assert "sent a cancellation" in link.take_rejections()
+
+
+def test_a_rejected_correction_does_not_return_as_a_new_trade(links):
+    with links[True].restart() as link:
+        link.send(build_file(VERSIONS["t"].write("NEW", "T1,,"), is_numbered=True))
+        for action, number in (("AMEND", "T2,T1,"), ("NEW", "T2,,")):
+            assert link.send(build_file(VERSIONS["b"].write(action, number), is_numbered=True)) == []
+
+
+def test_one_fund_and_then_all_are_amended_in_a_growing_file(links):
+    rows = []
+    with links[True].restart() as link:
+        for sign, name, in_force in ("+tt", "~3u", "~vv"):
+            rows += VERSIONS[name].write(ACTIONS[sign], "T1,,", "AL")
+            link.send(build_file(rows, is_numbered=True))
+            assert count_in_force(link) == {VERSIONS[in_force]: 1}
+
+
+def test_two_allocation_ids_of_one_fund_are_two_trades(links):
+    with links[False].restart() as link:
+        for action, in_force in (("NEW", 2), ("CANCEL", 0)):
+            rows = [row for ids in ("AL", "AM") for row in Trade().write(action, ids=ids)]
+            link.send(build_file(rows, is_numbered=False))
+            assert count_in_force(link)[Trade()] == in_force

@@ -99,6 +99,8 @@ def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list
         if one.summary.counterparty == sent.counterparty
     ]
     if not rows.is_change:  # the file has grown by a fund
+        if rows.follows_history and not found:
+            found = _without_siblings(sent, rows, sent.search(rows.figures, rows.figures.overlaps))
         found = found if all(one.figures.is_part_of(versions) for one in found) else []
     elif rows.start == NEW and not found:
         parts = (sent.search(own, lambda one: one.is_part_of(rows.history)) for own in rows.history)
@@ -127,7 +129,11 @@ def _judge_correction(
         return Verdict(Relation.SUPERSEDED, [current])
     # An earlier file may have ended after any fund's row.
     is_part = rows.start == NEW and current.figures.is_part_of((*rows.history, rows.figures))
-    is_grown = is_part and current.figures.allocation_ids and len(stated.funds) > len(current.summary.funds)
+    is_grown = (
+        is_part
+        and (current.figures.allocation_ids or (rows.follows_history and not rows.is_numbered))
+        and len(stated.funds) > len(current.summary.funds)
+    )
     if not (rows.is_change or is_grown):
         return Verdict(Relation.DIFFERS, [current])
     is_expected |= is_part
@@ -195,7 +201,7 @@ def _judge_unnumbered_cancellation(
         lambda one: (own.may_repeat(one) and own.overlaps(one)) or (not rows.history and own.describes(one)),
     )
     if not (found or was_cancelled) and (others := _without_siblings(sent, rows, similar)):
-        return _reject("cancels_other_trade", others[0])
+        return _reject("cancels_other_trade", *others)
     return _judge_absent(rows, is_sent=was_cancelled)
 
 

@@ -77,6 +77,11 @@ class RowIdentity(BaseModel):
         """Whether the rows correct, cancel or rebook a trade."""
         return self.action != NEW or bool(self.history)
 
+    @property
+    def follows_history(self) -> bool:
+        """Whether the rows may rebook a trade that their file states too, which shows that the file grows."""
+        return any(one.start == NEW for one in self.changes)
+
     def may_cite(self, word: str, isin: str) -> bool:
         """Tell whether a mention means the trade with that reference. Digits can be equal by chance."""
         return not word.isdecimal() or isin == self.figures.isin

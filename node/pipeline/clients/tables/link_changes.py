@@ -30,7 +30,6 @@ from node.pipeline.clients.tables.link_file import build_finding_problem
 from node.pipeline.clients.tables.rows import NEW
 from node.pipeline.clients.tables.sent_trades import SentTrades
 from node.pipeline.clients.tables.summary import summarise
-from node.pipeline.clients.tables.trade_figures import TradeFigures
 from node.pipeline.clients.tables.unread import CANCEL
 from node.pipeline.history.message_state import MessageState, find_state, list_local_echoes
 from node.pipeline.history.pending_submissions import find_pending_cancellations, find_similar_unnumbered
@@ -89,7 +88,11 @@ class _LinkTrade:
         first, own = self._first, client.institution
         # A waiting message that these rows have ended has passed on its own target.
         target = first.cancels if isinstance(first, Cancellation) else first.replaces
-        self._rows.targets = tuple(dict.fromkeys((*self._rows.targets, target or first.reference)))
+        rows.targets = tuple(dict.fromkeys((*rows.targets, target or first.reference)))
+        if rows.is_numbered and not rows.is_change:  # a rejected correction may come back unmarked
+            rows.targets = tuple(
+                one.reference for one in self._resolve(first.reference).iter_corrected(first)
+            )
         self._sent = SentTrades(
             connection,
             own,
@@ -103,9 +106,8 @@ class _LinkTrade:
         if rows.is_superseded:
             return self._answer(AnswerStatus.RECEIVED, "upload_superseded")
         verdict = judge_rows(self._sent, rows, name, summarise(said.messages, self._sent.own.role))
-        if rows.action == CANCEL and verdict.relation in (Relation.WITHDRAWN, Relation.UNKNOWN):
-            for withdrawn in self._list_withdrawn():
-                record(withdrawn)
+        for note in self._iter_unapplied(verdict) if rows.action == CANCEL else ():
+            record(note)
         return self._act(verdict)
 
     def _act(self, verdict: Verdict) -> Submission | Finding | DirectReply:
@@ -128,7 +130,7 @@ class _LinkTrade:
                 return self._answer(AnswerStatus.RECEIVED, "upload_unchanged")
             case Relation.NEW | Relation.RESEMBLES | Relation.REBOOKS | Relation.REVIVES:
                 new = replace(said, messages=build_version(said.messages, free, None))
-                return self._check_changes() or self._check_revival(verdict) or new
+                return self._check_changes() or self._check_position() or self._check_revival(verdict) or new
             case _:
                 return self._reject(verdict)
 
@@ -173,26 +175,48 @@ class _LinkTrade:
             return None
         return self._reject(Verdict(Relation.REVIVES))
 
+    def _check_position(self) -> Finding | None:
+        """Reject a new trade beside one that stands although the client has tried to cancel funds of it."""
+        for note in self._resolve(self._digest(self._rows.figures.position)).records:
+            current = self._sent.find_current(note.outline.target)
+            if current and current.reference == note.outline.target:
+                return Finding("cancellation_open", values={"stated": note.by})
+        return None
+
     def _was_withdrawn(self) -> bool:
         """Tell whether a cancellation of these figures has arrived that never reached the ledger."""
-        return bool(self._resolve(self._name_version(self._first.reference, self._rows.expected[-1])).records)
+        name = self._digest(self._first.reference, self._rows.expected[-1].model_dump_json())
+        return bool(self._resolve(name).records)
 
-    def _list_withdrawn(self) -> Iterator[SupersededMessage]:
-        """Yield records of the versions that were cancelled unsent, so that no late file books them."""
-        for target, figures in product((self._rows.targets[0], self._rows.targets[-1]), self._rows.expected):
-            if figures.quantity and not self._resolve(name := self._name_version(target, figures)).records:
+    def _iter_unapplied(self, verdict: Verdict) -> Iterator[SupersededMessage]:
+        """Yield the records of a cancellation that does not reach the ledger, for the rows of later files.
+
+        They are named by digests, so that the trade's number stays free for a rebooking.
+        """
+        rows, own, found = self._rows, self._rows.figures, list[tuple[str, str]]()
+        if verdict.relation in (Relation.WITHDRAWN, Relation.UNKNOWN):
+            versions = product((rows.targets[0], rows.targets[-1]), rows.expected)
+            found += (
+                (self._digest(name, one.model_dump_json()), "") for name, one in versions if one.quantity
+            )
+        for trade in verdict.trades if verdict.relation is Relation.INVALID else ():
+            is_part = own.is_part_of([trade.figures]) and len(own.funds) < len(trade.figures.funds)
+            if is_part or (len(verdict.trades) > 1 and trade.figures.is_part_of([own])):
+                found.append((self._digest(own.position), trade.reference))
+        for name, target in found:
+            if all(one.outline.target != target for one in self._resolve(name).records):
                 outline = MessageOutline(
-                    reference=name, kinds=(self._first.kind,), trade_date=figures.trade_date
+                    reference=name, kinds=(self._first.kind,), trade_date=own.trade_date, target=target
                 )
                 yield SupersededMessage(
-                    source=name, outline=outline, by=self._first.reference, is_cancelled=True
+                    source=self._digest(name, target),
+                    outline=outline,
+                    by=self._first.reference,
+                    is_cancelled=True,
                 )
 
-    def _name_version(self, reference: str, figures: TradeFigures) -> str:
-        """Name a record by its figures too: the trade's number stays free for a rebooking."""
-        return sha256(
-            f"{self._sent.counterparty} {reference} {figures.model_dump_json()}".encode()
-        ).hexdigest()
+    def _digest(self, *facts: object) -> str:
+        return sha256(json.dumps([self._sent.counterparty, *facts], default=str).encode()).hexdigest()
 
     def _is_fresh_cancellation(self, change: FileChange) -> bool:
         queued = find_pending_cancellations(self._connection, self._said.sender)

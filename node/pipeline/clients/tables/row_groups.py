@@ -59,7 +59,7 @@ def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
             groups[share[0], NEW].append(row)
     for group in groups.values():
         if REFERENCE not in group[0].values:
-            yield from _split_versions(group, is_ordered=True)
+            yield from _split_versions(group, is_numbered=False)
             continue
         runs = _split_versions(_order_by_version(group))
         is_valid = (AMEND, NEW) not in pairwise(one[0].values[ACTION] for one in runs)
@@ -117,15 +117,20 @@ def _order_by_version(rows: list[Row]) -> list[Row]:
     return [row for version in zip(*by_fund.values(), strict=True) for row in version]
 
 
-def _split_versions(rows: list[Row], *, is_ordered: bool = False) -> list[list[Row]]:
-    """Split where the action changes, or where a history that began with the trade amends a fund again."""
-    runs, funds = list[list[Row]](), set[str | None]()
+def _split_versions(rows: list[Row], *, is_numbered: bool = True) -> list[list[Row]]:
+    """Split where the action changes, where a history amends again, or at a fund's further allocation."""
+    runs, funds = list[list[Row]](), dict[str | None, str | None]()
     for row in rows:
-        action, fund = row.values[ACTION], row.values.get(ACCOUNT)
-        is_again = action == AMEND and fund in funds and (is_ordered or len(runs) > 1)
-        if not runs or action != runs[-1][0].values[ACTION] or is_again:
+        action, fund, allocation = (row.values.get(one) for one in (ACTION, ACCOUNT, ALLOCATION_ID))
+        if not runs or action != runs[-1][0].values[ACTION]:
+            is_next = True
+        elif action == AMEND and (not is_numbered or len(runs) > 1):
+            is_next = fund in funds or (bool(allocation) and _get_terms(row) != _get_terms(runs[-1][0]))
+        else:
+            is_next = not is_numbered and len({allocation, funds.get(fund)} - {None}) > 1
+        if is_next:
             runs.append([])
             funds.clear()
         runs[-1].append(row)
-        funds.add(fund)
+        funds[fund] = allocation
     return runs
