@@ -119,6 +119,9 @@ class PageVisit:
         """Send a form, with some of its fields typed over."""
         fields = {one.attrib["name"]: one.get("value", "") for one in form.iter("input") if one.get("name")}
         action, headers = path or form.attrib["action"], {"Origin": self._origin}
-        async with self._session.post(action, data=fields | dict(typed), headers=headers) as response:
+        # The next view may time out on a busy machine, although the form was accepted.
+        async with self._session.post(
+            action, data=fields | dict(typed), headers=headers, allow_redirects=False
+        ) as response:
             if response.status >= HTTPStatus.BAD_REQUEST:
                 raise DemoError(f"the page of {self._provider.sp} rejected a form: HTTP {response.status}")
