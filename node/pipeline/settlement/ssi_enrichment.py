@@ -55,14 +55,17 @@ def enrich_instruction(
         ):
             return as_told
     claim = due.claim or CounterpartyClaim()
-    entry = choose_ssi(find_ssis(connection, due.owner.lei or "", due.account.code), due, claim.place)
+    book = find_ssis(connection, due.owner.lei or "", due.account.code)
+    entry = choose_ssi(book, due, claim.place)
+    # An SSI for a country may settle abroad, at Euroclear say, and its own place then does not select it.
+    usual = choose_ssi(book, replace(due, place=None)) if book and due.place and entry is None else None
     place, own = (entry.place, entry.own) if entry is not None else (None, None)
     details = {
         "place": due.place or place or claim.place,
         "own": with_accounts(due.own, own, due.place or place) if due.own else own,
         # The SSI's place is already in the owner's message, if that had none. If the SSI has no place, each
         # side instructs its own, and the trade's result reports the difference to both.
-        "claim": claim if place else replace(claim, place=None),
+        "claim": claim if place or (usual and usual.place == due.place) else replace(claim, place=None),
     }
     found = due.model_copy(update=details)
     if is_with_guest(due):

@@ -130,6 +130,15 @@ async def test_a_firm_instructs_its_own_place_of_settlement(scene: Scene):
         assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "1234567", "9000001", "JJSDJPJT"]
 
 
+async def test_a_countrys_ssi_that_settles_abroad_is_compared_too(scene: Scene):
+    async with running(scene):
+        await scene.settled()
+        await approve(scene, market="JP", place="MGTCBEBE")
+        await agree(scene, of_broker())
+        assert told(scene.sp2, "custodian", WHERE) == []
+        assert disputes(scene, "both") == [("settlement_place", "MGTCBEBE", "JJSDJPJT")]
+
+
 @pytest.mark.parametrize("keys", [{}, {"market": "JP"}, {"market": "JJSDJPJT"}], ids=str)
 async def test_another_place_than_the_books_holds_the_instruction(scene: Scene, keys: dict[str, str]):
     async with running(scene):
