@@ -28,7 +28,13 @@ from node.core.base.list_files import (
     read_list_rows,
     recognise_list,
 )
-from node.pipeline.clients.tables.ssi_headings import ACCOUNT_AT_AGENT, BANK_ACCOUNTS, FREE_TEXT
+from node.pipeline.clients.tables.ssi_headings import (
+    ACCOUNT_AT_AGENT,
+    ACCOUNT_AT_GLOBAL,
+    BANK_ACCOUNTS,
+    FREE_TEXT,
+    SECURITIES_ACCOUNT,
+)
 from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
 from node.pipeline.settlement.ssi_input import CHAIN, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
 
@@ -40,7 +46,7 @@ _PLACEHOLDER: Final = re.compile(r"#?n/a|none|tb[acd]|not applicable|なし", re
 _BARE_ACCOUNT: Final = "acno accountno 口座番号"
 _WHOSE_ACCOUNT: Final = (
     "may be safekeeping (the owner's account at its bank), custodian_account (the custodian's at the local "
-    "agent) or agent_account (the agent's at the depository)"
+    "agent) or agent_account (the agent's at the depository). A global custodian needs a column with its BIC"
 )
 _TITLE_WORDS_MAX: Final = 60
 _NAME_WORDS_MAX: Final = 8
@@ -222,11 +228,14 @@ def _is_own_layout(table: ListColumns) -> bool:
 def _list_unclear_accounts(table: ListColumns) -> Iterator[SampleColumn]:
     """Yield each column of accounts that may belong to several parties of the chain."""
     filled = [(one, to) for one, to in table.columns if any(one.values)]
-    has_chain = {to for _, to in filled} >= {"agent", "custodian"}
+    fields = [to for _, to in filled]
+    has_chain = {"agent", "custodian"}.issubset(fields)
     names = " ".join(BANK_ACCOUNTS.values()) + (f" {ACCOUNT_AT_AGENT} {_BARE_ACCOUNT}" if has_chain else "")
-    for one, to in filled:
+    names += "" if "custodian" in fields else f" {ACCOUNT_AT_GLOBAL}"
+    for at, (one, to) in enumerate(filled):
         is_open = to in ("", "safekeeping") and one.place not in table.chosen
-        if is_open and rank_heading(one.name, names) is not None:
+        is_beside_agent = has_chain and fields.index("agent") < at < fields.index("custodian")
+        if is_open and rank_heading(one.name, f"{names} {SECURITIES_ACCOUNT * is_beside_agent}") is not None:
             yield one
 
 

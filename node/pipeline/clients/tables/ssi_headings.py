@@ -26,6 +26,8 @@ def _combine(subjects: str, endings: str) -> str:
 
 _ACCOUNT_AT: Final = _combine("account accountno accountnumber ac", "at with") + " acno"  # as in "A/C# @"
 ACCOUNT_AT_AGENT: Final = _combine(_ACCOUNT_AT, PARTIES["agent"])
+ACCOUNT_AT_GLOBAL: Final = _combine(_ACCOUNT_AT, "globalcustodian")
+SECURITIES_ACCOUNT: Final = _combine("securities security", _ACCOUNT)
 BANK_ACCOUNTS: Final = {
     f"{name}_account": _combine(PARTIES[name], _ACCOUNT) for name in ("agent", "custodian")
 }

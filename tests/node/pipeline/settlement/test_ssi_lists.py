@@ -137,6 +137,7 @@ def test_a_column_is_read_by_the_others(tmp_path, text, expected):
         ("Custodian Account,Custodian BIC,PSET|7,@,SICVFRPP", "safekeeping"),
         ("Global Custodian A/C,Global Custodian,Agent|7,CUSTJPJT,@", "safekeeping"),
         ("Agent Account,Agent,Custodian,Safekeeping Account|7,@,CUSTJPJT,2", "custodian_account"),
+        ("Account at Global Custodian,Local Agent BIC|7,@", "safekeeping"),
         ("Account No,Fund,Agent,Custodian|7,F1,@,CUSTJPJT", "custodian_account"),
         ("Account at Agent,Fund,Agent,Custodian|7,F1,@,CUSTJPJT|8,F2,@,@", "custodian_account"),
     ],
@@ -148,6 +149,11 @@ def test_the_user_says_whose_account_a_column_holds(tmp_path, text, field):
     columns = SsiListReader(FUNDS.get, TODAY).list_columns(path.read_bytes())
     assert [one.name for one, to in columns if not to] == [heading]
     assert format_ssi(read(path, (field, heading))[0])[field] == "7"
+
+
+def test_an_account_between_two_banks_is_not_guessed(tmp_path):
+    with pytest.raises(SetupError, match='"Securities Account" may be'):
+        read(write(tmp_path, "Local Agent BIC,Securities Account,Global Custodian BIC|@,7,CUSTJPJT"))
 
 
 def test_a_brokers_account_is_not_taken_for_a_fund(tmp_path):
