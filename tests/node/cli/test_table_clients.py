@@ -332,3 +332,14 @@ def test_a_rebooked_commission_does_not_only_cancel_its_trade(unnumbered: Link):
 
 def test_an_upload_gives_an_allocation_id_to_one_trade(unnumbered: Link):
     assert unnumbered.upload(priced("44", "AX1,X1,NEW,Buy,F1,44", "AX1,X2,NEW,Buy,F1,45")) == ["new", "error"]
+
+
+def test_a_status_that_changes_in_place_cancels_by_its_saved_answer(tmp_path: Path):
+    def file(status: str) -> bytes:
+        return table("Ref,Status,Side,Fund,Qty", f"T1,{status},Buy,F1,100")
+
+    with add(tmp_path, file("Filled"), "--answer", "status:Status: Cancelled=cancel") as link:
+        assert link.send(file("Filled")) == ["F1=100"]
+        assert link.send(file("Void")) == []
+        assert "status:Status: Void=" in link.take_rejections()
+        assert link.send(file("Cancelled")) == ["cancel"]

@@ -178,7 +178,15 @@ def _continues(layout: Layout, cells: list[GridCell], above: GridRow) -> bool:
 
 def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
     """Ask about a row that may not be meant as a new trade; return the answer, or nothing if it is plain."""
-    cells = [cell for index, cell in enumerate(row.cells) if layout.meanings.get(index) != ACTION]
+    # On a link, a status has a saved answer, and a single row can have none.
+    statuses = (
+        ()
+        if layout.form.is_attended
+        else [at for at in layout.status_columns if layout.meanings[at] == IGNORED]
+    )
+    cells = [
+        cell for at, cell in enumerate(row.cells) if layout.meanings.get(at) != ACTION and at not in statuses
+    ]
     word = next(filter(None, (find_cancel_word(cell.text) for cell in cells if cell.text)), "")
     is_struck = any(cell.is_struck and cell.text for cell in row.cells)
     is_sparse = len(texts_of(row)) <= len(layout.meanings) * TOTAL_FILLED_MAX
