@@ -196,6 +196,7 @@ UNNUMBERED = (
     ("+t | -2 | +b", "t", "still stands"),
     ("+a | +2 | -t +v | +v", "a2", "still stands"),
     ("+a | +2 | -t | -a | -2 +v", "v", ""),
+    ("+a | +2 | -t +v | -a +b", "b2", ""),
     ("+a +4 | +a +4 -4 +2", "t", ""),
 )
 NUMBERED = (
@@ -292,3 +293,14 @@ def test_two_allocation_ids_of_one_fund_are_two_trades(links):
             rows = [row for ids in ("AL", "AM") for row in Trade().write(action, ids=ids)]
             link.send(build_file(rows, is_numbered=False))
             assert count_in_force(link)[Trade()] == in_force
+
+
+@pytest.mark.parametrize("change", [(b"Buy", b"Sell"), (b"11-20", b"11-19")])
+def test_a_fund_is_not_rebooked_while_its_cancellation_is_rejected(links, change):
+    with links[True].restart() as link:
+        for name, action in (("t", "NEW"), ("2", "CANCEL")):
+            link.send(build_file(VERSIONS[name].write(action, "T1,,"), is_numbered=True))
+        assert (
+            link.send(build_file(VERSIONS["2"].write("NEW", "T2,,"), is_numbered=True).replace(*change)) == []
+        )
+        assert "still stands" in link.take_rejections()

@@ -177,11 +177,20 @@ class _LinkTrade:
 
     def _check_position(self) -> Finding | None:
         """Reject a new trade beside one that stands although the client has tried to cancel funds of it."""
-        for note in self._resolve(self._digest(self._rows.figures.position)).records:
+        rows = self._rows
+        for note in (one for name in self._name_position() for one in self._resolve(name).records):
             current = self._sent.find_current(note.outline.target)
             if current and current.reference == note.outline.target:
-                return Finding("cancellation_open", values={"stated": note.by})
+                is_apart = current.figures.funds.keys().isdisjoint(rows.figures.funds)
+                if not (is_apart and any(map(self._is_fresh_cancellation, rows.changes))):
+                    return Finding("cancellation_open", values={"stated": note.by})
         return None
+
+    def _name_position(self) -> list[str]:
+        """Name the rows' position, and each fund's share: a rebooking may correct side or trade date."""
+        own = self._rows.figures
+        shares = (self._digest(own.isin, own.price, code, one.quantity) for code, one in own.funds.items())
+        return [self._digest(own.position), *shares]
 
     def _was_withdrawn(self) -> bool:
         """Tell whether a cancellation of these figures has arrived that never reached the ledger."""
@@ -202,7 +211,7 @@ class _LinkTrade:
         for trade in verdict.trades if verdict.relation is Relation.INVALID else ():
             is_part = own.is_part_of([trade.figures]) and len(own.funds) < len(trade.figures.funds)
             if is_part or (len(verdict.trades) > 1 and trade.figures.is_part_of([own])):
-                found.append((self._digest(own.position), trade.reference))
+                found += ((name, trade.reference) for name in self._name_position())
         for name, target in found:
             if all(one.outline.target != target for one in self._resolve(name).records):
                 outline = MessageOutline(
