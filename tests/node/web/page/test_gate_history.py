@@ -164,6 +164,27 @@ def lapsed_elsewhere(firm: Firm) -> list[str]:
         return [one.proposal.id for one in list_lapses(view, firm.lei)]
 
 
+async def correct_by_link(firm: Firm, number: int) -> None:
+    correction = NAMING + rows("訂正", f"R{number}", number, "50000001")
+    await firm.node.arrives("investor", correction.encode("cp932"))
+    await until(lambda: not firm.node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
+
+
+async def test_an_upload_is_not_approved_while_a_correction_waits_for_the_ledger(
+    scene: Scene, firms: dict[str, Firm]
+):
+    firm = firms[INVESTOR]
+    number, sent = await propose(scene, firm, "upload"), firm.count_sent()
+    firm.node.ledger.available = False
+    await correct_by_link(firm, number)
+    status = await firm.approve()
+    await finish(scene, firm)
+    assert (status, firm.count_sent()) == (ActionStatus.CHANGED, sent)
+    firm.require()
+    assert await send(firm, "accept", "button", number, SMALL)
+    await approve(scene, firm)
+
+
 @pytest.mark.parametrize("way", ["button", "upload"])
 async def test_proposer_and_approver_see_a_lapsed_approval(
     scene: Scene, firms: dict[str, Firm], monkeypatch: pytest.MonkeyPatch, way: str
@@ -178,10 +199,9 @@ async def test_proposer_and_approver_see_a_lapsed_approval(
     proposal = firm.last_proposal()
     monkeypatch.setattr(approvals, "ON_LEDGER_SECONDS", 0.05)
     firm.node.ledger.available = False
-    await firm.node.arrives(
-        "investor", (NAMING + rows("訂正", f"R{number}", number, "50000001")).encode("cp932")
-    )
-    await until(lambda: not firm.node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
+    if way == "upload":  # after the correction, it could not be approved at all
+        assert await firm.approve() is ActionStatus.LATER
+    await correct_by_link(firm, number)
     assert await firm.approve() is ActionStatus.LATER
     await finish(scene, firm)
     assert firm.count_sent() == sent
