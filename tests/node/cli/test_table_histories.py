@@ -147,6 +147,7 @@ VERSIONS = {
     "b": Trade(price=Decimal("51.25")),
     "c": Trade(commission=2),
     "d": Trade(settles=24),
+    "e": Trade(commission=3),
     "r": Trade(price=Decimal("50.2549")),
     "t": Trade((100, 200)),
     "u": Trade((100, 250)),
@@ -201,6 +202,10 @@ UNNUMBERED = (
 )
 NUMBERED = (
     ("+a | -0", "", ""),
+    ("+a | -c", "", ""),
+    ("+b | ~a | -c", "", ""),
+    ("+a | ~c | -e", "c", "differs from the trade in force"),
+    ("+a | -e | +c | -e", "c", None),
     ("+a | ~b | ~a", "a", ""),
     ("+a | ~b -b", "", ""),
     ("+t | ~a -a", "t", "differs from the trade in force"),

@@ -6,6 +6,7 @@ The page asks the user about a verdict, and a link acts on it or rejects the row
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
+from functools import partial
 from typing import NamedTuple
 
 from canonical.identifiers import Party
@@ -152,9 +153,14 @@ def _is_expected(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTr
     later = earlier[references.index(current.reference) :] if current.reference in references else [current]
     if rows.start == AMEND or any(own.describes(one.figures) for own in rows.expected for one in later):
         return True
-    first = rows.expected[0]  # a cancelling row may round the price, unless that is an earlier version's
-    is_outdated = any(first.describes(one.figures) for one in earlier)
-    return rows.start == CANCEL and not is_outdated and first.describes(current.figures, is_exact=False)
+    if rows.start != CANCEL:
+        return False
+    # A cancelling row may round the price or have its own charges, unless it then fits an earlier version.
+    stated, replaced = rows.expected[0], [one.figures for one in earlier if one not in later]
+    if stated.describes(current.figures, is_exact=False):
+        return not any(map(stated.describes, replaced))
+    fits = partial(stated.without_amounts().describes, is_exact=False)
+    return rows.is_numbered and not rows.history and fits(current.figures) and not any(map(fits, replaced))
 
 
 def _judge_cancellation(sent: SentTrades, rows: RowIdentity, earlier: Sequence[SentTrade]) -> Verdict:

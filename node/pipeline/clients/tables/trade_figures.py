@@ -118,6 +118,11 @@ class TradeFigures(BaseModel, frozen=True):
         stated = (one.allocation_id or "" for one in self.funds.values())
         return {one for one in stated if len(one) > 1 + one.isdecimal()}
 
+    def without_amounts(self) -> Self:
+        """Return the terms and quantities alone."""
+        funds = {code: one._replace(amounts={}) for code, one in self.funds.items()}
+        return self.model_copy(update={"funds": funds})
+
     def describes(self, other: Self, *, is_exact: bool = True) -> bool:
         """Tell whether all that is stated is true of another whole trade. is_exact: no price is rounded."""
         names = ("isin", "side", "trade_date", "settlement_date", "quantity", "currency")
