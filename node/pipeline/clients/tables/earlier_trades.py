@@ -100,7 +100,7 @@ def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list
         if one.summary.counterparty == sent.counterparty
     ]
     if not rows.is_change:  # the file has grown by a fund
-        if rows.follows_history and not found:
+        if rows.is_file_cumulative and not found:
             found = _without_siblings(sent, rows, sent.search(rows.figures, rows.figures.overlaps))
         found = found if all(one.figures.is_part_of(versions) for one in found) else []
     elif rows.start == NEW and not found:
@@ -132,7 +132,7 @@ def _judge_correction(
     is_part = rows.start == NEW and current.figures.is_part_of((*rows.history, rows.figures))
     is_grown = (
         is_part
-        and (current.figures.allocation_ids or (rows.follows_history and not rows.is_numbered))
+        and (current.figures.allocation_ids or (rows.is_file_cumulative and not rows.is_numbered))
         and len(stated.funds) > len(current.summary.funds)
     )
     if not (rows.is_change or is_grown):
@@ -167,8 +167,8 @@ def _judge_cancellation(sent: SentTrades, rows: RowIdentity, earlier: Sequence[S
     if not (current := _find_corrected(sent, rows, rows.targets[0])):
         return _judge_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
-    is_meant = _is_expected(rows, current[0], earlier) or current[0].figures.is_part_of(rows.history)
-    if rows.has_errors or is_part or len(current) > 1 or not is_meant:
+    is_expected = _is_expected(rows, current[0], earlier) or current[0].figures.is_part_of(rows.history)
+    if rows.has_errors or is_part or len(current) > 1 or not is_expected:
         return _reject("cancels_other_trade", current[0])
     return Verdict(Relation.CANCELS, current)
 
@@ -179,36 +179,42 @@ def _judge_unnumbered_cancellation(
     """Find the trade by its figures. As many equal trades remain as the file still states."""
     if rows.start == AMEND:
         return _judge_cancellation(sent, rows, earlier)
-
-    def is_meant(one: TradeFigures, *, is_exact: bool = True) -> bool:
-        return any(
-            own.describes(one, is_exact=is_exact) and not own.has_other_ids(one) for own in rows.expected
-        )
-
-    own, named = rows.expected[-1], _find_corrected(sent, rows, rows.targets[0])  # also on archived days
-    searched = (one for each in rows.expected for one in sent.search(each, is_meant))
-    found = _distinct(one for one in (*searched, *named) if is_meant(one.figures))
-    if not found and len(named) == 1 and named[0].figures.is_part_of(rows.history):
-        found = _without_siblings(sent, rows, named)
+    found, own = _find_described(sent, rows), rows.expected[-1]
     was_cancelled = any(
-        is_meant(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
+        rows.describes(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
     )
-    if not found and not was_cancelled and rows.start == CANCEL:
-        found = sent.search(own, lambda one: is_meant(one, is_exact=False))
+    if not found and not was_cancelled and rows.start == CANCEL:  # the price may be rounded
+        found = sent.search(own, partial(rows.describes, is_exact=False))
         if len({one.figures.price for one in found}) > 1:
             return _reject("cancels_other_trade")
-    if len(found) > rows.twins:
-        meant = _without_siblings(sent, rows, found) or found
-        return Verdict(Relation.MAY_CANCEL if was_cancelled else Relation.CANCELS, meant[-1:])
-    if rows.twins and rows.start == CANCEL and not was_cancelled:
+    if len(found) > rows.equal_count:
+        unclaimed = _without_siblings(sent, rows, found) or found
+        return Verdict(Relation.MAY_CANCEL if was_cancelled else Relation.CANCELS, unclaimed[-1:])
+    if rows.equal_count and rows.start == CANCEL and not was_cancelled:
         return _reject("cancels_unclear")
-    similar = sent.search(
-        own,
-        lambda one: (own.may_repeat(one) and own.overlaps(one)) or (not rows.history and own.describes(one)),
-    )
-    if not (found or was_cancelled) and (others := _without_siblings(sent, rows, similar)):
-        return _reject("cancels_other_trade", *others)
+    if not (found or was_cancelled) and (similar := _find_similar(sent, rows)):
+        return _reject("cancels_other_trade", *similar)
     return _judge_absent(rows, is_sent=was_cancelled)
+
+
+def _find_described(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
+    """Find the trades in force that equal a version in the rows, or else one that their history includes."""
+    named = _find_corrected(sent, rows, rows.targets[0])  # also on archived days
+    searched = (one for version in rows.expected for one in sent.search(version, rows.describes))
+    found = _distinct(one for one in (*searched, *named) if rows.describes(one.figures))
+    if not found and len(named) == 1 and named[0].figures.is_part_of(rows.history):
+        return _without_siblings(sent, rows, named)
+    return found
+
+
+def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
+    """Find the trades in force that a cancellation may mean, although their funds or IDs differ."""
+    own = rows.expected[-1]
+
+    def is_similar(one: TradeFigures) -> bool:
+        return (own.may_repeat(one) and own.overlaps(one)) or (not rows.history and own.describes(one))
+
+    return _without_siblings(sent, rows, sent.search(own, is_similar))
 
 
 def _judge_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:

@@ -45,7 +45,7 @@ class RowIdentity(BaseModel):
     is_rebooked: the file has cancelled the trade and booked it again.
     is_unclear: the file leaves open whether its cancellation comes before or after its new rows.
     is_superseded: a later row with another number makes these rows void.
-    siblings: the references of the file's similar trades without a number; twins: how many are equal.
+    siblings: the references of the file's similar trades without a number; equal_count: the equal ones.
     mentions: unread words that may be references, with their headings. has_unread: a skipped cell is filled.
     changes: the changes in a link's file that these rows may rebook.
     """
@@ -62,7 +62,7 @@ class RowIdentity(BaseModel):
     is_superseded: bool = False
     has_errors: bool = False
     siblings: tuple[str, ...] = ()
-    twins: int = 0
+    equal_count: int = 0
     mentions: dict[str, str] = {}
     has_unread: bool = False
     changes: tuple[FileChange, ...] = ()
@@ -78,9 +78,13 @@ class RowIdentity(BaseModel):
         return self.action != NEW or bool(self.history)
 
     @property
-    def follows_history(self) -> bool:
+    def is_file_cumulative(self) -> bool:
         """Whether the rows may rebook a trade that their file states too, which shows that the file grows."""
         return any(one.start == NEW for one in self.changes)
+
+    def describes(self, trade: TradeFigures, *, is_exact: bool = True) -> bool:
+        """Tell whether a trade has the figures and IDs of an expected version."""
+        return any(_is_same(one, trade, is_exact=is_exact) for one in self.expected)
 
     def may_cite(self, word: str, isin: str) -> bool:
         """Tell whether a mention means the trade with that reference. Digits can be equal by chance."""
@@ -129,7 +133,7 @@ def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIde
 def _note_siblings(draft: Draft, rows: RowIdentity, alike: Sequence[tuple[Draft, TradeFigures]]) -> None:
     """Note the similar trades. Cancellations go first, so for other rows their trades should be gone."""
     if rows.action == CANCEL:
-        rows.twins = sum(
+        rows.equal_count = sum(
             _is_same(rows.expected[-1], figures)
             for one, figures in alike
             if not one.successor or one.line > draft.line
