@@ -269,6 +269,25 @@ def test_allocations_join_change_and_leave_a_growing_file(links, channel: str):
             assert (count_in_force(link), link.take_rejections()) == ({VERSIONS[in_force]: 1}, "")
 
 
+@pytest.mark.parametrize(("action", "name"), [("AMEND", "b"), ("NEW", "t")])
+def test_a_correction_by_allocation_id_restores_the_first_figures(links, action: str, name: str):
+    removed = [row.replace(",200,", ",0,") for row in VERSIONS[name].write("AMEND", ids="AL")[1:]]
+    first, changed = Trade().write("NEW", ids="AL"), VERSIONS[name].write(action, ids="AL")
+    with links[False].restart() as link:
+        for rows, in_force in (
+            (first, "a"),
+            (changed, name),
+            (Trade().write("AMEND", ids="AL") + removed, "a"),
+        ):
+            for resent in (b"", b"\n"):
+                link.send(build_file(rows, is_numbered=False) + resent)
+                agree_to_all(link)
+                assert (count_in_force(link), link.take_rejections()) == ({VERSIONS[in_force]: 1}, "")
+        link.send(build_file(changed, is_numbered=False) + b"\n")
+        agree_to_all(link)
+        assert count_in_force(link) == {Trade(): 1}
+
+
 def test_a_cancellation_with_its_own_number_may_arrive_first(links):
     with links[True].restart() as link:
         for action, number in (("CANCEL", "T2,T1,"), ("NEW", "T1,,")):

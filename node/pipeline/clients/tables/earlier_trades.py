@@ -64,13 +64,13 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
         return Verdict(Relation.OVERLAPS, current)
     known = _distinct((*earlier, *current))
     is_skipped = any(rows.figures.describes(old) for one in known for old in sent.list_skipped(one))
-    is_repeated = any(one.summary == stated for one in earlier)
+    equal = [one for one in earlier if one.summary == stated]
     if current:
         own = sent.find_versions(reference)
         last = sent.read(own.in_force or own.latest)
         is_last = bool(last and last.summary == stated)
-        is_resent = is_last if rows.is_numbered else is_repeated
-        is_resent |= is_skipped and not is_repeated and (not rows.is_numbered or reference in rows.targets)
+        is_resent = is_last if rows.is_numbered else any(_may_have_sent(sent, rows, one) for one in equal)
+        is_resent |= is_skipped and not equal and (not rows.is_numbered or reference in rows.targets)
         return _judge_correction(sent, rows, stated, current[0], earlier, is_resent=is_resent)
     if rows.is_unclear:
         return _reject("cancels_unclear")
@@ -79,10 +79,13 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     is_reinstated = bool(rows.history and earlier) and rows.history[-1].describes(earlier[-1].figures)
     if (verdict := _judge_new(sent, rows)).relation not in (Relation.NEW, Relation.RESEMBLES) or not earlier:
         return verdict
-    is_old = (rows.action == AMEND and not rows.is_rebooked) or (
-        (is_repeated or is_skipped) and not is_reinstated
-    )
+    is_old = (rows.action == AMEND and not rows.is_rebooked) or ((equal or is_skipped) and not is_reinstated)
     return Verdict(Relation.REVIVES if is_old else Relation.REBOOKS)
+
+
+def _may_have_sent(sent: SentTrades, rows: RowIdentity, version: SentTrade) -> bool:
+    """Tell whether rows can be an equal version's source. A correction may restore the first figures."""
+    return rows.start != AMEND or bool(version.messages[0].replaces or sent.list_skipped(version))
 
 
 def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list[SentTrade]:
