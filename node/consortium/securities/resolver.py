@@ -126,7 +126,7 @@ def find_currency(directory: SecurityDirectory, found: Resolution, facts: Stated
     every = [one for one in directory.list_codes(found.isin) if one.currency and one.covers(facts.day)]
     if found.faults and not any(one.code for one in every):  # its currency would excuse another's ticker
         return ""
-    areas = {get_country(one.market) for one in found.listings if one.market}
+    areas = {Candidate(found.isin, one).country for one in found.listings} - {""}
     place = facts.place or facts.country
     areas = areas or set(list_countries(place) or filter(is_abroad, [place]))
     own = [one for one in every if get_country(one.market) in (areas or {found.isin[:2]})]

@@ -39,7 +39,7 @@ HEADINGS: Final = {
     "japan_code": "銘柄コード 証券コード コード tsecode quickcode",
     "local": "localcode stockcode securitycode scripcode sccode code 股份代號 证券代码 證券代號 단축코드",
     "ticker": "symbol tickersymbol tradingsymbol mnemonic tidm ティッカー asxcode actsymbol nasdaqsymbol "
-    "valorsymbol tckrsymb tradingcode alphacode stocksymbol sym epic symbole kurzel securityid",
+    "valorsymbol tckrsymb tradingcode alphacode stocksymbol stockticker sym epic symbole kurzel securityid",
     "sedol": "sedolcode idsedol1 sedol1",
     "cusip": "cusipcode idcusip cusipno",
     "ric": "reuterscode riccode reutersric reuters reutersticker",
@@ -54,7 +54,8 @@ HEADINGS: Final = {
     "cfi": "cficode clssfctntp instrumentclassification",
     "is_etf": "etf",
     "market": "mic miccode exchangemic venuemic venue exchange 取引所 market listingexchange primaryexchange "
-    "tradingvenue exchangecode tradingplatform listingmarket countryoflisting listingcountry 市場",
+    "tradingvenue exchangecode tradingplatform listingmarket countryoflisting listingcountry 市場 "
+    "exchangename mainexchangename",
     "currency": "tradingcurrency tradedcurrency tradecurrency marketcurrency listingcurrency quotecurrency "
     "pricecurrency localcurrency currencycode tradingbasecurrency 取引通貨 通貨 handelswahrung "
     "tradgccy wahrung devise",
@@ -113,6 +114,12 @@ _WEAK_TYPES: Final = "assetclass series category"  # these may describe a fund's
 _OF_FUNDS: Final = (
     "ter totalexpenseratio expenseratio netexpenseratio ongoingcharges ocf nav aum netassets fundname etfname"
 )
+_OF_HOLDINGS: Final = {
+    name: " ".join(f"holding{one} constituent{one}" for one in (name, *HEADINGS[name].split()))
+    for name in ("isin", "cusip", "sedol", "ticker", "name", "market")
+}
+"""The headings that tell a holding from its fund or index, whose own columns are then skipped."""
+_OF_HOLDER: Final = re.compile(r"(?i)(fund|etf|index|share.?class).?(isin|cusip|sedol|ticker|symbol|type)")
 _OTHER_NOTATION: Final = re.compile(
     r"bloomberg|bbg|reuters|yahoo|cqs|nav|fund|etf|suffix|type", re.IGNORECASE
 )
@@ -131,6 +138,9 @@ def find_columns(
     fields = {name: _build_field(name) for name in HEADINGS if chosen.get(name) != ""}
     if any(rank_heading(one.name, _OF_FUNDS) is not None for one in columns):
         places = {one.place: IGNORED for one in columns if _is_weak_type(one)} | places
+    codes = " ".join(_OF_HOLDINGS[name] for name in ("isin", "cusip", "sedol", "ticker"))
+    if any(rank_heading(one.name, f"{codes} holdingname constituentname") is not None for one in columns):
+        places = {one.place: IGNORED for one in columns if _OF_HOLDER.match(one.name)} | places
     for name in fields.keys() & (() if has_receipts(one.name for one in columns) else ("ric", "bloomberg")):
         fields[name] = replace(fields[name], evidence=partial(_score_primary, fields[name].names))
     found = recognise_columns(columns, fields, places)
@@ -164,6 +174,7 @@ def _is_weak_type(column: SampleColumn) -> bool:
 def _build_field(name: str) -> ColumnField:
     own = normalize_name(name)
     names = HEADINGS[name] if own in HEADINGS[name].split() else f"{own} {HEADINGS[name]}"
+    names += f" {_OF_HOLDINGS.get(name, '')}"
     particular = {
         "isin": ColumnField(names, evidence=_score_isins, resembles=_may_be_isins),
         "ticker": ColumnField(names, accepts=_may_be_tickers, resembles=partial(_mentions, "ticker|symbol")),
@@ -179,7 +190,7 @@ def _build_field(name: str) -> ColumnField:
             evidence=partial(_score_markets, names),
             meaning=lambda text: get_country(read_market(text)),
         ),
-        "currency": ColumnField(names, meaning=read_currency, resembles=_may_be_currencies),
+        "currency": ColumnField(names, meaning=read_currency, resembles=may_be_currencies),
         **dict.fromkeys(("name", "english_name", "status"), ColumnField(names, meaning=lambda _: "")),
     }
     return particular.get(name) or ColumnField(names)
@@ -195,7 +206,8 @@ def _may_be_isins(column: SampleColumn) -> bool:
     return not _OTHER_SECURITY.search(column.name) and (is_named or 2 * measure_share(column, is_isin) > 1)
 
 
-def _may_be_currencies(column: SampleColumn) -> bool:
+def may_be_currencies(column: SampleColumn) -> bool:
+    """Return whether a column's values may be trading currencies."""
     share = measure_share(column, lambda text: text in MINOR_UNITS or text in MINOR_PRICE_UNITS)
     return not _OTHER_CURRENCY.search(column.name) and 2 * share > 1
 
@@ -207,7 +219,8 @@ def _read_counting(text: str) -> str:
 
 def _may_be_tickers(column: SampleColumn) -> bool:
     """A "Security ID" is the ticker in Bombay's list, and an internal number in most others."""
-    return rank_heading(column.name, "securityid") is None or 2 * measure_share(column, str.isalpha) > 1
+    names = "securityid holdingsecurityid constituentsecurityid"
+    return rank_heading(column.name, names) is None or 2 * measure_share(column, str.isalpha) > 1
 
 
 def _score_isins(column: SampleColumn) -> float:

@@ -139,5 +139,6 @@ def _list_unread_fields(reader: SecurityListReader) -> Iterator[str]:
     if reader.unused and has_market and reader.columns.keys().isdisjoint(CODE_FIELDS):
         yield "no column gives a code besides the ISIN: if one does, name it, as in --column ticker=HEADING"
     for heading in () if "currency" in reader.columns else reader.unused:
-        if any(word in heading.lower() for word in ("currency", "ccy", "crncy", "通貨")):
+        is_named = any(word in heading.lower() for word in ("currency", "ccy", "crncy", "通貨"))
+        if is_named or heading in reader.currency_columns:
             yield f'no currency is read: if "{heading}" is that of trading, use --column currency=HEADING'

@@ -23,6 +23,7 @@ from adapters.formats.delimited.workbook import is_workbook
 from adapters.mapping.human_input import normalize_code, parse_typed_date
 from canonical.identifiers import INVISIBLE, is_isin, is_japan_code
 from canonical.security import Coupon
+from canonical.settlement.instruction import QuantityType
 from node.consortium.securities.descriptions import compare_names, read_product
 from node.consortium.securities.directory import CODE_LENGTHS, SecurityDirectory
 from node.consortium.securities.markets import (
@@ -45,10 +46,12 @@ from node.consortium.securities.record import (
     fold_code,
     shorten_japan_code,
 )
+from node.consortium.securities.resolver import StatedFacts, may_be_debt
 from node.operations.governance.security_rows import COUPON_COLUMNS, SECURITY_COLUMNS, convert_security_row
 from node.operations.securities.columns import (
     find_columns,
     has_receipts,
+    may_be_currencies,
     read_currency,
     read_market,
     read_type,
@@ -92,6 +95,7 @@ class SecurityListReader:
         self.records: dict[str, SecurityRecord] = {}
         self.columns: dict[str, str] = {}
         self.unused: list[str] = []
+        self.currency_columns: list[str] = []
         self.unknown_types = Counter[str]()
         self.rejected: list[str] = []
         self.notes: defaultdict[str, list[int]] = defaultdict(list)
@@ -131,9 +135,9 @@ class SecurityListReader:
                 name for name, text in self._headings.items() if text and normalize_name(text) in headings
             }
             named = chosen | find_columns(build_columns(cells), {})[0].keys()
-            if "isin" in named or (len(named) > 1 and not named.isdisjoint(CODE_FIELDS)):
+            if "isin" in named or ((chosen or len(named) > 1) and not named.isdisjoint(CODE_FIELDS)):
                 return at
-        raise ValueError("no column of ISINs or codes is found: name it, as in --column isin=HEADING")
+        raise ValueError("no column of ISINs or codes is found: use --column isin=HEADING, or local=HEADING")
 
     def _read_header(self, rows: Sequence[list[str]]) -> dict[str, int]:
         header, *body = rows
@@ -143,6 +147,7 @@ class SecurityListReader:
         self._rivals = [(one, columns[one.field], samples.index(one.other)) for one in rivals]
         self.columns = {name: header[at] for name, at in columns.items()}
         self.unused = [one for at, one in enumerate(header) if one and at not in columns.values()]
+        self.currency_columns = [one.name for one in samples if may_be_currencies(one)]
         return columns
 
     def _read_row(self, cells: list[str], columns: Mapping[str, int], width: int) -> None:
@@ -187,6 +192,7 @@ class SecurityListReader:
             self._note(f"the row is skipped, as it is {cause}")
             return None
         is_bond = kind.endswith("bond") or counted == "face_amount"
+        is_bond = is_bond or (not (kind or counted) and self._may_be_bond(row, isin))
         listings = tuple(dict.fromkeys(self._read_listings(row, isin, is_bond=is_bond)))
         by_code = (self._known.find_by_code(one.scheme, one.code, one.market) for one in listings if one.code)
         if not (isin := isin or next(filter(None, by_code), "")):
@@ -202,6 +208,17 @@ class SecurityListReader:
         english = INVISIBLE.sub(" ", row.get("english_name", "")[:_NAME_MAX])
         coupon = self._read_coupon(row, kind) if is_bond and "coupon" in row else ""
         return SecurityRecord(isin, name, english, kind, counted, coupon, listings)
+
+    def _may_be_bond(self, row: Mapping[str, str], isin: str) -> bool:
+        """Return whether a row without a type may have its issuer's ticker, as a bond fund's holdings do."""
+        if row.keys().isdisjoint((TICKER, BLOOMBERG)):
+            return False
+        if "maturity" in row and row.get("coupon", "").strip("0.,% "):
+            return True
+        if not isin:  # the CUSIP of a bond has a letter in its issue number
+            return any(map(str.isalpha, row.get(CUSIP, "")[-3:]))
+        is_debt = may_be_debt(self._known, isin, StatedFacts())
+        return is_debt and self._known.find_quantity_type(isin) is not QuantityType.UNITS
 
     def _read_listings(self, row: Mapping[str, str], isin: str, *, is_bond: bool) -> Iterator[Listing]:
         currency = read_currency(row.get("currency", ""))

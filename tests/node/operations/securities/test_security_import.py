@@ -198,6 +198,8 @@ def test_the_exchanges_list_without_isins_is_merged(tmp_path):
         ("ISIN,Symbol,RIC\n{},AB,AB.N", "", "US; ticker AB US; ric AB.N"),
         ("ISIN,bloomberg_bats,bloomberg_primary,Type\n{},AB EB,AB US,EQTY", "", "share; bloomberg AB US"),
         ("ISIN,Type,DR Ratio,Primary RIC\n{},ADR,2:1,AB.L", "", "share"),
+        (f"ShareClass ISIN,Constituent ISIN,Constituent Name,Type\n{KDDI},{{}},A,Stock", "", "A; share"),
+        ("Fund Ticker,Holding Ticker,ISIN,Type\nQQQ,AB,{},Stock", "XNAS", "share; XNAS; ticker AB XNAS"),
         ("ISIN,Identifier\n{},037833100", "", "cusip 037833100"),
         ("ISIN,Exchange\n{},PINK", "", "OTCM"),
         ("Title,Number,CFI\nShares,,\nA,{},ESVUFR", "", "share"),
@@ -400,3 +402,25 @@ def test_unread_codes_and_currencies_are_reported(tmp_path):
     codes, currency = load(tmp_path, f"ISIN,Type,MIC,Kod,Px Base Ccy\n{APPLE},share,XNAS,AAPL,USD").warnings
     assert "--column ticker=" in codes
     assert "Px Base Ccy" in currency
+    assert "Waluta" in load(tmp_path, f"ISIN,Type,Waluta\n{APPLE},share,USD").warnings[0]
+
+
+def test_an_assigned_code_is_enough_to_find_the_header(tmp_path):
+    load(tmp_path, VENDOR)
+    assert load(tmp_path, "Kod,Nazwa\nAAPL,Apple", market="XNAS", headings={"ticker": "Kod"}).skipped == 0
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Ticker,ISIN,Coupon,Maturity\nAAPL,DE0001102580,2.4,2033-05-03",
+        f"Holding Ticker,ISIN\nAAPL,{BOND}",
+        "Ticker,CUSIP\nAAPL,037833AK6",
+        "Ticker,ISIN\nAAPL,XS0971721963",
+        "Fund ISIN,Holding Ticker\nIE00B4WXJJ64,AAPL",
+    ],
+)
+def test_a_list_of_holdings_leaves_a_ticker_with_its_share(tmp_path, text):
+    load(tmp_path, VENDOR)
+    load(tmp_path, text, market="XNAS")
+    assert state_of(tmp_path).securities.find_by_code("ticker", "AAPL", "XNAS") == APPLE

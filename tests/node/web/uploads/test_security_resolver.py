@@ -69,6 +69,7 @@ def read(state: NetworkState, sender, raw: bytes) -> str:
     ("fields", "expected"),
     [
         ("55=AAPL", f"{APPLE} in USD"),
+        ("48=AAPL.O|22=5", f"{APPLE} in USD"),
         ("55=BRK.B", "US0846707026 in USD"),
         ("55=IBM.N", f"{IBM} in USD"),
         ("48=SAN SM Equity|22=A|55=SAN", f"{SANTANDER} in EUR"),
