@@ -20,6 +20,8 @@ from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.stand_in import TradeMessage, build_missing_messages, group_open_trades
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.preview.dry_run import DryRun
+from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.reporting.breaks.relationship_items import list_missing_signatures
 
 _BROKEN: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
@@ -237,9 +239,21 @@ def _list_holds(plan: PlannedNode, run: DryRun) -> Iterator[str]:
             f"the instruction of {firm.name} for {_join(codes)} is held: {why}"
             for why, codes in funds.items()
         )
+        yield from islice(dict.fromkeys(_describe_disputes(run, lei, firm.name)), _EXAMPLES_MAX)
     for lei, firm in plan.firms.items():
         if is_held and lei not in plan.remote and not plan.list_ssis(lei):
             yield f"{firm.name} has no SSIs: give --ssis to a new firm, or import them on the page"
+
+
+def _describe_disputes(run: DryRun, lei: str, name: str) -> Iterator[str]:
+    """Describe each settlement detail that a firm and its counterparty state differently."""
+    for trade in run.results:
+        for status in list_settlement_statuses(run.connection, lei, trade):
+            for detail, own, claimed in list_disputes(run.connection, status.reference):
+                yield (
+                    f"the {detail.replace('_', ' ')} is {own} for {name} and {claimed} for its counterparty: "
+                    "correct the wrong sample or SSI, with --replace and --ssis or on the page"
+                )
 
 
 def _join(texts: Sequence[str]) -> str:

@@ -180,6 +180,15 @@ def test_holds_and_breaks_are_listed_as_obstacles():
     assert "is not agreed: commission is 56910" in add_manager()
 
 
+def test_two_places_of_settlement_are_named_with_a_remedy():
+    Path("own.csv").write_text("place,agent,agent_account,safekeeping\nMGTCBEBE,AGNTGB2L,91234,9\n")
+    add_broker("--ssis", "own.csv", "--prepared-by", "Ken Sato")
+    assert "place is JJSDJPJT for New Funds and MGTCBEBE for its counterparty" in add_manager()
+    ssis = Path("manager-ssis.csv")
+    ssis.write_text(ssis.read_text().replace("JJSDJPJT", "MGTCBEBE"))
+    assert ":95P::DEAG//AGNTGB2L :97A::SAFE//91234" in add_manager()
+
+
 def test_a_lone_sample_is_agreed_with_a_made_up_counterparty():
     header = "Ref,Broker,ISIN,Way,Trade Date,Settlement Date,Currency,Price,Fund,Size\n"
     SAMPLE.write_text(header + "T1,MNT,JP3633400001,S,2026-11-20,2026-11-25,JPY,2845.5,F9,200\n")
