@@ -11,7 +11,7 @@ from node.core.base.identity import is_same_person
 from node.operations.governance.act_submission import submit_entries
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.ssi import SsiProposal, build_ssi_entry, split_details
-from node.pipeline.settlement.ssi_lists import SsiListReader
+from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
 from node.pipeline.settlement.ssi_merge import SsiFunds
 from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import open_reader
@@ -46,6 +46,8 @@ def propose_details(
             make_console(stderr=True).print(
                 f"warning: nobody can approve this until these fund codes exist: {', '.join(unknown)}"
             )
+        for note in describe_unsent_numbers(details):
+            make_console(stderr=True).print(f"warning: {note}")
         name, full_name = _identify(settings, institution, person)
         entries = [
             build_ssi_entry(

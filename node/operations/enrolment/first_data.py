@@ -15,7 +15,7 @@ from node.core.base.toml_files import validate_model
 from node.operations.governance.master_lists import PRIVATE_FUND, read_fund_list
 from node.pipeline.funds.records import Fund, FundChange, build_key
 from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, split_details
-from node.pipeline.settlement.ssi_lists import SsiListReader
+from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
 from node.pipeline.settlement.ssi_merge import find_named_fund
 
 _ALWAYS = date(2000, 1, 1)  # a new firm's SSIs replace none, so without a date they cover its samples too
@@ -51,6 +51,8 @@ def propose_first_data(
             f"{ssis} has accounts that --funds does not list: {', '.join(sorted(unknown))}."
             " Add those funds, or correct the accounts"
         )
+    for note in describe_unsent_numbers(details):
+        notify(f"{ssis}: {note}")
     propose = partial(SsiProposal, person=person, full_name=person, at=epoch_microseconds())
     size = DETAILS_MAX
     return (

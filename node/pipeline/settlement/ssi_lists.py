@@ -15,8 +15,9 @@ from adapters.formats.delimited.column_names import normalize_name, rank_heading
 from adapters.formats.delimited.recogniser import IGNORED, ColumnChoiceError
 from adapters.layout import SampleColumn
 from adapters.mapping.market_names import find_country
+from adapters.messages import CodedText
 from canonical.currencies import MINOR_UNITS
-from canonical.settlement.participants import is_bic
+from canonical.settlement.participants import identify_agent, is_among, is_bic
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.setup.cards import SetupError
 from node.core.base.list_files import (
@@ -36,7 +37,7 @@ from node.pipeline.clients.tables.ssi_headings import (
     SECURITIES_ACCOUNT,
 )
 from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
-from node.pipeline.settlement.ssi_input import CHAIN, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
+from node.pipeline.settlement.ssi_input import CHAIN, CLEAR, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
 
 _SCOPES: Final = {"account": "fund", "market": "market", "currency": "currency"}
 _EVERY: Final = re.compile(
@@ -118,6 +119,7 @@ class SsiListReader:
         faults = (
             [] if is_own else [*self._check_titles(table), *_check_blanks(rows), *self._check_words(rows)]
         )
+        faults += _check_global_custodian(table, rows)
         has_dates = any(to == "since" and any(one.values) for one, to in table.columns)
         for row in rows:
             row.cells["since"] = row.cells["since"] if has_dates else self.since.isoformat()
@@ -219,6 +221,18 @@ class SsiListReader:
         return []
 
 
+def describe_unsent_numbers(details: Sequence[StandingDetail]) -> list[CodedText]:
+    """Warn of each participant number that an instruction omits, because it names the agent by BIC."""
+    notes = (
+        CodedText("details_unsent_number", number=own.participant, agent=own.agent, place=one.place)
+        for one in details
+        if (own := one.own) and one.place and own.agent and own.participant
+        if identify_agent(own, one.place) == own.agent
+        and all(party.account != own.participant for party in own.chain or ())
+    )
+    return list(dict.fromkeys(notes))[:FAULTS_MAX]
+
+
 def _is_own_layout(table: ListColumns) -> bool:
     """Return whether a list has the export's headings, under which an empty key is defined to mean all."""
     read = {to: column.name for column, to in table.columns if to not in ("", IGNORED)}
@@ -237,6 +251,20 @@ def _list_unclear_accounts(table: ListColumns) -> Iterator[SampleColumn]:
         is_beside_agent = has_chain and fields.index("agent") < at < fields.index("custodian")
         if is_open and rank_heading(one.name, f"{names} {SECURITIES_ACCOUNT * is_beside_agent}") is not None:
             yield one
+
+
+def _check_global_custodian(table: ListColumns, rows: Sequence[ListRow]) -> Iterator[str]:
+    """Yield an error for each row that would instruct a local agent on an account at a global custodian."""
+    heading = next((one.name for one, to in table.columns if to == "safekeeping"), "")
+    custodians = {cells["custodian"] for _, cells in rows}  # at home, such a bank is its own agent
+    for line, cells in () if rank_heading(heading, ACCOUNT_AT_GLOBAL) is None else rows:
+        stated = {one for one in ("agent", "safekeeping", "custodian") if cells[one] not in ("", CLEAR)}
+        if stated == {"agent", "safekeeping"} and not is_among(cells["agent"], custodians):
+            yield (
+                f'line {line}: "{heading}" has no custodian, so instructions would go to the agent '
+                f'{cells["agent"]}: name the custodian in a column "Global Custodian BIC". If the agent '
+                'keeps this account, change the heading to "Safekeeping Account"'
+            )
 
 
 def _list_restricting(table: ListColumns) -> Iterator[tuple[SampleColumn, str]]:

@@ -34,7 +34,7 @@ from node.pipeline.settlement.ssi_input import (
     format_ssi,
     normalize_ssi_fields,
 )
-from node.pipeline.settlement.ssi_lists import SsiListReader
+from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
 from node.pipeline.settlement.ssi_merge import CHANGES_MAX, MergedSsis, select_current
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.text_folding import fold_text
@@ -270,6 +270,7 @@ def _review(reviewer: SsiReviewer, merged: MergedSsis, errors: Sequence[str] = (
         "merged": merged,
         "faults": merged.faults[:FAULTS_MAX],
         "errors": errors,
+        "notes": describe_unsent_numbers(merged.changes),
         "review": reviewer.review(merged.changes),
         "changes": _CHANGES.dump_json(list(merged.changes), exclude_none=True).decode(),
         "path": PATH,

@@ -17,6 +17,7 @@ PARTIES: Final = {
     "intermediary2": "intermediary2",
 }
 BIC: Final = "bic biccode swift swiftcode swiftbic bicswift swiftaddress bicコード swiftコード"
+_GLOBAL: Final = "globalcustodian グローバルカストディアン"
 _ACCOUNT: Final = "account accountno ac acno 口座 口座番号"
 
 
@@ -26,7 +27,7 @@ def _combine(subjects: str, endings: str) -> str:
 
 _ACCOUNT_AT: Final = _combine("account accountno accountnumber ac", "at with") + " acno"  # as in "A/C# @"
 ACCOUNT_AT_AGENT: Final = _combine(_ACCOUNT_AT, PARTIES["agent"])
-ACCOUNT_AT_GLOBAL: Final = _combine(_ACCOUNT_AT, "globalcustodian")
+ACCOUNT_AT_GLOBAL: Final = f"{_combine(_ACCOUNT_AT, _GLOBAL)} {_combine(_GLOBAL, _ACCOUNT)}"
 SECURITIES_ACCOUNT: Final = _combine("securities security", _ACCOUNT)
 BANK_ACCOUNTS: Final = {
     f"{name}_account": _combine(PARTIES[name], _ACCOUNT) for name in ("agent", "custodian")

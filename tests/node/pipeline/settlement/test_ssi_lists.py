@@ -7,7 +7,7 @@ from openpyxl import Workbook
 
 from node.consortium.setup.cards import SetupError
 from node.pipeline.settlement.ssi_input import VALUES, format_ssi
-from node.pipeline.settlement.ssi_lists import SsiListReader
+from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
 
 FUNDS, TODAY = {"F1": "F1", "F2": "F2", "Global Growth": "F1"}, date(2026, 11, 20)
 
@@ -137,7 +137,7 @@ def test_a_column_is_read_by_the_others(tmp_path, text, expected):
         ("Custodian Account,Custodian BIC,PSET|7,@,SICVFRPP", "safekeeping"),
         ("Global Custodian A/C,Global Custodian,Agent|7,CUSTJPJT,@", "safekeeping"),
         ("Agent Account,Agent,Custodian,Safekeeping Account|7,@,CUSTJPJT,2", "custodian_account"),
-        ("Account at Global Custodian,Local Agent BIC|7,@", "safekeeping"),
+        ("Account at Global Custodian,Participant ID|7,901", "safekeeping"),
         ("Account No,Fund,Agent,Custodian|7,F1,@,CUSTJPJT", "custodian_account"),
         ("Account at Agent,Fund,Agent,Custodian|7,F1,@,CUSTJPJT|8,F2,@,@", "custodian_account"),
     ],
@@ -167,3 +167,30 @@ def test_a_brokers_account_name_restricts_nothing_unless_it_is_a_fund(tmp_path):
     assert (found.account, found.own.account_name) == (None, "Minato")
     with pytest.raises(SetupError, match="every fund"):
         reader.read_details(write(tmp_path, "Agent,Account Name|@,Global Growth"))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Account at Global Custodian,Local Agent BIC|7,@",
+        "Global Custodian A/C,Local Agent BIC|7,@",
+        "Account at Global Custodian,Fund,Agent,Custodian|7,F1,@,CUSTJPJT|8,F2,@,",
+    ],
+)
+def test_an_account_at_a_global_custodian_is_not_addressed_to_the_agent(tmp_path, text):
+    with pytest.raises(SetupError, match="would go to the agent PARBFRPP"):
+        read(write(tmp_path, text), ("safekeeping", text.partition(",")[0]))
+
+
+def test_a_global_custodian_may_be_its_own_agent(tmp_path):
+    text = "Account at Global Custodian,Market,Agent,Custodian|7,FR,@,CUSTJPJT|7,JP,CUSTJPJT,"
+    assert [one.own.agent for one in read(write(tmp_path, text))] == ["PARBFRPP", "CUSTJPJT"]
+
+
+@pytest.mark.parametrize(
+    ("row", "count"),
+    [("MGTCBEBE,@,", 1), ("CEDELULL,@,", 1), ("MGTCBEBE,,", 0), ("DTC,@,", 0), ("MGTCBEBE,@,91234", 0)],
+)
+def test_a_participant_number_is_sent_or_reported(tmp_path, row, count):
+    details = read(write(tmp_path, f"Participant ID,PSET,Agent,agent_account|91234,{row}"))
+    assert ["91234" in one for one in describe_unsent_numbers(details)] == [True] * count

@@ -71,6 +71,12 @@ async def api(firm: Desk, lei: str, **body: object) -> dict:
     return await call_operation(firm.node, operation, person("system", lei).rights, body=body)
 
 
+async def test_the_review_names_a_number_that_instructions_omit(firms: dict[str, Desk]):
+    file = b"Fund,Market,PSET,Agent BIC,Participant ID\nF1,BE,MGTCBEBE,CUSTJPJT,91234\n"
+    review = await firms[INVESTOR].clerk.drop("/settlement/import", "a.csv", file)
+    assert "omit its participant number 91234" in review.text
+
+
 async def test_an_export_imports_unchanged_and_stays_with_its_firm(firms: dict[str, Desk]):
     firm = firms[INVESTOR]
     row = SSI | {"account": "F2", "custodian": "GLOBGB2L", "custodian_account": "1-2", "account_name": "=A1"}
