@@ -250,10 +250,8 @@ def _describe_disputes(run: DryRun, lei: str, name: str) -> Iterator[str]:
     for trade in run.results:
         for status in list_settlement_statuses(run.connection, lei, trade):
             for detail, own, claimed in list_disputes(run.connection, status.reference):
-                yield (
-                    f"the {detail.replace('_', ' ')} is {own} for {name} and {claimed} for its counterparty: "
-                    "correct the wrong sample or SSI, with --replace and --ssis or on the page"
-                )
+                why = f"the {detail.replace('_', ' ')} is {own} for {name} and {claimed} for its counterparty"
+                yield f"{why}: correct the wrong sample or SSI, with --replace and --ssis or on the page"
 
 
 def _join(texts: Sequence[str]) -> str:
