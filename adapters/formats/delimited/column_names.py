@@ -54,12 +54,12 @@ NAMES: dict[str, str] = {
         ブロック番号 no nr 番号 referenz referenznummer geschaftsnummer geschaeftsnummer abschlussnummer
         numerooperation clientref clienttradeid clienttraderef externalref externaltradeid tradereferenceno
         transactionreferenceno senderref executionid contractnoteno
-        confirmno invnum
+        confirmno invnum 成交编号
     """,
     "action": """
         処理区分 訂正区分 新規訂正区分 新規取消区分 データ種別 赤黒区分 action actioncode function
         transactiontype messagetype operation newcancel updatetype cancelcorrectindicator cancelcorrect
-        newamendcancel recordaction tradeaction actiontype
+        newamendcancel recordaction tradeaction actiontype functionofthemessage
     """,
     "earlier": """
         元伝票番号 元管理番号 原伝票番号 元参照番号 元取引参照番号 元取引番号 元番号 訂正元番号 取消元番号
@@ -68,7 +68,7 @@ NAMES: dict[str, str] = {
     """,
     "links[kind=client_order]/value": """
         注文番号 発注番号 オーダー番号 委託注文番号 order orderid orderno ordernumber orderref clordid
-        clientorderid ordernummer auftragsnummer numeroordre
+        clientorderid ordernummer auftragsnummer auftragsnr numeroordre
     """,
     "broker": """
         証券会社コード 証券会社 証券会社bic 証券会社lei 会員番号 会員コード 取引参加者コード ブローカーコード
@@ -90,7 +90,7 @@ NAMES: dict[str, str] = {
     "terms/side": """
         売買区分 売買 売買別 取引区分 bs buysell buyorsell side direction buysellindicator kaufverkauf
         geschaftsart geschaeftsart richtung seite sens achatvente tradeside orderside sidecode buysellcode
-        buysellflag bsindicator boughtsold purchasesale 売買種別 売買の別 买卖方向 買賣 segno
+        buysellflag bsindicator boughtsold purchasesale 売買種別 売買の別 买卖方向 買賣 segno 买卖标志
     """,
     "terms/instrument/isin": """
         isin isinコード isincode isinno codeisin
@@ -98,7 +98,8 @@ NAMES: dict[str, str] = {
     "terms/instrument": """
         銘柄コード 銘柄 証券コード 銘柄番号 コード code securitycode security securityid stockcode stock
         localcode instrument wertpapier titre codevaleur instrumentid instrumentcode assetid productid
-        identifier securityidvalue symbolcusip cusipsymbol 证券代码 股票代码 股份代號 securityisin
+        identifier securityidvalue symbolcusip cusipsymbol 证券代码 股票代码 股份代號 securityisin wknisin
+        isinwkn symbolname
     """,
     "terms/instrument/cusip": "cusip cusipcode cusipno",
     "terms/instrument/sedol": "sedol sedolcode sedolno",
@@ -115,7 +116,7 @@ NAMES: dict[str, str] = {
         datenegociation datedoperation dateoperation datedexecution transactiondate tradingdate dateoftrade
         tradedatetime datetime tradingdatetime 成交日期 交易日期 geschaftstag geschaeftstag
         ausfuhrungsdatum eventdate filldate bargaindate dealingdate datetransaction dataoperazione
-        dataeseguito fechaoperacion transactiedatum handelsdato tradesdate
+        dataeseguito fechaoperacion transactiedatum handelsdato tradesdate 約定日時 取引日時 contractdate
     """,
     "terms/settlement_date": """
         受渡日 受渡年月日 受渡予定日 決済日 決済年月日 settlementdate settledate settles settdate valuedate
@@ -133,6 +134,7 @@ NAMES: dict[str, str] = {
         銘柄名 銘柄名称 銘柄略称 securityname securitydescription stockname instrumentname issuename
         description name issuer company companyname wertpapiername bezeichnung instrumentdescription
         assetname productname issuername investmentname investmentdescription assetdescription
+        wertpapierbezeichnung 证券名称 股票名称
     """,
     "security_market": """
         listingexchange listingmarket primaryexchange primarymarket securityexchange 上場市場 上場取引所
@@ -168,7 +170,7 @@ NAMES: dict[str, str] = {
         prix cours prixmoyen coursmoyen prixunitaire localprice executedprice 価格 約定価格 transactionprice
         grossprice tprice shareprice pricepershare priceshare averageexecutionprice 成交价格 成交價 价格
         unitcost priceperunit filledprice averagefillprice tradedprice dealtprice dealingprice prezzo precio
-        koers prijs pris assetprice securityprice stockprice
+        koers prijs pris assetprice securityprice stockprice 成交均价
     """,
     "remarks": """
         備考 摘要 メモ remarks remark comment comments memo note notes narrative bemerkung kommentar remarque
@@ -209,7 +211,7 @@ NAMES: dict[str, str] = {
     "fund/fees[kind=exchange]": """
         取引所手数料 exchangefee exchangefees ecnfee ecnfees
     """,
-    "fund/fees[kind=stamp]": "印紙税 stamp stampduty stamptax stampfee sdrt stampdutyreservetax",
+    "fund/fees[kind=stamp]": "印紙税 印花税 stamp stampduty stamptax stampfee sdrt stampdutyreservetax",
     "fund/fees[kind=levy]": "賦課金 levy ptmlevy sfclevy afrclevy frclevy transactionlevy",
     "fund/fees[kind=transaction_tax]": "取引税 有価証券取引税 transactiontax ftt",
     "fund/fees[kind=other]": """
@@ -224,7 +226,8 @@ NAMES: dict[str, str] = {
         受渡金額 受渡代金 精算金額 決済金額 差引金額 差引受渡金額 net netamount netmoney settlementamount
         settleamount netconsideration netproceeds netcash netsettlementamount netsettlement netamt
         settlementamt settlementvalue 受渡額 決済代金 精算代金 netto nettobetrag endbetrag ausmachenderbetrag
-        montantnet netvalue nettradeamount netcashamount 受渡金額決済損益
+        montantnet netvalue nettradeamount netcashamount 受渡金額決済損益 finalmoney abrechnungsbetrag
+        发生金额
     """,
     "fund/reference": """
         明細番号 明細no 行番号 lineno detailno allocationid allocid
@@ -270,7 +273,7 @@ SIDE_OR_OTHER = """
     action actioncode actiontype tradeaction orderaction type transaction transactiontype transactioncode
     tradetype dealtype ordertype activity activitytype operation instruction 区分 取引 取引種別 取引種類
     recordtype typetransaction typeoperation typemutatie transaktionstyp transaktionsart typ tipo
-    tipooperazione tipooperacion transactietype orderart auftragsart
+    tipooperazione tipooperacion transactietype orderart auftragsart buchungstext 业务名称
 """
 """Names of a column that is the side if it has B and S. Elsewhere these may mean bond and stock."""
 
@@ -331,11 +334,14 @@ _ABBREVIATIONS = {
         code cd; commission comm comms commn commision; counterparty cpty ctpy;
         currency ccy curr cur crcy crncy crrncy curncy; date dt; local loc; type typ; total tot;
         description desc; exchange exc exch; execution exec; id identifier; indicator ind; instrument instr;
-        interest int; original orig; portfolio port; price px prc; principal prin; quantity qty; security sec;
+        interest int; original orig; portfolio port; price px prc; principal prin; quantity qty;
+        security sec scty;
         settlement settle settl sett setl stl sttl stlmt; trade trd; transaction txn trans tran trx
     """.split(";")  # noqa: SIM905 - a table
     for short in row.split()[1:]
 }
+_JOINABLE = (*_ABBREVIATIONS, *_ABBREVIATIONS.values(), "gross", "net", "lcl")
+_COMPOUNDS = {first + last: (first, last) for first in _JOINABLE for last in _JOINABLE}
 _LOCAL = re.compile(
     r"\b(?:in )?(?:(?:local|trade) currency(?! code)|local|lcl)\b|"
     r"(?:現地(?:通貨)?|外貨)(?:建て?)?"
@@ -344,7 +350,7 @@ _LOCAL = re.compile(
 _PARTICLE = re.compile(r" (?:de|du|d|di|del|la|l)(?= )| (?:paid|payee)$")
 _FILLER = re.compile(r"(?<=fee) ?\d$| de l\W", re.IGNORECASE)
 _NOUN_FIRST = re.compile(r"^(fee|date|amount|quantity) (?:of )?(\w+)$")
-_IDENTIFIERS = ("id", "no", "nr", "number", "ref", "reference", "key", "time")
+_IDENTIFIERS = ("id", "no", "nr", "num", "nbr", "number", "ref", "reference", "key", "time")
 _DATE_PATTERN = re.compile(r"\((?:yy|mm|dd)[ymd/. -]+\)", re.IGNORECASE)
 _ASIAN = "\u3040-\u9fff\uac00-\ud7af"
 _OTHER_LANGUAGE = re.compile(rf"(?<=[{_ASIAN}])[ /(]+(?=[A-Za-z])|(?<=[A-Za-z.])[ /(]+(?=[{_ASIAN}])| / ")
@@ -395,8 +401,9 @@ def split_languages(heading: str) -> tuple[str, ...]:
 
 
 def split_words(heading: str) -> list[str]:
-    """Return a heading's words in lower case: "avg" and "px" for "AvgPx"."""
-    return [word.casefold() for word in _WORD.findall(without_accents(heading))]
+    """Return a heading's words in lower case: "avg" and "px" for "AvgPx" or "AVGPX"."""
+    words = map(str.casefold, _WORD.findall(without_accents(heading)))
+    return [part for word in words for part in _COMPOUNDS.get(word, (word,))]
 
 
 def expand_words(heading: str) -> list[str]:

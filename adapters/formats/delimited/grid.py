@@ -8,6 +8,7 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.cells import normalize_cell
+from adapters.formats.delimited.column_names import find_meaning
 from adapters.formats.delimited.dialect import DELIMITERS, HEADER_ROWS_MAX, plain_name, strip_wrong_bom
 from adapters.formats.delimited.grid_cells import COLUMNS_MAX, EMPTY, Grid, GridCell, GridRow
 from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
@@ -39,6 +40,7 @@ from canonical.problems import Rule
 
 __all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_grids", "read_sheet"]
 
+_TOP_CHARACTERS: Final = 2_000
 _RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
 """A row that stands in one cell is taken apart if it has as many parts."""
@@ -108,12 +110,20 @@ def decode_table(raw: bytes) -> str:
     encoding, text = decode_text(raw)
     if not encoding.startswith("utf") and _WESTERN.sub(b"", raw).isascii():
         text = raw.decode("cp1252")
+    elif not encoding.startswith("utf"):
+        chinese = raw.decode("gb18030", "replace")  # it decodes nearly any bytes, so headings must prove it
+        text = chinese if _count_headings(chinese) >= _count_headings(text) + _NAMES_MIN else text
     text = text.rstrip("\0\x1a")
     if lost := _UNDECODED.search(text):
         line = sum(1 for _ in split_lines(text[: lost.end()]))
         said = "The file holds bytes that are not in its character set; save it as CSV UTF-8 or as .xlsx."
         raise FileRejectedError(build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=said, line=line))
     return text
+
+
+def _count_headings(text: str) -> int:
+    """Count the known headings in Chinese characters at the top of a file."""
+    return sum(bool(find_meaning(one)) for one in set(re.findall("[一-鿿]+", text[:_TOP_CHARACTERS])))
 
 
 def _find_commonest_delimiter(text: str) -> str:

@@ -159,7 +159,7 @@ _STATUS: Final = re.compile(
         "reject(?:ed)?|expired|pending|amend(?:ed|ment)?|correct(?:ed|ion)|replaced|draft|unfilled|failed"
     )
     + "|^(?i:working|part(?:ial(?:ly)?)?[ _-]?(?:fill(?:ed)?)?|unexecuted|not (?:filled|executed|done)"
-    "|on hold|indicative|proposed"
+    "|on hold|indicative|proposed|correct|replace|modify|modified"
     "|dividend|transfer(?: in| out)?|(?:reverse )?repo|(?:stock )?(?:loan|borrow))$"
 )
 _STATUS_NAME: Final = re.compile(

@@ -48,7 +48,7 @@ _TITLE_WORDS: Final = """
     約定 取引 売買 注文 配分 明細 一覧 連絡 報告 通知 確認 照合 結果 内容 株式 債券 国内 外国 本日 日次 受渡
     決済 作成 出力 発行 日時 日付 年月日 買付 売付 御中 宛先 以上 以下余白 社外秘 通貨 ファンド 口座 データ
     アロケーション 株式会社 証券会社 表 票 書 日 分 の は 様 注 履歴 照会 明細数 history activity transaction
-    number creation depot depotnummer konto
+    number creation depot depotnummer konto monthly weekly record records stocks
 """
 """Words of titles that cannot state a unit, in any combination."""
 _SUBJECT_WORDS: Final = """

@@ -86,12 +86,13 @@ _SIDE_PAIRS = """
     B/S BUY/SELL 買/売 買付/売付 買い/売り 買付け/売付け BOT/SLD BOUGHT/SOLD PURCHASE/SALE BUYI/SELL BY/SL
     PURCHASED/SOLD 現物買/現物売 株式現物買/株式現物売 購入/売却 KAUF/VERKAUF ACHAT/VENTE COMPRA/VENTA
     ACQUISTO/VENDITA KOOP/VERKOOP KÖP/SÄLJ 买入/卖出 買入/賣出 매수/매도 BUYL/SELLL
-    KÖPT/SÅLT KJØPT/SOLGT KØBT/SOLGT 現買/現売 KJØP/SALG KØB/SALG AANKOOP/VERKOOP
+    KÖPT/SÅLT KJØPT/SOLGT KØBT/SOLGT 現買/現売 KJØP/SALG KØB/SALG AANKOOP/VERKOOP PURCH/SALE
 """
 BUY, SELL = (tuple(pair.split("/")[at] for pair in _SIDE_PAIRS.split()) for at in (0, 1))
 _SIDE_PHRASE = re.compile(r"SS|BC|[BS]T[OC]|(?:\w+ )?(?:BUY|SELL|BOUGHT|SOLD)(?:[ _-]\w+){0,2}")
 _AROUND_SIDE = re.compile(
-    r"\b(?:MARKET|LIMIT|STOP|YOU|LONG|TO COVER|TRADE|SHARES|STOCK|FONDSEN|COMPTANT)\b|^(?:国内|株式|現物)+"
+    r"\b(?:MARKET|LIMIT|STOP|YOU|LONG|TO COVER|TRADE|SHARES|STOCK|FONDSEN|COMPTANT)\b"
+    r"|^(?:国内|株式|現物|证券)+"
 )
 _CODE = re.compile(r"[A-Z0-9][A-Z0-9./&-]{0,14}(?:[a-z]?\.[A-Z]+| [A-Z]{1,2})?(?i: equity)?")
 UNNAMED = re.compile(r"(?:field \d+)?")

@@ -56,6 +56,11 @@ def currency_of(layout: Layout, row: GridRow, isin: str, listed: str) -> str | F
     currency = exact[0][1] if exact else ""
     if not currency:
         marks = {*titles, *(code for _, code in stated)}
+        if SETTLEMENT_AMOUNT not in layout.columns and settlement_currency_of(layout, row) not in (
+            "",
+            listed,
+        ):
+            listed = ""  # the row's only currency may be that of its price
         currency = _choose(layout, marks, next(iter(titles.values()), ""), isin, listed)
     elif titles and currency not in titles:
         options = (Option(currency, "answer_currency_of_rows", currency),)

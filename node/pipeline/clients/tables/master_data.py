@@ -33,6 +33,10 @@ _CODE_AND_NAME: Final = (
     re.compile(rf"(?P<name>.{{1,100}}?) ?[(\[<]{_CODE}[)\]>]"),
     re.compile(rf"(?P<name>.{{1,100}}?)[ /,]+ISIN:? {_CODE}"),
 )
+_TICKER_AND_NAME: Final = (
+    re.compile(r"(?P<code>[A-Z./]{1,6}) (?:- )?(?P<name>.{1,100})"),
+    re.compile(r"(?P<name>.{1,100}) \((?P<code>[A-Z./]{1,6})\)"),
+)
 _ISIN_FORM: Final = re.compile(r"[A-Z]{2}[0-9A-Z]{8,10}[0-9]")  # also a mistyped one
 _VENDOR_SUFFIX: Final = re.compile(r"(?:[.\- ]?(?:T|JP|JT|TYO|TSE|OS))?(?: equity)?", re.IGNORECASE)
 _LEGAL_FORM: Final = re.compile(
@@ -175,6 +179,10 @@ class MasterDataLookup:
             if securities.accepts(own) or securities.list_candidates(own, facts.day):
                 is_tokyo = _VENDOR_SUFFIX.fullmatch(name)
                 return (StatedCode(LOCAL, own, JAPAN), "") if is_tokyo else (StatedCode(LOCAL, own), name)
+        for found in filter(None, (pattern.fullmatch(plain) for pattern in _TICKER_AND_NAME)):
+            named = self._find_by_name(stem_name(found["name"]))  # other words may name a class of shares
+            if any(one.isin == named for one in securities.list_candidates(found["code"], facts.day)):
+                return StatedCode(LOCAL, found["code"]), found["name"]
         return code, ""
 
     def is_mistyped(self, code: StatedCode, isin: str, day: date) -> bool:

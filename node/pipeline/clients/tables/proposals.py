@@ -70,6 +70,7 @@ from node.pipeline.clients.tables.meanings import (
     QUANTITY,
     QUANTITY_OF,
     REFERENCE,
+    REMARKS,
     SECURITY_NAME,
     SETTLEMENT_AMOUNT,
     SETTLEMENT_CURRENCY,
@@ -338,6 +339,7 @@ def _is_certain(
     if meaning.startswith(QUANTITY_OF) or (meaning == BLOCK_QUANTITY and is_named(column.name, *TOTAL_NAMES)):
         return True
     needs_name = is_numeric(meaning) or meaning in (CURRENCY, TRADE_DATE, SETTLEMENT_DATE)
+    needs_name |= meaning == REMARKS and _may_matter(column)
     adds_up = NET in found.values() and not any(one.name for one in every)  # a table without a header
     return not needs_name or bool(named) or adds_up
 

@@ -224,16 +224,21 @@ class UnitFinder:
 
     def _amounts_show_pence(self) -> bool:
         """Tell whether each amount of a share in pounds or the like is a hundredth of quantity x price."""
-        wanted = ((CURRENCY,), (SECURITY, SECURITY_NAME), (QUANTITY, BLOCK_QUANTITY), (PRICE,), (GROSS, NET))
+        wanted = ((QUANTITY, BLOCK_QUANTITY), (PRICE,), (GROSS, NET))
         columns = [index for one in wanted if (index := self._column(*one)) is not None]
         if len(columns) < len(wanted):
             return False
-        shown = set[bool]()
+        _, of_price, of_amount = (find_header_hints(self.table.names[at]).currency for at in columns)
+        codes = [at for to in (SECURITY, SECURITY_NAME) for at, own in self.meanings.items() if own == to]
+        shown, stating = set[bool](), self._column(CURRENCY)
         for row in self.table.trade_rows:
-            currency, security, *cells = (row.cells[index] for index in columns)
-            kind = self.known.kind_of(self.known.security(security.text, currency.text))
-            if currency.text in QUOTED_IN_MINOR_UNITS and kind is not None and not kind.is_bond:
-                numbers = (read_number(cell, POINT) for cell in cells)
+            currency = row.cells[stating].text if stating is not None else "" if of_price else of_amount
+            if currency not in QUOTED_IN_MINOR_UNITS:
+                continue
+            isins = (self.known.security(row.cells[at].text, currency) for at in codes)
+            kind = self.known.kind_of(next(filter(None, isins), ""))
+            if kind is not None and not kind.is_bond:
+                numbers = (read_number(row.cells[at], POINT) for at in columns)
                 quantity, price, amount = (one.value if one else Decimal(0) for one in numbers)
                 sums = (is_row_balanced(row, self.meanings, mark, 100) for mark in (POINT, COMMA))
                 shown.add(is_hundredth(amount, quantity * price) or (False not in shown and any(sums)))

@@ -24,7 +24,9 @@ from node.pipeline.clients.tables.column_guess import CURRENCY, PRODUCT, has_wor
 from node.pipeline.clients.tables.findings import Finding
 from node.pipeline.clients.tables.layout import Layout
 from node.pipeline.clients.tables.meanings import (
+    COMMISSION,
     IGNORED,
+    NET,
     REMARKS,
     SECURITY_NAME,
     SETTLEMENT_CURRENCY,
@@ -36,6 +38,11 @@ from node.pipeline.clients.tables.questions import Question, Scope, options_of
 SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
 _PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
 _UNIT_NAME: Final = re.compile(r"単位|unit|uom|scale|multipl|basis|quot|einheit|notier", re.IGNORECASE)
+_COMMISSION_BASIS: Final = re.compile(
+    r"(?i:comm(?:ission)?|brokerage)[ _.]*(?i:calc(?:ulation)?[ _]?)?(?i:type?|method|code|cd|basis|ind|flag)"
+    r"|手数料(?:区分|種別|方式)"
+)
+_WHOLE_AMOUNT: Final = re.compile(r"(?i:total|flat|abs(?:olute)?|amount|amt|金額)")
 _UNREAD: Final[dict[str, Callable[[str], bool]]] = {
     IGNORED: bool,
     REMARKS: bool,
@@ -65,7 +72,8 @@ def ask_about_status(layout: Layout, row: GridRow) -> str:
     answers = set[str]()
     for index, name, text in iter_unread_cells(layout, row):
         is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
-        if find_status_word(text) or _may_be_flag(name, text) or (is_status and text.upper() not in SIDES):
+        is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)
+        if find_status_word(text) or (is_code and not _COMMISSION_BASIS.search(name)):
             is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
             is_label = is_named(name, _ACCOUNT_KINDS) and _ORDINARY_ACCOUNT.fullmatch(text)
             proposed = SEND if is_ordinary_status(text) or is_denied or is_label else ""
@@ -91,11 +99,13 @@ def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) 
             hints = replace(hints, currency="")
         side = SIDES.get(text.upper(), "")
         is_other_side = bool(side) and values.get(SIDE, side) != side
+        is_checked = NET in values or COMMISSION not in layout.columns
         if (
             hints != FigureHints()
             or is_other_side
             or (read_product(text) == "derivative" and index not in layout.status_columns)
             or _PER_SHARE.search(text)
+            or (_COMMISSION_BASIS.search(name) and not is_checked and not _WHOLE_AMOUNT.fullmatch(text))
             or (_UNIT_NAME.search(name) and not looks_numeric(text))
         ):
             options = options_of("unread", "irrelevant", "matters")

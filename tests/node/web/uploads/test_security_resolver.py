@@ -157,6 +157,14 @@ def test_a_message(state, fields, expected):
         ("Ticker,Currency", "SAN,EUR", "", "code_ambiguous"),
         ("Ticker,Currency", "MC,USD", "", "code_abroad"),
         ("Ticker,ISIN", f"AAPL,{IBM}", "", "other_security"),
+        ("Security", "TSCO TRACTOR SUPPLY CO", "", f"{TRACTOR} in USD"),
+        ("Security", "Banco Santander (SAN)", "", f"{SANTANDER} in EUR"),
+        ("Security", "TSCO TRACTOR SUPPLY PFD", "", "unknown_security"),
+        ("Security", "Sanofi (IBM)", "", "unknown_security"),
+        ("ISIN,Settle Ccy", f"{IBM},USD", "", f"{IBM} in USD"),
+        ("ISIN,Settle Ccy", f"{IBM},EUR", "EUR", f"{IBM} in EUR"),
+        ("Symbol,ISIN,Currency,Gross", f"VOD.L,{VODAFONE},GBP,50", "", f"{VODAFONE} in GBP"),
+        ("ISIN,Gross (GBP)", f"{VODAFONE},50", "", f"{VODAFONE} in GBP"),
     ],
 )
 def test_an_upload(state, headings, cells, answer, expected):

@@ -58,3 +58,29 @@ def test_an_empty_commission_column_is_zero_if_the_net_amount_proves_it():
     [[_, figures]] = sent(confirmed(table(header, "2026-11-20,SÅLT,10,2800,,28000")))
     assert (figures.terms.side, figures.funds[0].commission.amount) == ("sell", 0)
     assert open_topics(confirmed(table(header, "2026-11-20,KÖPT,10,2800,,28050"))) == ["unsent_amounts"]
+
+
+@pytest.mark.parametrize(
+    ("heading", "text", "topics"),
+    [
+        ("COMMMETHOD", "CENTS", ["unread"]),
+        ("CommissionType", "Shares", ["unread"]),
+        ("Comm Type", "1", ["column", "unread"]),
+        ("COMMISSION_TYPE", "TOTAL", []),
+        ("Purpose", "Correct", ["status"]),
+        ("CNote", "2462073", ["column"]),
+    ],
+)
+def test_an_unread_cell_that_may_change_the_trade_is_asked_about(heading: str, text: str, topics: list[str]):
+    file = table(f"Date,Side,Qty,Price,Commission,{heading}", f"2026-11-20,Buy,100,2800,3,{text}")
+    assert open_topics(confirmed(file, tax="none")) == topics
+
+
+@pytest.mark.parametrize(
+    ("header", "side"),
+    [("TRDDT,TRANTYP,TRDQTY,TRADEPRC", "S"), ("成交日期,业务名称,成交数量,成交均价", "证券卖出")],
+)
+def test_headings_that_are_run_together_or_saved_in_gbk(header: str, side: str):
+    file = table(f"{header},成交编号", f"2026-11-20,{side},100,2800,A001").decode()
+    [[trade]] = sent(confirmed(file.encode("utf-8" if header.isascii() else "gbk")))
+    assert (trade.terms.side, trade.block.quantity, trade.block.price.value) == ("sell", 100, 2800)
