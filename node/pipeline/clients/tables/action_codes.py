@@ -17,6 +17,8 @@ _FAMILIES = (  # each row is one system's codes for new, corrected and cancelled
     ("NEW", "REPLACE", "CANCEL"),
     ("NEW", "AMD", "CXL"),
     ("NEWT", "REPL", "CANC"),
+    ("NEWM", "REPL", "CANC"),
+    ("INSERT", "UPDATE", "DELETE"),
     ("", "R", "C"),
     ("A", "U", "D"),
     ("1", "2", "3"),

@@ -33,6 +33,7 @@ _RULES: Final = (
 )
 """Each meaning, the words of which its heading needs one, and the further words that it may have."""
 _OF_OTHER_THINGS: Final = f"{PEOPLE} time batch file desk book strategy account fund security instrument name"
+_LAST_SUBJECT: Final = re.compile(r"\b(?:trade|transaction|deal|ticket) .+")  # "User Trade ID" is no user's
 _CODE: Final = re.compile(r"(?=.*\d)[A-Za-z0-9][\w/.-]+", re.ASCII)
 
 
@@ -57,7 +58,9 @@ def _fits(column: SampleColumn, meaning: str, needed: set[str], allowed: set[str
 
 def may_identify_trade(column: SampleColumn) -> bool:
     """Tell whether an unread column's heading or values are like those of a trade number."""
-    if has_word(column.name, _OF_OTHER_THINGS) or is_named(column.name, INFORMATIVE_FIGURES):
+    words = " ".join(expand_words(column.name))
+    subject = found[0] if (found := _LAST_SUBJECT.search(words)) else column.name
+    if has_word(subject, _OF_OTHER_THINGS) or is_named(column.name, INFORMATIVE_FIGURES):
         return False
     if find_meaning(column.name) not in ("", REFERENCE):
         return False

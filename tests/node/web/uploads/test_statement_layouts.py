@@ -45,6 +45,15 @@ def test_only_the_last_version_in_a_file_is_sent(heading: str, first: str, secon
     assert (trade.reference, trade.block.quantity, trade.replaces) == (second[:2], 200, None)
 
 
+@pytest.mark.parametrize(
+    ("heading", "topics"),
+    [("UserTranId1", ["column"]), ("Desk Ticket No", ["column"]), ("Trade User ID", [])],
+)
+def test_the_last_subject_of_a_heading_says_what_it_numbers(heading: str, topics: list[str]):
+    rows = ("V1043,2026-11-20,Buy,100,2800", "V1044,2026-11-20,Buy,200,2801")
+    assert open_topics(confirmed(table(f"{heading},Date,Side,Qty,Price", *rows))) == topics
+
+
 def test_a_column_that_may_number_or_cite_trades_is_asked_about():
     rows = ("V1043,,2026-11-20,Buy,100,2800", "V1044,V1043,2026-11-20,Buy,200,2801")
     file, columns = table("Voucher,Link,Date,Side,Qty,Price", *rows), {"Voucher": "reference"}
