@@ -237,6 +237,30 @@ def test_a_link_applies_a_change_whole_or_not_at_all(links, number, files, in_fo
         assert rejection is None or (rejection in told if rejection else not told), told
 
 
+@pytest.mark.parametrize("files", ["+a ~b ~c | ~b", "+a -0 +c | -0"])
+def test_an_old_change_is_recognised_from_the_ledger_alone(links, files: str):
+    *uploaded, resent = (
+        build_file(VERSIONS[name].write(ACTIONS[sign], "T1,,"), is_numbered=True)
+        for sign, name in files.replace("|", "").split()
+    )
+    with links[True].restart() as link:
+        for file in uploaded:  # the link has no record of these, as at another provider
+            link.upload(file)
+            agree_to_all(link)
+        assert link.send(resent) == []
+        assert "on the page" in link.take_rejections()
+        assert count_in_force(link) == {VERSIONS["c"]: 1}
+
+
+def test_an_old_chain_of_corrections_does_not_undo_a_later_one(links):
+    chain = [*VERSIONS["b"].write("AMEND", "T2,T1,"), *VERSIONS["d"].write("AMEND", "T3,T2,")]
+    with links[True].restart() as link:
+        for rows in (Trade().write("NEW", "T1,,"), chain, VERSIONS["c"].write("AMEND", "T4,T3,")):
+            link.upload(build_file(rows, is_numbered=True))
+        assert link.send(build_file(chain, is_numbered=True)) == []
+        assert count_in_force(link) == {VERSIONS["c"]: 1}
+
+
 def test_a_rebooking_may_be_written_fund_by_fund(links):
     old, new = VERSIONS["t"], VERSIONS["u"]
     pairs = zip(old.write("CANCEL", "T1,,"), new.write("NEW", "T1,,"), strict=True)

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from functools import partial
+from itertools import pairwise
 from typing import NamedTuple
 
 from canonical.identifiers import Party
@@ -58,19 +59,18 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     earlier = [one for name in dict.fromkeys((*rows.targets, reference)) for one in sent.list_versions(name)]
     if stated is None:
         judge = _judge_cancellation if rows.is_numbered else _judge_unnumbered_cancellation
-        return judge(sent, rows, earlier)
+        verdict = judge(sent, rows, earlier)
+        is_resent = verdict.relation is Relation.CANCELS and _may_have_cancelled(sent, rows, reference)
+        return Verdict(Relation.MAY_CANCEL, verdict.trades) if is_resent else verdict
     current = _find_corrected(sent, rows, reference)
     if len(current) > 1:
         return Verdict(Relation.OVERLAPS, current)
     known = _distinct((*earlier, *current))
     is_skipped = any(rows.figures.describes(old) for one in known for old in sent.list_skipped(one))
-    equal = [one for one in earlier if one.summary == stated]
+    is_repeated = any(one.summary == stated for one in earlier)
     if current:
-        own = sent.find_versions(reference)
-        last = sent.read(own.in_force or own.latest)
-        is_last = bool(last and last.summary == stated)
-        is_resent = is_last if rows.is_numbered else any(_may_have_sent(sent, rows, one) for one in equal)
-        is_resent |= is_skipped and not equal and (not rows.is_numbered or reference in rows.targets)
+        is_resent = _may_have_stated(sent, rows, reference, stated, earlier)
+        is_resent |= is_skipped and not is_repeated and (not rows.is_numbered or reference in rows.targets)
         return _judge_correction(sent, rows, stated, current[0], earlier, is_resent=is_resent)
     if rows.is_unclear:
         return _reject("cancels_unclear")
@@ -79,13 +79,33 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
     is_reinstated = bool(rows.history and earlier) and rows.history[-1].describes(earlier[-1].figures)
     if (verdict := _judge_new(sent, rows)).relation not in (Relation.NEW, Relation.RESEMBLES) or not earlier:
         return verdict
-    is_old = (rows.action == AMEND and not rows.is_rebooked) or ((equal or is_skipped) and not is_reinstated)
+    is_old = (rows.action == AMEND and not rows.is_rebooked) or (
+        (is_repeated or is_skipped) and not is_reinstated
+    )
     return Verdict(Relation.REVIVES if is_old else Relation.REBOOKS)
 
 
-def _may_have_sent(sent: SentTrades, rows: RowIdentity, version: SentTrade) -> bool:
-    """Tell whether rows can be an equal version's source. A correction may restore the first figures."""
-    return rows.start != AMEND or bool(version.messages[0].replaces or sent.list_skipped(version))
+def _may_have_stated(
+    sent: SentTrades, rows: RowIdentity, reference: str, stated: UploadedTrade, earlier: Sequence[SentTrade]
+) -> bool:
+    """Tell whether rows can be the source of an equal version. A correction may restore the first figures."""
+    if rows.is_numbered:
+        own = sent.find_versions(reference)
+        if (last := sent.read(own.in_force or own.latest)) and last.summary == stated:
+            return True
+        earlier = sent.list_versions(reference) if rows.is_change else ()
+    equal = (one for one in earlier if one.summary == stated)
+    return any(rows.start != AMEND or one.messages[0].replaces or sent.list_skipped(one) for one in equal)
+
+
+def _may_have_cancelled(sent: SentTrades, rows: RowIdentity, reference: str) -> bool:
+    """Tell whether a cancellation also fits an earlier one, after which its number was booked again."""
+    sent_before = sent.find_versions(reference).sent if rows.is_numbered and not rows.history else ()
+    return any(
+        rows.describes(version.figures) and isinstance(next(iter(after), None), Cancellation)
+        for before, after in pairwise(sent_before)
+        if (version := sent.read(before)) and sent.is_cancelled(version)
+    )
 
 
 def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list[SentTrade]:
@@ -129,7 +149,9 @@ def _judge_correction(
         rows.start != CANCEL or any(rows.history[0].describes(one.figures, is_exact=False) for one in earlier)
     ):
         return Verdict(Relation.UNCHANGED, [current])
-    if is_resent and stated != current.summary and not (rows.history and is_expected):
+    is_in_history = any(one.describes(current.figures) for one in rows.history)
+    is_later = is_in_history if rows.start == AMEND else bool(rows.history) and is_expected
+    if is_resent and stated != current.summary and not is_later:
         return Verdict(Relation.SUPERSEDED, [current])
     # An earlier file may have ended after any fund's row.
     is_part = rows.start == NEW and current.figures.is_part_of((*rows.history, rows.figures))
@@ -141,10 +163,9 @@ def _judge_correction(
     if not (rows.is_change or is_grown):
         return Verdict(Relation.DIFFERS, [current])
     is_expected |= is_part
-    if rows.start == AMEND or not is_expected:
+    if (rows.start == AMEND or not is_expected) and not is_in_history:
         if omitted := rows.expected[0].list_omitted_funds(current.figures):
-            if not any(one.describes(current.figures) for one in rows.history):
-                return _reject("funds_omitted", current, fund=omitted[0])
+            return _reject("funds_omitted", current, fund=omitted[0])
     if sent.find_agreed_reference(current) != current.reference:
         return _reject("awaits_consent", current)
     return Verdict(Relation.CORRECTS if is_expected else Relation.OTHER_VERSION, [current])

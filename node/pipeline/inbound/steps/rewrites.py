@@ -14,6 +14,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.permissions import get_access_rights
+from node.pipeline.clients.repeated_amendments import check_repeated_amendment
 from node.pipeline.clients.tables.identity import IDENTITY
 from node.pipeline.clients.tables.link_changes import apply_table_rows
 from node.pipeline.clients.trust_bank import check_funds_held
@@ -161,6 +162,7 @@ REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (lambda sent, said: combine_consent(sent.connection, sent.client, sent.ready, said),),
     (_with_store(with_own_block), "before_v6"),
     (_with_store(with_new_terms), "before_v6"),
+    (_with_store(check_repeated_amendment), "versions"),
     (_with_store(cite_standing_version), "versions"),
     (_check_blockers,),
     (lambda sent, said: check_repeated_date(sent.connection, said) or said,),

@@ -184,8 +184,9 @@ async def test_a_rejected_message_leaves_the_queue_once_it_is_cancelled(scene: S
 async def send_row(scene: Scene, step: str) -> str:
     """Send trade T as New, Replaced or Cancelled, with F1's commission; return the answers. "?": for F9."""
     action = {"N": "新規,", "R": "訂正,T", "C": "取消,T"}[step[0]]
-    rows = block("T", commission=step[1:].strip("?") or "0", fund="F9" if "?" in step else "F1")
+    rows = block("T", commission=step[1:].strip("?*") or "0", fund="F9" if "?" in step else "F1")
     text = HEADER.replace("処理区分", "処理区分,元参照番号") + rows.replace("新規", action)
+    text = text.replace("2845.5", "2845.50") if "*" in step else text
     [(count,)], before = scene.sp2.rows("SELECT COUNT(*) FROM raw"), len(scene.sp2.link.to("investor"))
     await scene.sp2.arrives("investor", text.encode("cp932"), f"file-{count}")
     await scene.settled()
@@ -197,6 +198,7 @@ async def send_row(scene: Scene, step: str) -> str:
     [
         ("N1 R2 N1 R2", ["2"]),
         ("N1 R2 R3 !R2", ["3"]),
+        ("N1 R2 R3 !R2* R1", ["1"]),
         ("N1 R2 R3 C R3 !R4", []),
         ("N1 !R2? R3 + !R2?", ["3"]),
         ("!N1? R2 R3 + !N1?", ["3"]),
@@ -206,7 +208,7 @@ async def send_row(scene: Scene, step: str) -> str:
     ],
 )
 async def test_a_table_keeps_one_reference(scene: Scene, steps: str, commissions: list[str]):
-    """A step with "!" is rejected, and "+" adds the fund F9."""
+    """A step with "!" is rejected, one with "*" has another fingerprint, and "+" adds the fund F9."""
     scene.sp2.clients = (client("investor"),)
     async with running(scene):
         for step in steps.split():
