@@ -154,7 +154,7 @@ def try_table(raw: bytes, client: TableClient, parser: MessageParser) -> Mapping
 
 
 def _list_cells(trade: TableTrade) -> Iterator[MappingTrialField]:
-    for row in trade.draft.rows:
+    for row in trade.draft.sources:
         for at, meaning in trade.file.layout.meanings.items():
             heading, line = locate_line(trade.file.headings[at], row.line)
             yield MappingTrialField(

@@ -103,6 +103,11 @@ class Draft:
         """Whether the rows cancel a trade."""
         return self.terms.get(ACTION) == CANCEL
 
+    @property
+    def sources(self) -> list[Row]:
+        """The rows, after their block row if they have one."""
+        return [*{row.block.line: row.block for row in self.rows if row.block}.values(), *self.rows]
+
     def locate(self, layout: Layout, problem: Problem) -> Finding:
         """Turn a problem at a canonical place into a finding at the cell that the value came from."""
         name, *steps = problem.path.replace("/", ".").split(".")
@@ -291,7 +296,7 @@ def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
     }
     if ORDER in terms:
         document["links"] = [{"kind": "client_order", "value": terms[ORDER]}]
-    if remarks := sanitize_remark(" ".join(dict.fromkeys(row.values[REMARKS] for row in draft.rows))):
+    if remarks := sanitize_remark(" ".join(dict.fromkeys(row.values[REMARKS] for row in draft.sources))):
         document["remarks"] = remarks
     return document
 

@@ -143,7 +143,7 @@ def _note_siblings(draft: Draft, rows: RowIdentity, alike: Sequence[tuple[Draft,
 
 
 def _identify(layout: Layout, draft: Draft) -> RowIdentity:
-    skipped = (row.source.cells[at].text for row in draft.rows for at in layout.columns.get(IGNORED, ()))
+    skipped = (row.source.cells[at].text for row in draft.sources for at in layout.columns.get(IGNORED, ()))
     action = AMEND if draft.target != draft.reference and not draft.cancels else draft.terms[ACTION]
     return RowIdentity(
         line=draft.line,
@@ -233,7 +233,7 @@ def _join(old: Draft, new: Draft, found: dict[int, RowIdentity]) -> None:
 
 
 def _iter_mentions(layout: Layout, draft: Draft) -> Iterator[tuple[str, str]]:
-    for row in draft.rows:
+    for row in draft.sources:
         own = (draft.reference, draft.target, *map(row.values.get, (ORDER, ALLOCATION_ID, ACCOUNT)))
         for _, heading, text in iter_unread_cells(layout, row.source):
             if layout.form.known_answer(question := _build_question(heading)) == "irrelevant":

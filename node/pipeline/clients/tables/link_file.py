@@ -135,7 +135,7 @@ class LinkFile:
 
     def may_change(self, draft: Draft) -> bool:
         """Tell whether rows change an earlier trade, or are rejected because they may reverse one."""
-        doubts = {one.topic for row in draft.rows for one in self.form.unanswered[row.line].values()}
+        doubts = {one.topic for row in draft.sources for one in self.form.unanswered[row.line].values()}
         doubts |= {one.code for one in draft.errors}
         is_marked = any(row.values[ACTION] != NEW for row in draft.rows)
         return is_marked or self.identities[draft.line].is_change or not doubts.isdisjoint(_MAY_REVERSE)
@@ -146,7 +146,7 @@ class LinkFile:
         for draft in sorted(self.drafts, key=lambda one: len(self.identities[one.line].history)):
             cells = [
                 sorted(zip(self.headings, (one.text for one in row.source.cells), strict=True))
-                for row in (*draft.rows, *draft.removed)
+                for row in (*draft.sources, *draft.removed)
             ]
             digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
             if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
@@ -159,7 +159,7 @@ class LinkFile:
         errors = [*map(self.describe, draft.errors)]
         asked = [
             _build_question_problem(one, row.line)
-            for row in (*draft.rows, *draft.removed)
+            for row in (*draft.sources, *draft.removed)
             for one in self.form.unanswered[row.line].values()
             if not (draft.cancels and one.topic == "minus")  # its side is stated, and its sign is not read
         ]

@@ -9,6 +9,7 @@ from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.table import Table, find_table
 from adapters.formats.delimited.workbook import upgrade_xls
 from canonical.problems import Problem, shortened
+from node.pipeline.clients.tables.block_rows import join_block_rows
 from node.pipeline.clients.tables.drafts import Draft, build_drafts
 from node.pipeline.clients.tables.findings import Finding
 from node.pipeline.clients.tables.identity import RowIdentity, identify_drafts
@@ -37,7 +38,7 @@ def read_trades(layout: Layout, file: bytes) -> TableTrades:
     """Read the trades of a layout without faults. They are provisional while its form has open questions."""
     selection, reader = select_rows(layout), RowReader(layout)
     rows = [reader.read(row, selection.actions.get(row.line, "")) for row in selection.trades]
-    drafts = build_drafts(layout, rows)
+    drafts = build_drafts(layout, join_block_rows(layout, rows, selection.skipped))
     identities = identify_drafts(layout, drafts)
     ask_about_comments(layout, upgrade_xls(file))
     totals = () if layout.form.open else check_totals(layout, selection, drafts)

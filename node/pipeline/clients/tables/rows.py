@@ -100,6 +100,7 @@ class Row:
 
     price_unit: the factor by which its price was multiplied, such as PERCENT. in_minor_unit: it was also
     divided by 100, being in pence or cents. rates: by column, charges that are not yet the fund's amount.
+    block: the block row that it allocates.
     """
 
     source: GridRow
@@ -108,6 +109,7 @@ class Row:
     price_unit: Decimal = Decimal(1)
     in_minor_unit: bool = False
     rates: dict[int, Decimal] = field(default_factory=dict[int, Decimal])
+    block: "Row | None" = None
 
     @property
     def line(self) -> int:

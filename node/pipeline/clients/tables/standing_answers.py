@@ -21,7 +21,7 @@ _GUESSED: Final = ("trade_date", "minus", "action_code")  # only a sample's prop
 _OF_ROW: Final = (
     *(*_MARKED_ROWS, "status", "unread", "security_name", "side_code", "action_code", "price_unit"),
     *("currency", "currency_of_code", "currency_of_country", "tax"),
-    *("mentions", "thousands", "blank_charge", "amount_unit", "minus"),
+    *("mentions", "thousands", "blank_charge", "amount_unit", "minus", "block_rows"),
 )  # asked anew in each row that they concern
 
 

@@ -1,0 +1,24 @@
+"""Block rows in the files of a client's link."""
+
+from pathlib import Path
+
+import pytest
+from table_links import add, table
+
+pytestmark = pytest.mark.heavy
+
+
+def block(start: str, total: int, *shares: int, comment: str = "") -> bytes:
+    funds = (f"{start},Buy,F{at},{one}," for at, one in enumerate(shares, start=1))
+    return table("Ref,Action,Side,Fund,Qty,Comment", f"{start},Buy,,{total},{comment}", *funds)
+
+
+def test_a_block_row_counts_for_its_allocations(tmp_path: Path):
+    with add(tmp_path, block("T1,NEW", 30, 10, 20), "--answer", "block_rows=yes") as link:
+        assert link.send(block("T2,NEW", 50, 20, 30)) == ["F1=20 F2=30"]
+        assert link.send(block("T2,AMEND", 20, 20)) == ["F1=20"]
+        assert link.send(block("T3,NEW", 70, 70, comment="instead of T2")) == []
+        [short] = link.read(block("T4,NEW", 50, 20))
+        assert "add up to 20" in short
+        [void] = link.read(block("T4,NEW", 50, 50, comment="VOID"))
+        assert "may cancel it" in void
