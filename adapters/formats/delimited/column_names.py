@@ -59,7 +59,7 @@ NAMES: dict[str, str] = {
     "action": """
         処理区分 訂正区分 新規訂正区分 新規取消区分 データ種別 赤黒区分 action actioncode function
         transactiontype messagetype operation newcancel updatetype cancelcorrectindicator cancelcorrect
-        newamendcancel recordaction tradeaction actiontype functionofthemessage
+        newamendcancel recordaction tradeaction actiontype functionofthemessage messagefunction
     """,
     "earlier": """
         元伝票番号 元管理番号 原伝票番号 元参照番号 元取引参照番号 元取引番号 元番号 訂正元番号 取消元番号
@@ -107,11 +107,11 @@ NAMES: dict[str, str] = {
         symbol ticker tickersymbol tickercode stocksymbol securitysymbol tradingsymbol tidm epic ric riccode
         bloomberg bloombergcode bloombergticker bbgticker ティッカー ティッカーコード シンボル
         instrumentsymbol instrumentticker securityticker stockticker localticker exchangesymbol symbole
-        simbolo tickerexchange bbg
+        simbolo tickerexchange bbg bloombergsymbol
     """,
     "terms/trade_date": """
         約定日 約定年月日 取引日 売買日 売買年月日 tradedate traded dealdate executiondate trddate td date
-        affarsdag handelsdag
+        affarsdag handelsdag tdate
         handelstag handelsdatum schlusstag abschlussdatum ausfuhrungstag datum datedenegociation
         datenegociation datedoperation dateoperation datedexecution transactiondate tradingdate dateoftrade
         tradedatetime datetime tradingdatetime 成交日期 交易日期 geschaftstag geschaeftstag
@@ -120,7 +120,7 @@ NAMES: dict[str, str] = {
     """,
     "terms/settlement_date": """
         受渡日 受渡年月日 受渡予定日 決済日 決済年月日 settlementdate settledate settles settdate valuedate
-        likviddag setdt
+        likviddag setdt sdate
         deliverydate sd stldate contractualsettlementdate contractualsettledate valuta valutadatum valutatag
         erfullungstag abwicklungsdatum datedereglement datereglement datedevaleur datevaleur
         settlementdatetarget dateofsettlement intendedsettlementdate settle 交收日期 结算日期 datavaluta
@@ -134,7 +134,7 @@ NAMES: dict[str, str] = {
         銘柄名 銘柄名称 銘柄略称 securityname securitydescription stockname instrumentname issuename
         description name issuer company companyname wertpapiername bezeichnung instrumentdescription
         assetname productname issuername investmentname investmentdescription assetdescription
-        wertpapierbezeichnung 证券名称 股票名称
+        wertpapierbezeichnung 证券名称 股票名称 productdescription stockdescription issuedescription
     """,
     "security_market": """
         listingexchange listingmarket primaryexchange primarymarket securityexchange 上場市場 上場取引所
@@ -156,7 +156,7 @@ NAMES: dict[str, str] = {
         tradecurrency tradingcurrency dealcurrency pricecurrency transactioncurrency currencyprimary
         currencypriceshare localcurrency issuecurrency 取引通貨 約定通貨 币种 貨幣
         instrumentcurrency securitycurrency executioncurrency handelswahrung tradecurrencycode valuta divisa
-        deviseprix devisecours valutakoers kurswahrung moneda assetcurrency
+        deviseprix devisecours valutakoers kurswahrung moneda assetcurrency pricedenomination
     """,
     "block/quantity": """
         合計数量 総数量 合計株数 総株数 約定株数合計 約定数量合計 totalquantity totalqty blockquantity
@@ -202,7 +202,7 @@ NAMES: dict[str, str] = {
         courtage kommission commissions brokercommission ibcommission tradecommission 佣金
         totalcommission commissionsandfees commissionandfees commissionsfees commissionfee feescommission
         dealingcharge dealingfee brokeragefee brokerageamount brokerfee 手数料諸経費 commissioni commissione
-        comision comisiones provisie kurtage kurtasje
+        comision comisiones provisie kurtage kurtasje commissionsamount
     """,
     "fund/consumption_tax": """
         消費税 消費税額 手数料消費税 tax consumptiontax vat gst salestax taxamount mwst ust
@@ -216,7 +216,7 @@ NAMES: dict[str, str] = {
     "fund/fees[kind=transaction_tax]": "取引税 有価証券取引税 transactiontax ftt",
     "fund/fees[kind=other]": """
         その他費用 諸費用 otherfee otherfees othercharges charges secfee secfees miscfee miscfees
-        miscellaneousfees secfeeamount regulatoryfee regulatoryfees clearingfee
+        miscellaneousfees secfeeamount regulatoryfee regulatoryfees clearingfee chargesfeesamount
     """,
     "fund/accrued": """
         経過利子 経過利息 accruedinterest accrued stuckzinsen stueckzinsen interetscourus couponcouru

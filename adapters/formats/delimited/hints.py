@@ -171,7 +171,7 @@ _ORDINARY_STATUS: Final = re.compile(
     "(?i:filled|done|executed|allocated|booked|confirmed|new|ok|live|active|cash|regular|normal|equity|limit"
     "|market|dvp|rvp|agency|lmt|mkt|trades?|exchtrade|newm|newt|matched|affirmed|completed?|equities|eq|stk|cs"
     "|(?:common )?stock|shares?|etf|isin|cusip|sedol|ticker|ric|fully (?:filled|executed)"
-    "|ausgeführt|exécutée?|eseguito|ejecutada|uitgevoerd)"
+    "|trad|actu|ausgeführt|exécutée?|eseguito|ejecutada|uitgevoerd)"
     "|全?約定済?|全出来|出来|確定|済|完了|新規|通常|普通|現物|委託|指値|成行|株式"
 )
 

@@ -86,6 +86,7 @@ from node.pipeline.clients.tables.sheets import SHEET_COLUMN
 _CUMULATIVE: Final = re.compile(r"\bcum|累計", re.IGNORECASE)
 _MULTIPLIER: Final = re.compile(r"multiplier|factor|fx|contract.?size", re.IGNORECASE)
 _SHORT_NUMBER: Final = re.compile(r"[1-9]\d{0,2}")
+_YES_OR_NO: Final = re.compile(r"(?i:y|n|yes|no)")  # under "FX", it says whether to convert
 _DATE: Final = re.compile(r"\d+[./-]\d+[./-]\d+")
 _COUNTER_SLACK: Final = 50  # how far a file's row numbers may exceed its row count
 
@@ -187,7 +188,7 @@ def _find_conversion(columns: Sequence[SampleColumn]) -> dict[str, str]:
         meaning: one
         for one in columns
         for meaning, names in CONVERSION_NAMES.items()
-        if is_named(one.name, names)
+        if is_named(one.name, names) and not _mostly(one, _YES_OR_NO.fullmatch)
     }
     others = [replace(one, values=()) for one in columns if one not in found.values()]
     named = {guess.to for guess in guess_columns(others) if guess.is_sure}

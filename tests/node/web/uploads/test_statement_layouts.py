@@ -93,3 +93,19 @@ def test_headings_that_are_run_together_or_saved_in_gbk(header: str, side: str):
     file = table(f"{header},成交编号", f"2026-11-20,{side},100,2800,A001").decode()
     [[trade]] = sent(confirmed(file.encode("utf-8" if header.isascii() else "gbk")))
     assert (trade.terms.side, trade.block.quantity, trade.block.price.value) == ("sell", 100, 2800)
+
+
+def test_a_custodians_fx_flag_is_no_exchange_rate():
+    header = (
+        "Message Function,TDate,Side,Qty,Price,Commissions Amount,Settlement Currency,Settlement Amount,FX"
+    )
+    row = "NEWM,2026-11-20,Buy,10,2800,50,JPY,28050,"
+    [[_, figures]] = sent(confirmed(table(header, row + "N"), tax="none"))
+    assert figures.funds[0].net.amount == 28050
+    assert open_topics(confirmed(table(header, row + "Y"), tax="none")) == ["status"]
+
+
+def test_a_product_description_is_checked_against_the_code():
+    header, row = "Date,Side,Qty,Price,Product Description", "2026-11-20,Buy,10,2800,"
+    assert confirmed(table(header, row + "TOYOTA MOTOR")).can_be_sent
+    assert errors(confirmed(table(header, row + "Acme"), security_name="other")) == [("E2", "other_security")]
