@@ -9,13 +9,13 @@ from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.table import Table, find_table
 from adapters.formats.delimited.workbook import upgrade_xls
 from canonical.problems import Problem, shortened
-from node.pipeline.clients.tables.block_rows import join_block_rows
 from node.pipeline.clients.tables.drafts import Draft, build_drafts
 from node.pipeline.clients.tables.findings import Finding
 from node.pipeline.clients.tables.identity import RowIdentity, identify_drafts
 from node.pipeline.clients.tables.layout import Layout
 from node.pipeline.clients.tables.limits import BYTES_MAX, ROWS_MAX, UNPACKED_BYTES_MAX
 from node.pipeline.clients.tables.master_data import MasterDataLookup
+from node.pipeline.clients.tables.row_groups import join_block_rows
 from node.pipeline.clients.tables.rows import RowReader
 from node.pipeline.clients.tables.selection import select_rows
 from node.pipeline.clients.tables.sheets import join_sheets
