@@ -7,6 +7,8 @@ from unicodedata import normalize
 
 Product = Literal["", "derivative", "adr", "debt"]
 
+SENIOR_NAME: Final = re.compile(r"(?i) (pfd|pre?f|preferred|series [d-z]|e?mtn|frn|notes)\b|\d(%|/\d+/\d)")
+"""Marks the name of a bond or preferred share."""
 _PRODUCTS: Final[dict[Product, str]] = {
     "derivative": r"\b(cfds?|contracts? for differences?|swaps?|trs|fut|futures?|opt|options?|fop|call|put"
     r"|(fut|opt)(stk|idx)|fwd|forwards?|spread ?bet)\b|先物|オプション|差金決済|スワップ",

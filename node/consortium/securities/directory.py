@@ -149,6 +149,9 @@ class SecurityDirectory:
     def list_candidates(self, code: str, day: date) -> list[Candidate]:
         """List the securities that have a ticker, an exchange's code or a vendor's code, in any market."""
         marks = "./ " if code[-2:-1] in (".", "/", " ") else ""  # BRK.B is BRK/B and BRK B
+        if code[-2:-1] in (*marks, "-") and code[-1] in "ABC":
+            roots = {get_country(one.market) for _, one in self._list_holders(code[:-2])}
+            marks = marks if "US" in roots else "./ -"  # BAC-B, beside BAC, may be a preferred share
         classes = (code[:-2] + mark + code[-1] for mark in marks)
         spellings = dict.fromkeys((code, code.replace(".", "/"), code.replace("/", "."), *classes))
         found = [
@@ -160,7 +163,11 @@ class SecurityDirectory:
         if isin := self.find_by_japan_code(code, day):
             found.append(Candidate(isin, Listing(LOCAL, code, JAPAN)))
         if not found and (vendor := split_vendor_code(fold_code(code))):
-            return [one for one in self.list_candidates(vendor[0], day) if one.country == vendor[1]]
+            bare, country = vendor
+            found = self.list_candidates(bare, day)
+            if country in ("SE", "DK") and bare[-1] in "ABC":  # VOLVB SS is VOLV B
+                found += self.list_candidates(f"{bare[:-1]} {bare[-1]}", day)
+            return [one for one in found if one.country == country]
         return found
 
     def find_by_japan_code(self, code: str, day: date = date.max) -> str:

@@ -87,6 +87,11 @@ def split_vendor_code(code: str) -> tuple[str, str] | None:
     return (found[1], country) if found and country else None
 
 
+def find_ric_country(code: str) -> str:
+    """Return the country of a RIC such as ASML.AS, which need not contain the ticker; else empty."""
+    return _index(_REUTERS_MARKETS).get(code.partition(".")[2], "")
+
+
 @lru_cache(maxsize=3)
 def _index(table: str) -> dict[str, str]:
     return {code: country for country, *codes in map(str.split, table.split(";")) for code in codes}

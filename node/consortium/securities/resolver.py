@@ -13,11 +13,12 @@ from adapters.mapping.market_names import find_country
 from adapters.messages import CodedText
 from canonical.security import SecurityKind
 from canonical.settlement.instruction import QuantityType
-from node.consortium.securities.descriptions import compare_names, read_product
+from node.consortium.securities.descriptions import SENIOR_NAME, compare_names, read_product
 from node.consortium.securities.directory import CODE_LENGTHS, Candidate, SecurityDirectory
 from node.consortium.securities.markets import (
     HOME_CURRENCIES,
     JAPAN,
+    find_ric_country,
     get_code_area,
     get_country,
     list_countries,
@@ -40,6 +41,7 @@ _PAN_EUROPEAN: Final = ("CHIX", "BATE", "TRQX")
 _NO_MARKET: Final = ("", "XOFF", "XXXX", "XOTC", "OTC", "SMART", "N/A", "-")
 _EURO: Final = "EUR"  # many markets trade in it, so it confirms none
 _US_SHARE: Final = re.compile(r"US\w{6}[0-9]{4}")  # the CUSIP of a bond has a letter in its issue number
+_PREFERRED: Final = re.compile(r"(?i)(ps|pfd|preferred)\b")  # its US ticker has a suffix or fifth letter
 _NAMED_MAX: Final = 3  # candidates in a rejection
 
 
@@ -126,11 +128,12 @@ def find_currency(directory: SecurityDirectory, found: Resolution, facts: Stated
     every = [one for one in directory.list_codes(found.isin) if one.currency and one.covers(facts.day)]
     if found.faults and not any(one.code for one in every):  # its currency would excuse another's ticker
         return ""
-    areas = {Candidate(found.isin, one).country for one in found.listings} - {""}
+    areas = {Candidate(found.isin, one).country or find_ric_country(one.code) for one in found.listings}
     place = facts.place or facts.country
-    areas = areas or set(list_countries(place) or filter(is_abroad, [place]))
+    areas = (areas - {""}) or set(list_countries(place) or filter(is_abroad, [place]))
     own = [one for one in every if get_country(one.market) in (areas or {found.isin[:2]})]
-    if found.listings or not areas or found.isin[:2] in areas:
+    is_local = {one.currency for one in every} == {HOME_CURRENCIES.get(one) for one in areas}
+    if any(one.market or is_local for one in found.listings) or not areas or found.isin[:2] in areas:
         own += (one for one in every if not one.market)
     named = [one for one in found.listings if one.currency]
     currencies = {one.currency for one in named or (own if areas else every)}
@@ -217,6 +220,10 @@ def _find_objection(
     is_share = _find_kind(directory, one.isin) is SecurityKind.SHARE and not one.listing.is_japanese
     if _lacks_receipt(one.isin, facts.product) or (is_share and read_product(facts.product) == "debt"):
         return facts.product
+    if _PREFERRED.match(facts.product) and one.country == "US" and re.match("[A-Z]{1,4}$", one.listing.code):
+        name = known.name if (known := directory.get(one.isin)) else ""
+        if not (SENIOR_NAME.search(name) or read_product(name) == "adr"):
+            return facts.product
     others = [other for other in namesakes if other.isin != one.isin]
     if not _may_trade_in(one, facts.currency) and facts.currency in map(_get_currency, others):
         return facts.currency

@@ -123,14 +123,15 @@ def _put_addressee(
             draft.settings["counterparties"].clear()
 
 
-def find_log_problems(path: Path, client: ClientSettings, role: Role) -> list[str]:
+def find_log_problems(path: Path, client: ClientSettings, role: Role, state: NetworkState) -> list[str]:
     """List why a client's settings would reject its first messages in a log, apart from master data."""
     parties, business = list_sent_messages(path, client)
     if parties.role is not role:
         return [f"{parties.client} has the role {parties.role.value} in the log: correct --role or --sender"]
-    network = build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
-    placeholder = Client(client.model_copy(update={"institution": _SOMEBODY[role]}), network, None)
-    refused = TrialParser(placeholder, network, master_data=False).refused(business)
+    known = NetworkState(build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR]))
+    placeholder = Client(client.model_copy(update={"institution": _SOMEBODY[role]}), known.now, None)
+    known.cross_reference = state.cross_reference  # a listing may supply the currency
+    refused = TrialParser(placeholder, known, master_data=False).refused(business)
     return [f"line {one.line}, {one.type}, {one.field}: {one.text}" for one in refused]
 
 

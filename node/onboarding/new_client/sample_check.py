@@ -46,7 +46,7 @@ def find_draft_problems(
         if settings.drop_copy:
             return []
         if is_fix_log(files.sample):
-            return find_log_problems(files.sample, settings, firm.role)
+            return find_log_problems(files.sample, settings, firm.role, state)
         if isinstance(client, TableClient):
             causes = _list_causes(try_file(files.sample.read_bytes(), settings), _UNKNOWN)
             return list(dict.fromkeys(causes))

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import date
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 from typing import Final
 from zoneinfo import ZoneInfo
@@ -87,7 +87,7 @@ def import_securities(
         rejected=len(reader.rejected),
         skipped=reader.skipped,
         changes=(*changes, *islice(added, LINES_MAX - len(changes))),
-        warnings=tuple(islice(_list_warnings(reader, known), LINES_MAX)),
+        warnings=tuple(islice(chain(_list_warnings(reader, known), merger.warnings), LINES_MAX)),
         errors=tuple(reader.rejected[:LINES_MAX]),
     )
 

@@ -1,15 +1,20 @@
 """Merge a list with the stored records. Nothing is deleted: a code that moves or is replaced gets an end."""
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta
+from functools import cached_property
 
 from node.consortium.securities.cross_reference import CrossReferenceWriter
+from node.consortium.securities.descriptions import SENIOR_NAME, compare_names
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.markets import JAPAN
 from node.consortium.securities.record import (
+    BLOOMBERG,
     BY_MARKET,
     LOCAL,
     NO_END,
+    TICKER,
     Listing,
     SecurityRecord,
     shorten_japan_code,
@@ -32,6 +37,7 @@ class ListMerger:
         self._stored, self._voted, self._listed, self._since = stored, voted, listed, since.isoformat()
         self.before: dict[str, SecurityRecord | None] = {}
         self.after: dict[str, SecurityRecord] = {}
+        self.warnings: list[str] = []
 
     def merge(self, new: SecurityRecord) -> None:
         """Merge one record of the list. An empty value keeps the stored one."""
@@ -40,7 +46,11 @@ class ListMerger:
             return
         listings = list(old.listings)
         for stated in new.listings:
-            listings = self._add_listing(new, stated, listings)
+            if holder := self._find_issuers_share(new, stated):
+                cause = f"{new.isin} may be a bond or preferred share, so {stated.code} stays with {holder}"
+                self.warnings.append(f"{cause}: to move it, give the row a valid_from")
+            else:
+                listings = self._add_listing(new, stated, listings)
         is_bond = old.kind.endswith("bond")
         is_retyped = new.kind or new.quantity_type == ("units" if is_bond else "face_amount")
         kind = new.kind if is_retyped else old.kind
@@ -64,6 +74,24 @@ class ListMerger:
                 record = record._replace(listings=(*record.listings, voted))
             self.after[isin] = record
         return self.after[isin]
+
+    def _find_issuers_share(self, new: SecurityRecord, stated: Listing) -> str:
+        """Return the holder of a ticker that a row seems to state only as its issuer's; else empty."""
+        may_borrow = stated.scheme in (TICKER, BLOOMBERG) and not stated.since and new.kind != "fund"
+        for other, held in self._list_other_holders(new.isin, stated) if may_borrow else ():
+            name = self.after[other].name
+            if held.until == NO_END and other not in self._listed and not SENIOR_NAME.search(name):
+                is_unrelated = new.kind and compare_names(new.name, name) is False
+                if not is_unrelated and (SENIOR_NAME.search(new.name) or self._has_issuer_tickers):
+                    return other
+        return ""
+
+    @cached_property
+    def _has_issuer_tickers(self) -> bool:
+        """Whether over a tenth of the list's tickers have several ISINs, as in a bond fund's holdings."""
+        current = ({own.key for own in one.listings if own.until == NO_END} for one in self._listed.values())
+        counts = Counter(key for keys in current for key in keys if key[0] in (LOCAL, BLOOMBERG))
+        return 10 * sum(one > 1 for one in counts.values()) > len(counts)
 
     def _add_listing(self, new: SecurityRecord, stated: Listing, listings: list[Listing]) -> list[Listing]:
         start, has_end = stated.since or self._since, stated.until != NO_END

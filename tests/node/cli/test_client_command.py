@@ -1,5 +1,6 @@
 """`yakujo client add` and `sign`, beside a node that has never run."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -232,3 +233,11 @@ def test_an_unknown_cusip_beside_a_ticker_is_only_an_obstacle():
     done = add(*KNOWN)
     assert done.returncode == 0, done.stderr
     assert "--securities" in done.stdout
+
+
+def test_a_log_may_leave_the_currency_to_the_imported_listing():
+    log = Path("broker.log")
+    text = log.read_text().replace("\x01", "|").replace("JP3633400001", "US0378331005")
+    log.write_text(re.sub(r"\|(15|30|55|138|207)=[^|]*", "", text))
+    Path("list.csv").write_text("isin,kind,market,currency\nUS0378331005,share,XNAS,USD\n")
+    assert "The draft reads the sample" in add_broker("--securities", "list.csv")

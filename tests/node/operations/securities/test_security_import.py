@@ -424,3 +424,27 @@ def test_a_list_of_holdings_leaves_a_ticker_with_its_share(tmp_path, text):
     load(tmp_path, VENDOR)
     load(tmp_path, text, market="XNAS")
     assert state_of(tmp_path).securities.find_by_code("ticker", "AAPL", "XNAS") == APPLE
+
+
+@pytest.mark.parametrize(
+    ("rows", "holder"),
+    [
+        ("Apple Inc MTN RegS", APPLE),
+        ("Apple 4.5% Pfd,Equity", APPLE),
+        (f"Apple Inc\nXX,{TENCENT}\nXX,{MICROSOFT}", APPLE),
+        ("Apple Inc", "DE0001102580"),
+        ("Apple Pfd,Equity,2026-11-16", "DE0001102580"),
+        ("First Preferred Bank,Equity", "DE0001102580"),
+    ],
+)
+def test_a_ticker_moves_to_a_successor_but_not_to_a_senior_security(tmp_path, rows, holder):
+    load(tmp_path, VENDOR)
+    done = load(tmp_path, f"Ticker,ISIN,Name,Type,Valid From\nAAPL,DE0001102580,{rows}", market="XNAS")
+    assert state_of(tmp_path).securities.find_by_code("ticker", "AAPL", "XNAS") == holder
+    assert any(f"AAPL stays with {APPLE}" in one for one in done.warnings) == (holder == APPLE)
+
+
+@pytest.mark.parametrize("terms", ["2.4,2033-05-03,2,30/360", "floating,perpetual,7,none"])
+def test_a_row_without_a_type_is_imported_without_its_coupon(tmp_path, terms):
+    done = load(tmp_path, f"Ticker,ISIN,Coupon,Maturity,Frequency,Day Count\nAAPL,{BOND},{terms}")
+    assert (done.changes, done.errors) == ((f"+ {BOND}",), ())

@@ -44,6 +44,12 @@ US30303M1027,share,,,,,Meta Platforms
 {LVMH},share,MC,XPAR,EUR,
 {ALIBABA},share,9988,XHKG,,
 {HKEX},share,7203,XHKG,HKD,
+SE0000115446,share,VOLV B,XSTO,SEK,
+NL0010273215,share,ASML,XAMS,EUR,ASML.AS
+US0605051046,share,BAC,XNYS,USD,,Bank of America
+US0605056821,share,BAC-B,XNYS,USD,
+US67066G1040,share,,,USD,NVDA.MI
+KYG875721634,share,,,HKD,0700.HK
 """
 
 
@@ -71,6 +77,14 @@ def read(state: NetworkState, sender, raw: bytes) -> str:
         ("55=AAPL", f"{APPLE} in USD"),
         ("48=AAPL.O|22=5", f"{APPLE} in USD"),
         ("55=BRK.B", "US0846707026 in USD"),
+        ("55=BRK-B", "US0846707026 in USD"),
+        *((f"55={code}", "SE0000115446 in SEK") for code in ("VOLV-B", "VOLVB SS")),
+        *((f"55={code}", "have the code imported") for code in ("VOLVB", "VOLVA SS", "BAC.B")),
+        ("55=BAC|167=PS", "states PS"),
+        ("55=BAC-B|167=PS", "US0605056821 in USD"),
+        ("55=ASML.AS", "NL0010273215 in EUR"),
+        ("55=0700.HK", "KYG875721634 in HKD"),
+        ("55=NVDA.MI", "send the currency"),
         ("55=IBM.N", f"{IBM} in USD"),
         ("48=SAN SM Equity|22=A|55=SAN", f"{SANTANDER} in EUR"),
         ("55=7203.HK", f"{HKEX} in HKD"),
