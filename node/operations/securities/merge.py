@@ -98,6 +98,11 @@ class ListMerger:
         same = [one for one in listings if one[:4] == stated[:4]]
         current = next((one for one in same if one.until >= min(start, stated.until)), None)
         has_moved = bool(stated.code) and self._end_other_holders(new.isin, stated, start)
+        if has_moved and not stated.since:
+            self.warnings.append(
+                f"{stated.code} moves from another security to {new.isin}: if that is only the same "
+                "issuer's bond or preferred share, import the list of shares again"
+            )
         if current is not None:
             since = stated.since or (min(current.since, start) if has_moved else current.since)
             merged = current._replace(since=since, until=stated.until if has_end else current.until)

@@ -444,6 +444,14 @@ def test_a_ticker_moves_to_a_successor_but_not_to_a_senior_security(tmp_path, ro
     assert any(f"AAPL stays with {APPLE}" in one for one in done.warnings) == (holder == APPLE)
 
 
+def test_a_ticker_that_moves_is_reported_and_can_be_moved_back(tmp_path):
+    load(tmp_path, VENDOR)
+    [warning] = load(tmp_path, "Ticker,ISIN\nAAPL,DE0001102580", market="XNAS").warnings
+    assert "AAPL moves from another security to DE0001102580" in warning
+    load(tmp_path, VENDOR)
+    assert state_of(tmp_path).securities.find_by_code("ticker", "AAPL", "XNAS") == APPLE
+
+
 @pytest.mark.parametrize("terms", ["2.4,2033-05-03,2,30/360", "floating,perpetual,7,none"])
 def test_a_row_without_a_type_is_imported_without_its_coupon(tmp_path, terms):
     done = load(tmp_path, f"Ticker,ISIN,Coupon,Maturity,Frequency,Day Count\nAAPL,{BOND},{terms}")
