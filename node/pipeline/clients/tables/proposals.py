@@ -331,8 +331,8 @@ def _is_certain(
             return any(one.values == column.values for one in every if one.place in found)
         is_worked_out = COMMISSION in found.values() and is_named(column.name, COMMISSION_RATES)
         return is_worked_out or column.place in copies or not _may_matter(column)
-    funds = {value for one in every if found.get(one.place) == ACCOUNT for value in one.values}
-    if meaning == QUANTITY and len(set(column.values)) < len(column.values) and len(funds) > 1:
+    funds = (one.values for one in every if found.get(one.place) == ACCOUNT)
+    if meaning == QUANTITY and len(set(zip(column.values, *funds, strict=True))) > len(set(column.values)):
         unknown = (one for one in every if one.place not in found and _may_matter(one))
         may_be_split = named == BLOCK_QUANTITY or any(_mostly(one, looks_numeric) for one in unknown)
         if may_be_split and BLOCK_QUANTITY not in found.values():
