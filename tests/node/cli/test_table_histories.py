@@ -352,3 +352,15 @@ def test_a_fund_is_not_rebooked_while_its_cancellation_is_rejected(links, change
             link.send(build_file(VERSIONS["2"].write("NEW", "T2,,"), is_numbered=True).replace(*change)) == []
         )
         assert "still stands" in link.take_rejections()
+
+
+@pytest.mark.parametrize("channel", ["send", "upload"])
+def test_a_complete_row_does_not_take_the_cancellation_of_the_fund_above(links, channel: str):
+    rows = [*VERSIONS["a"].write("CANCEL", "T1,,"), *VERSIONS["2"].write("", "T1,,")]
+    with links[True].restart() as link:
+        link.send(build_file(VERSIONS["t"].write("NEW", "T1,,"), is_numbered=True))
+        getattr(link, channel)(build_file(rows, is_numbered=True))
+        assert count_in_force(link) == {VERSIONS["t"]: 1}
+        rows = [*VERSIONS["a"].write("AMEND", "T1,,"), *VERSIONS["3"].write("", "T1,,")]
+        getattr(link, channel)(build_file(rows, is_numbered=True))
+        assert count_in_force(link) == {VERSIONS["u"]: 1}

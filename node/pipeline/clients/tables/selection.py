@@ -9,8 +9,10 @@ from adapters.formats.delimited.grid import GridCell, GridRow
 from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.row_labels import is_average
 from adapters.formats.delimited.table import TOTAL_FILLED_MAX, RowKind, has_total_label, texts_of
+from adapters.layout import SampleColumn
 from adapters.mapping.human_input import is_ditto
 from canonical.problems import shortened
+from node.pipeline.clients.tables.action_codes import infer_action_codes
 from node.pipeline.clients.tables.column_guess import ACTION, SECURITY, states_side
 from node.pipeline.clients.tables.findings import Finding
 from node.pipeline.clients.tables.layout import Layout
@@ -158,8 +160,10 @@ def _fill_in(layout: Layout, row: GridRow, above: GridRow | None) -> GridRow:
             upper if is_ditto(cell.text) else cell for cell, upper in zip(cells, above.cells, strict=True)
         ]
         if _continues(layout, cells, above):
+            # A complete row without an action may mean that only the fund above is cancelled.
+            own = ACTION if _names_trade(layout, cells) and _may_cancel(layout, above) else None
             for index, meaning in layout.meanings.items():
-                if meaning in OF_TRADE and not cells[index].text:
+                if meaning in OF_TRADE and meaning != own and not cells[index].text:
                     cells[index] = replace(above.cells[index], is_struck=False)
     return replace(row, cells=tuple(cells))
 
@@ -170,10 +174,18 @@ def _continues(layout: Layout, cells: list[GridCell], above: GridRow) -> bool:
     if account is None or not cells[account].text:
         return False
     meanings = layout.meanings.items()
-    names_trade = any(cells[i].text for i, meaning in meanings if meaning in (SECURITY, SECURITY_NAME, SIDE))
     has_number = any(cells[i].text for i, meaning in meanings if meaning == REFERENCE)
     agrees = all(cells[i].text in ("", above.cells[i].text) for i, meaning in meanings if meaning in OF_TRADE)
-    return agrees and (has_number or not names_trade)
+    return agrees and (has_number or not _names_trade(layout, cells))
+
+
+def _may_cancel(layout: Layout, row: GridRow) -> bool:
+    codes = (row.cells[at].text for at in layout.columns.get(ACTION, ()))
+    return any(one in infer_action_codes(SampleColumn("", "", (one,))).cancel for one in codes)
+
+
+def _names_trade(layout: Layout, cells: list[GridCell]) -> bool:
+    return any(cells[at].text for at, to in layout.meanings.items() if to in (SECURITY, SECURITY_NAME, SIDE))
 
 
 def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
