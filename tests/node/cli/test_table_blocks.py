@@ -22,3 +22,17 @@ def test_a_block_row_counts_for_its_allocations(tmp_path: Path):
         assert "add up to 20" in short
         [void] = link.read(block("T4,NEW", 50, 50, comment="VOID"))
         assert "may cancel it" in void
+        assert link.send(block("T2,CANCEL", 10)) == []
+        assert link.send(block("T2,CANCEL", 20)) == ["cancel"]
+
+
+def test_allocations_have_the_status_of_their_block(tmp_path: Path):
+    def file(status: str, of_funds: str = "") -> bytes:
+        funds = (f"T1,{of_funds},Buy,F{at},{at}0" for at in (1, 2))
+        return table("Ref,Status,Side,Fund,Qty", f"T1,{status},Buy,,30", *funds)
+
+    answers = ("--answer", "block_rows=yes", "--answer", "status:Status: Cancelled=cancel")
+    with add(tmp_path, file("Filled"), *answers) as link:
+        assert link.send(file("Filled")) == ["F1=10 F2=20"]
+        assert link.send(file("Cancelled", "Filled")) == []
+        assert link.send(file("Cancelled")) == ["cancel"]

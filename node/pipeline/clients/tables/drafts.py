@@ -141,7 +141,7 @@ def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
         if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:
             del draft.terms[EARLIER]  # a rebooking is a trade of its own
         draft.reference, layout.form.line = draft.terms.get(REFERENCE, ""), draft.line
-        if not (draft.cancels and draft.reference and _states_no_trade(draft)):
+        if not (draft.cancels and draft.reference and _states_no_trade(layout, draft)):
             _complete(layout, draft, seen)
         elif COUNTERPARTY not in draft.terms and not draft.errors:
             draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
@@ -197,8 +197,10 @@ def _apply_ratios(layout: Layout, draft: Draft) -> None:
     draft.shares = [(row, code, block * ratio / whole) for row, code, ratio in draft.shares]
 
 
-def _states_no_trade(draft: Draft) -> bool:
-    return not all(map(draft.terms.get, (SECURITY, SIDE, PRICE, TRADE_DATE)))
+def _states_no_trade(layout: Layout, draft: Draft) -> bool:
+    """Tell whether a cancellation omits terms, or is one row without a fund."""
+    is_block = ACCOUNT in layout.columns and len(draft.rows) == 1 and ACCOUNT not in draft.rows[0].values
+    return is_block or not all(map(draft.terms.get, (SECURITY, SIDE, PRICE, TRADE_DATE)))
 
 
 def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:

@@ -132,7 +132,8 @@ def _split_versions(rows: list[Row], *, is_numbered: bool = True) -> list[list[R
     runs, funds = list[list[Row]](), dict[str | None, str | None]()
     for row in rows:
         action, fund, allocation = (row.values.get(one) for one in (ACTION, ACCOUNT, ALLOCATION_ID))
-        if not runs or action != runs[-1][0].values[ACTION]:
+        is_other_block = bool(runs) and not is_numbered and row.block is not runs[-1][0].block
+        if not runs or is_other_block or action != runs[-1][0].values[ACTION]:
             is_next = True
         elif action == AMEND and (not is_numbered or len(runs) > 1):
             is_next = fund in funds or (bool(allocation) and _get_terms(row) != _get_terms(runs[-1][0]))
@@ -155,8 +156,10 @@ def join_block_rows(layout: Layout, rows: Sequence[Row], skipped: Sequence[GridR
     for start, end in pairwise((*starts, len(rows))):
         block, layout.form.line = rows[start], rows[start].line
         quantity = block.values.get(BLOCK_QUANTITY, block.values.get(QUANTITY, Decimal(0)))
-        funds = list(_iter_allocations(block, quantity, rows[start + 1 : end]))
-        fits = _add_up(funds, QUANTITY) == quantity and not any(_list_conflicts(block, one) for one in funds)
+        funds = list(_iter_allocations(layout, block, quantity, rows[start + 1 : end]))
+        fits = _add_up(funds, QUANTITY) == quantity and not any(
+            _list_conflicts(layout, block, one) for one in funds
+        )
         is_likely = funds and PRICE in block.values and (fits or has_blocks)
         if is_likely and layout.form.ask(_BLOCK_QUESTION) == "yes":
             block.values[BLOCK_QUANTITY] = quantity
@@ -168,18 +171,22 @@ def join_block_rows(layout: Layout, rows: Sequence[Row], skipped: Sequence[GridR
     return [row for at, row in enumerate(rows) if at not in joined]
 
 
-def _iter_allocations(block: Row, rest: Decimal, below: Sequence[Row]) -> Iterator[Row]:
+def _iter_allocations(layout: Layout, block: Row, rest: Decimal, below: Sequence[Row]) -> Iterator[Row]:
     """Yield the rows up to another trade number or, once the block is allocated, up to other terms."""
     for row in below if rest else ():
         is_other = row.values.get(REFERENCE) not in (None, block.values.get(REFERENCE))
-        if is_other or (rest <= 0 and _list_conflicts(block, row)):
+        if is_other or (rest <= 0 and _list_conflicts(layout, block, row)):
             return
         rest -= row.values.get(QUANTITY, 0)
         yield row
 
 
-def _list_conflicts(block: Row, row: Row) -> list[str]:
-    return [one for one in _SHARED if len({block.values.get(one), row.values.get(one)} - {None}) > 1]
+def _list_conflicts(layout: Layout, block: Row, row: Row) -> list[str]:
+    """List the terms that an allocation states differently. Without a status, it has its block's."""
+    statuses = (row.source.cells[at].text for at in (*layout.columns.get(ACTION, ()), *layout.status_columns))
+    has_action = row.values[ACTION] != NEW or not all(map(is_blank, statuses))
+    stated = (one for one in _SHARED if has_action or one != ACTION)
+    return [one for one in stated if len({block.values.get(one), row.values.get(one)} - {None}) > 1]
 
 
 def _add_up(rows: Sequence[Row], meaning: str) -> Decimal:
@@ -188,9 +195,14 @@ def _add_up(rows: Sequence[Row], meaning: str) -> Decimal:
 
 def _join(layout: Layout, block: Row, funds: Sequence[Row]) -> None:
     """Give the allocations the block's terms, and check its figures. Each fund's amounts may be rounded."""
+    for index in (at for at, unit in layout.units.items() if unit.basis == PER_TRADE):
+        _read_block_charge(layout, block, funds, index)
+    is_identified = REFERENCE in block.values or all(ALLOCATION_ID in one.values for one in funds)
+    if ALLOCATION_ID in block.values and not is_identified:
+        block.errors.append(Finding("block_id", block.line, layout.column(ALLOCATION_ID)))
     for row in funds:
         differing = [at for at, rate in block.rates.items() if row.rates.setdefault(at, rate) != rate]
-        for index in (*map(layout.column, _list_conflicts(block, row)), *differing):
+        for index in (*map(layout.column, _list_conflicts(layout, block, row)), *differing):
             row.errors.append(Finding("differs_in_trade", row.line, index, {"line": str(block.line)}))
         row.values |= {one: block.values[one] for one in _SHARED if one in block.values}
         row.block, row.price_unit, row.in_minor_unit = block, block.price_unit, block.in_minor_unit
@@ -200,3 +212,16 @@ def _join(layout: Layout, block: Row, funds: Sequence[Row]) -> None:
         if abs(values["stated"] - values["sum"]) > (0 if meaning == QUANTITY else rounding):
             block.errors.append(Finding("block_differs", block.line, layout.column(meaning), values))
     funds[0].errors += block.errors
+
+
+def _read_block_charge(layout: Layout, block: Row, funds: Sequence[Row], index: int) -> None:
+    """Leave only the block's own charge to be split. Funds may repeat it, or state their shares of it."""
+    stated, meaning = {one.rates.get(index) or None for one in funds} - {None}, layout.meanings[index]
+    if stated and index not in block.rates:
+        block.errors.append(Finding("missing", block.line, index, {"meaning": meanings.label_of(meaning)}))
+    elif stated - {block.rates.get(index)}:
+        for row in (block, *funds):
+            row.values[meaning] = row.values.get(meaning, 0) + row.rates.pop(index, Decimal(0))
+    elif index in block.rates:
+        for row in funds:
+            row.rates[index] = block.rates[index]
