@@ -220,10 +220,8 @@ def _find_objection(
     is_share = _find_kind(directory, one.isin) is SecurityKind.SHARE and not one.listing.is_japanese
     if _lacks_receipt(one.isin, facts.product) or (is_share and read_product(facts.product) == "debt"):
         return facts.product
-    if _PREFERRED.match(facts.product) and one.country == "US" and re.match("[A-Z]{1,4}$", one.listing.code):
-        name = known.name if (known := directory.get(one.isin)) else ""
-        if not (SENIOR_NAME.search(name) or read_product(name) == "adr"):
-            return facts.product
+    if _lacks_preference(directory, one, facts.product):
+        return facts.product
     others = [other for other in namesakes if other.isin != one.isin]
     if not _may_trade_in(one, facts.currency) and facts.currency in map(_get_currency, others):
         return facts.currency
@@ -322,6 +320,14 @@ def _explain_unknown(stated: StatedCode, sign: str) -> CodedText:
     return CodedText("security_code_abroad", sign=sign) if sign else CodedText("security_code_unknown")
 
 
+def _lacks_preference(directory: SecurityDirectory, one: Candidate, product: str) -> bool:
+    """Return whether a trade in a preferred share has the US ticker of a common one."""
+    if not (_PREFERRED.match(product) and one.country == "US" and re.match("[A-Z]{1,4}$", one.listing.code)):
+        return False
+    name = known.name if (known := directory.get(one.isin)) else ""
+    return not (SENIOR_NAME.search(name) or read_product(name) == "adr")
+
+
 def _names_another(
     directory: SecurityDirectory,
     stated: StatedCode,
@@ -331,11 +337,12 @@ def _names_another(
 ) -> bool:
     """Return whether a further code cannot be of this ISIN.
 
-    An unknown SEDOL may be that of a second listing, and a bond often carries its issuer's ticker.
+    An unknown SEDOL may be a second listing's, and a bond or preferred share may have its issuer's ticker.
     """
     if stated.scheme == CUSIP and len(stated.code) == CODE_LENGTHS[CUSIP]:
         return isin.startswith(("US", "CA")) and stated.code.upper() not in isin
     found = _list_candidates(directory, stated, facts.day)
+    found = [one for one in found if one.isin == isin or not _lacks_preference(directory, one, facts.product)]
     if all(one.isin == isin for one in found) or not directory.accepts(isin):
         return False
     sign = find_foreign_sign(codes, facts)

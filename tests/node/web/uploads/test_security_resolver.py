@@ -81,6 +81,8 @@ def read(state: NetworkState, sender, raw: bytes) -> str:
         *((f"55={code}", "SE0000115446 in SEK") for code in ("VOLV-B", "VOLVB SS")),
         *((f"55={code}", "have the code imported") for code in ("VOLVB", "VOLVA SS", "BAC.B")),
         ("55=BAC|167=PS", "states PS"),
+        ("55=BAC|461=EPXXXX", "states preferred"),
+        ("55=BAC|167=PS|48=US0605056821|22=4", "US0605056821 in USD"),
         ("55=BAC-B|167=PS", "US0605056821 in USD"),
         ("55=ASML.AS", "NL0010273215 in EUR"),
         ("55=0700.HK", "KYG875721634 in HKD"),
