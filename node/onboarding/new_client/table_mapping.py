@@ -32,7 +32,7 @@ from node.pipeline.clients.tables.reader import read_table
 from node.pipeline.clients.tables.sheets import locate_line
 from node.pipeline.clients.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
 from node.pipeline.clients.tables.table_client import TableClient, TableTrade
-from node.pipeline.clients.tables.units import AS_WRITTEN, MINOR
+from node.pipeline.clients.tables.units import AS_WRITTEN, MINOR, PER_TRADE
 
 _HEAD: Final = (
     'format = "delimited"\nmessage = "trades"\nanswer = ["result", "result_fund"]\nrefusal = ["refusal"]\n'
@@ -73,7 +73,7 @@ def draft_table_mapping(
     ]
     remarks = ["the columns are " + ", ".join(f"{field}={heading}" for heading, field in columns.items())]
     for question, answer in _list_answers(file):
-        is_general = question.evidence in ("", question.subject)
+        is_general = question.evidence in ("", question.subject) or answer == PER_TRADE  # in any market
         name, remark = question.name if is_general else question.key, f"{question.name}={answer}"
         lines.append(
             f"{format_toml(name)} = {format_toml(answer)}" + ("" if is_general else f" # {question.name!r}")

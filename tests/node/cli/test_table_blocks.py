@@ -36,3 +36,19 @@ def test_allocations_have_the_status_of_their_block(tmp_path: Path):
         assert link.send(file("Filled")) == ["F1=10 F2=20"]
         assert link.send(file("Cancelled", "Filled")) == []
         assert link.send(file("Cancelled")) == ["cancel"]
+        with link.restart() as other:
+            other.send(file("Filled"))
+            assert other.send(file("", "Cancelled")) == ["cancel"]
+
+
+def test_a_charge_of_the_block_is_split_in_any_market(tmp_path: Path):
+    def file(security: bytes, total: str, share: str = "") -> bytes:
+        funds = (f"T1,Buy,F{at},{at}0,{share}" for at in (1, 2))
+        raw = table("Ref,Side,Fund,Qty,Commission", f"T1,Buy,,30,{total}", *funds)
+        return raw.replace(b"JP3633400001,2800,JPY", security)
+
+    answers = ("--answer", "block_rows=yes", "--answer", "amount_unit:Commission=per_trade")
+    with add(tmp_path, file(b"US5949181045,400,USD", "15"), *answers) as link:
+        [trade] = link.parse(file(b"DE0007164600,200,EUR", "150"))
+        assert [one.commission.amount for one in trade.submission.messages[1].funds] == [50, 100]
+        assert "State the total in the block row" in link.read(file(b"DE0007164600,200,EUR", "", "5"))[0]

@@ -183,10 +183,13 @@ def _iter_allocations(layout: Layout, block: Row, rest: Decimal, below: Sequence
 
 def _list_conflicts(layout: Layout, block: Row, row: Row) -> list[str]:
     """List the terms that an allocation states differently. Without a status, it has its block's."""
-    statuses = (row.source.cells[at].text for at in (*layout.columns.get(ACTION, ()), *layout.status_columns))
-    has_action = row.values[ACTION] != NEW or not all(map(is_blank, statuses))
-    stated = (one for one in _SHARED if has_action or one != ACTION)
+    stated = (one for one in _SHARED if one != ACTION or _has_action(layout, row))
     return [one for one in stated if len({block.values.get(one), row.values.get(one)} - {None}) > 1]
+
+
+def _has_action(layout: Layout, row: Row) -> bool:
+    statuses = (row.source.cells[at].text for at in (*layout.columns.get(ACTION, ()), *layout.status_columns))
+    return row.values[ACTION] != NEW or not all(map(is_blank, statuses))
 
 
 def _add_up(rows: Sequence[Row], meaning: str) -> Decimal:
@@ -195,8 +198,10 @@ def _add_up(rows: Sequence[Row], meaning: str) -> Decimal:
 
 def _join(layout: Layout, block: Row, funds: Sequence[Row]) -> None:
     """Give the allocations the block's terms, and check its figures. Each fund's amounts may be rounded."""
-    for index in (at for at, unit in layout.units.items() if unit.basis == PER_TRADE):
-        _read_block_charge(layout, block, funds, index)
+    if not _has_action(layout, block) and len({one.values[ACTION] for one in funds}) == 1:
+        block.values[ACTION] = funds[0].values[ACTION]
+    for column in (at for at, unit in layout.units.items() if unit.basis == PER_TRADE):
+        _read_block_charge(layout, block, funds, column)
     is_identified = REFERENCE in block.values or all(ALLOCATION_ID in one.values for one in funds)
     if ALLOCATION_ID in block.values and not is_identified:
         block.errors.append(Finding("block_id", block.line, layout.column(ALLOCATION_ID)))
@@ -215,13 +220,13 @@ def _join(layout: Layout, block: Row, funds: Sequence[Row]) -> None:
 
 
 def _read_block_charge(layout: Layout, block: Row, funds: Sequence[Row], index: int) -> None:
-    """Leave only the block's own charge to be split. Funds may repeat it, or state their shares of it."""
-    stated, meaning = {one.rates.get(index) or None for one in funds} - {None}, layout.meanings[index]
-    if stated and index not in block.rates:
-        block.errors.append(Finding("missing", block.line, index, {"meaning": meanings.label_of(meaning)}))
-    elif stated - {block.rates.get(index)}:
-        for row in (block, *funds):
-            row.values[meaning] = row.values.get(meaning, 0) + row.rates.pop(index, Decimal(0))
-    elif index in block.rates:
-        for row in funds:
+    """Split a block's charge only if all its funds omit or repeat it. Other figures are their shares."""
+    stated, meaning = {one.rates.get(index) or None for one in funds}, layout.meanings[index]
+    if stated in ({None}, {block.rates.get(index)}):
+        for row in funds if index in block.rates else ():
             row.rates[index] = block.rates[index]
+        return
+    if not block.rates.get(index) and len(stated) == 1 < len(funds):  # each may repeat the total
+        block.errors.append(Finding("block_charge", block.line, index))
+    for row in (block, *funds):
+        row.values[meaning] = row.values.get(meaning, 0) + row.rates.pop(index, Decimal(0))

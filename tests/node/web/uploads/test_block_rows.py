@@ -42,7 +42,11 @@ def test_the_funds_own_charges_are_never_split():
     file = NO_TOTAL.replace(b",30,", b",25,").replace(b",20,", b",25,")
     (_, figures), _ = sent(read_blocks(file, "per_trade"))
     assert [one.commission.amount for one in figures.funds] == [25, 25]
-    assert errors(read_blocks(file.replace(b",50,", b",,"), "per_trade")) == [("J2", "missing")]
+    assert errors(read_blocks(file.replace(b",50,", b",,"), "per_trade")) == [("J2", "block_charge")]
+    (_, figures), _ = sent(
+        read_blocks(NO_TOTAL.replace(b",30,", b",50,").replace(b",20,", b",0,"), "per_trade")
+    )
+    assert [one.commission.amount for one in figures.funds] == [50, 0]
 
 
 def test_the_id_of_a_block_is_not_dropped():
