@@ -52,3 +52,14 @@ def test_a_charge_of_the_block_is_split_in_any_market(tmp_path: Path):
         [trade] = link.parse(file(b"DE0007164600,200,EUR", "150"))
         assert [one.commission.amount for one in trade.submission.messages[1].funds] == [50, 100]
         assert "State the total in the block row" in link.read(file(b"DE0007164600,200,EUR", "", "5"))[0]
+
+
+def test_a_record_type_is_no_action(tmp_path: Path):
+    def file(action: str) -> bytes:
+        return table(
+            "Record Type,Action,Ref,Side,Fund,Qty", "BLOCK,,T1,Buy,,30", f"ALLOC,{action},T1,Buy,F1,30"
+        )
+
+    answers = ("block_rows=yes", "status:Record Type: BLOCK=send", "status:Record Type: ALLOC=send")
+    with add(tmp_path, file("New"), *(f"--answer={one}" for one in answers)) as link:
+        assert [link.send(file(one)) for one in ("New", "Cancel")] == [["F1=30"], ["cancel"]]

@@ -188,7 +188,7 @@ def _list_conflicts(layout: Layout, block: Row, row: Row) -> list[str]:
 
 
 def _has_action(layout: Layout, row: Row) -> bool:
-    statuses = (row.source.cells[at].text for at in (*layout.columns.get(ACTION, ()), *layout.status_columns))
+    statuses = (row.source.cells[at].text for at in layout.columns.get(ACTION) or layout.status_columns)
     return row.values[ACTION] != NEW or not all(map(is_blank, statuses))
 
 
