@@ -15,7 +15,7 @@ from pydantic import ValidationError
 
 from node.consortium.nats.jetstream import JetStreamLedger
 from node.consortium.nats.local_feed import holds_stream
-from node.consortium.nats.monitoring import fetch_monitoring
+from node.consortium.nats.monitoring import count_voting_servers
 from node.consortium.nats.redundancy import count_failures_survived
 from node.consortium.nats.stream_settings import GROWN_REPLICAS
 from node.consortium.network_state.state import NetworkState
@@ -79,7 +79,7 @@ class LedgerGrowth:
         if self._routes is not None and replicas > 1:
             server = self._routes.server
             away = await missing_members(server.monitoring, tuple(members), server.settings.name)
-            servers = await _count_voting_servers(server.monitoring) or len(members)
+            servers = await count_voting_servers(server.monitoring) or len(members)
             away += ("a former member's",) * (servers - len(members))
         self.replicas, self.failures_survived = replicas, count_failures_survived(info, servers, away)
         return info
@@ -91,7 +91,7 @@ class LedgerGrowth:
                 address=server.settings.address,
                 signing_keys=routes.own_keys,
                 sequence=store.read(read_ledger_head).sequence,
-                can_store=server.ready and await _count_voting_servers(server.monitoring) > 0,
+                can_store=server.ready and await count_voting_servers(server.monitoring) > 0,
             )
             return found.model_dump_json().encode()
 
@@ -129,7 +129,7 @@ class LedgerGrowth:
     async def _add_replicas(self, members: Sequence[str], monitoring: str) -> None:
         """Raise the count if exactly the members' servers could get a replica."""
         is_ready = await self._find_next_store(members) is None
-        if is_ready and await _count_voting_servers(monitoring) == len(members):
+        if is_ready and await count_voting_servers(monitoring) == len(members):
             await self._ledger.set_replicas(GROWN_REPLICAS)
             log.info("ledger_replicas_added", replicas=GROWN_REPLICAS)
 
@@ -142,12 +142,3 @@ class LedgerGrowth:
         return next(
             (sp for sp in members if not ServerReport.model_validate_json(reports[sp]).can_store), None
         )
-
-
-async def _count_voting_servers(monitoring: str) -> int:
-    """Return the size of JetStream's cluster; 0 if this server knows no leader of it, or does not respond."""
-    try:
-        cluster = (await fetch_monitoring(monitoring, "/jsz"))["meta_cluster"]
-        return int(cluster["cluster_size"]) if cluster["leader"] else 0
-    except (OSError, ValueError, KeyError):
-        return 0

@@ -23,6 +23,15 @@ async def fetch_monitoring(url: str, path: str) -> dict[str, Any]:
     return await asyncio.to_thread(_fetched, f"{url}{path}")
 
 
+async def count_voting_servers(monitoring: str) -> int:
+    """Return the size of JetStream's cluster; 0 if this server knows no leader of it, or does not respond."""
+    try:
+        cluster = (await fetch_monitoring(monitoring, "/jsz"))["meta_cluster"]
+        return int(cluster["cluster_size"]) if cluster["leader"] else 0
+    except (OSError, ValueError, KeyError):
+        return 0
+
+
 def _fetched(url: str) -> dict[str, Any]:
     if not url.startswith(("http://", "https://")):
         raise ValueError("a monitoring URL must begin with http:// or https://")

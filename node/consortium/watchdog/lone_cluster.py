@@ -21,6 +21,7 @@ from nats.aio.client import Client
 
 from adapters.durable_files import replace_durably
 from node.consortium.nats.config import SYSTEM_USER, USER, NatsServerSettings, render_forming_config
+from node.consortium.nats.monitoring import count_voting_servers
 from node.consortium.nats.process import NatsProcess, ServerStartError, find_nats_binary
 from node.consortium.nats.stream_settings import stream_config
 from node.consortium.watchdog.peers import START_SECONDS, query_peers
@@ -82,8 +83,13 @@ async def _write_metadata(own: NatsServerSettings, stream: str) -> None:
         route, folder = urls["cluster"].rpartition("/")[2], own.directory.with_name("second")
         second = replace(own, name=f"{own.name}_forming", directory=folder, routes=(route,))
         async with _temporary_server(second, password):
-            await _request(urls["nats"], SYSTEM_USER, password, "SERVER.REMOVE", {"peer": second.name})
-        await _request(urls["nats"], USER, password, f"STREAM.CREATE.{stream}", stream_config(stream, 1))
+            # A leader that removes itself may never reply, and then the repeated request fails.
+            while await count_voting_servers(urls["monitoring"]) != 1:
+                await _request(urls["nats"], SYSTEM_USER, password, "SERVER.REMOVE", {"peer": second.name})
+                await asyncio.sleep(RETRY_SECONDS)
+        creation = (f"STREAM.CREATE.{stream}", stream_config(stream, 1))
+        while not await _request(urls["nats"], USER, password, *creation):  # noqa: ASYNC110 - a retry
+            await asyncio.sleep(RETRY_SECONDS)
 
 
 @asynccontextmanager
@@ -104,16 +110,14 @@ async def _temporary_server(settings: NatsServerSettings, password: str) -> Asyn
         await process.stop()
 
 
-async def _request(url: str, user: str, password: str, subject: str, body: dict[str, Any]) -> None:
-    """Repeat a JetStream API request until it succeeds, which takes an elected leader."""
+async def _request(url: str, user: str, password: str, subject: str, body: dict[str, Any]) -> bool:
+    """Send a JetStream API request; return whether it succeeded, which takes an elected leader."""
     client = Client()
     await client.connect(url, user=user, password=password, allow_reconnect=False)
     try:
-        while True:
-            with suppress(nats.errors.TimeoutError, nats.errors.NoRespondersError):
-                response = await client.request(f"$JS.API.{subject}", json.dumps(body).encode(), timeout=2)
-                if "error" not in json.loads(response.data):
-                    return
-            await asyncio.sleep(RETRY_SECONDS)
+        response = await client.request(f"$JS.API.{subject}", json.dumps(body).encode(), timeout=2)
+        return "error" not in json.loads(response.data)
+    except (nats.errors.TimeoutError, nats.errors.NoRespondersError):
+        return False
     finally:
         await client.close()
