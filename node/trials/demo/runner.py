@@ -157,14 +157,15 @@ class Demo:
         self.verdict.expect(block)
         self._affirms |= block.affirms
 
-    async def wait_until_idle(self, patience: float = STALL_SECONDS_MAX) -> None:
+    async def wait_until_idle(self, patience: float = STALL_SECONDS_MAX, *, unanswered: int = 0) -> None:
         """Wait until all expected answers have arrived and all nodes are idle, or progress stalls.
 
         patience: the seconds without progress that count as a stall.
+        unanswered: how many references may still await answers.
         """
         loop = asyncio.get_running_loop()
         before, since = (0, 0), loop.time()
-        while not self._is_settled():
+        while not self._is_settled(unanswered):
             self.check()
             now = (self.answers, self.entries())
             if now != before:
@@ -258,9 +259,9 @@ class Demo:
                     group.create_task(client.send(sending))
             self.sent += len(some)
 
-    def _is_settled(self) -> bool:
+    def _is_settled(self, unanswered: int) -> bool:
         self._look()
-        return not self.outstanding and self.is_at_rest() and not any(self._delivery_deviations())
+        return self.outstanding <= unanswered and self.is_at_rest() and not any(self._delivery_deviations())
 
     def _look(self) -> None:
         self.collect_answers()
