@@ -43,7 +43,7 @@ def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 5) -> Iterator[d
     """Run the demo and keep its nodes up; yield the sign-in URLs by the full name of their user."""
     command = [sys.executable, "-m", "node", "demo", "--stay", "--blocks", str(blocks), "--keep", str(folder)]
     command += ["--days", str(days)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as demo:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as demo:
         assert demo.stdout is not None
         try:
             addresses, name = dict[str, str](), ""
@@ -53,6 +53,8 @@ def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 5) -> Iterator[d
                 if line.startswith("Ctrl-C"):
                     break
                 name = line.strip().partition(",")[0]
+            else:
+                raise RuntimeError(f"the demo ended early, with exit code {demo.wait()}")
             yield addresses
         finally:
             demo.terminate()
