@@ -153,9 +153,8 @@ async def served_page(
     )
     if sources is None:
         site.views = (PageView("/", Permission.TRADES, _hello),)
-    server = HttpServer(
-        ListenAddress(page.host, port), TokenAuthenticator(()), site.routes(), HttpLimits(), site
-    )
+    limits = HttpLimits(burst=10_000)  # on a fast machine, tests exceed the request rate of one user
+    server = HttpServer(ListenAddress(page.host, port), TokenAuthenticator(()), site.routes(), limits, site)
     task = asyncio.create_task(server.run())
     try:
         await listening(port)
