@@ -135,9 +135,7 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
         await add_guest_on_page(sponsor)
         await demo.play()
         if any(one.client == GUEST.client for one in latest.blocks):
-            # The page declines actions while the broker's backlog is too long for a preview.
-            await demo.wait_until_idle(unanswered=1)
-            await affirm_for_guest(sponsor)
+            await affirm_for_guest(demo)
         await demo.wait_until_idle()
         clock.catch_up()
         played = loop.time()

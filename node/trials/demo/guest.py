@@ -12,6 +12,7 @@ from node.trials.demo.market import BROKER, DemoFirm
 from node.trials.demo.native_messages import DemoMessage
 from node.trials.demo.provider_setup import build_client_settings
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import DemoPayment, ExpectedAnswers, Scenario, ScenarioBlock
 
 GUEST: Final = DemoFirm("Demo Family Office", "", "DFAMJPJT", BROKER.sp, "guest", "delimited")
@@ -59,8 +60,11 @@ async def add_guest_on_page(provider: DemoProvider) -> None:
         await clerk.find("/send", "//select[@name='guest']")
 
 
-async def affirm_for_guest(provider: DemoProvider) -> None:
+async def affirm_for_guest(demo: Demo) -> None:
     """Have the clerk affirm the guest's trade, and the team lead approve that."""
+    # The page declines actions while the broker's backlog is too long for a preview.
+    await demo.wait_until_idle(unanswered=1)
+    provider = demo.providers[GUEST.sp]
     async with PageVisit(provider, CLERK) as clerk:
         trade = (await clerk.find(f"/trades/{_REFERENCE}", "//*[@id='guest']/a")).attrib["href"]
         form = await clerk.find(trade, "//form[.//*[@name='offer']][.//button[@class='main']]")
