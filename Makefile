@@ -21,7 +21,7 @@ bootstrap:
 
 demo: bootstrap
 	@rm -rf build/demo
-	@.venv/bin/yakujo demo --keep build/demo
+	@PYTHONDONTWRITEBYTECODE= .venv/bin/yakujo demo --blocks 20 --days 0 --seed 10 --keep build/demo
 
 test: bootstrap
 	@scripts/test -m quick
