@@ -6,6 +6,7 @@ then renamed, then the folder is synced: a crash leaves the old file or the new 
 
 import contextlib
 import errno
+import fcntl
 import os
 import secrets
 from collections.abc import Iterable, Iterator
@@ -16,6 +17,7 @@ FILE_MODE: Final = 0o640
 _TEMPORARY_PREFIX: Final = ".yakujo-"
 _TEMPORARY_SUFFIX: Final = ".tmp"
 _RUN_ID: Final = secrets.token_hex(4)  # process ids repeat, above all in containers
+_UNSUPPORTED: Final = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL)
 _STEP_NANOSECONDS: Final = 1_000
 _TICK_NANOSECONDS_MAX: Final = 10**9  # a larger step back is a corrected clock
 
@@ -67,7 +69,7 @@ def place_file(folder: Path, name: str, raw: bytes, order: FileOrder | None) -> 
                 raw = raw[os.write(descriptor, raw) :]
             if order is not None:
                 order.stamp(descriptor)
-            os.fsync(descriptor)
+            sync_file(descriptor)
         finally:
             os.close(descriptor)
         temporary.replace(folder / name)
@@ -114,10 +116,33 @@ def sync_folder(folder: Path) -> None:
             raise
 
 
+def sync_file(descriptor: int, *, data_only: bool = False) -> None:
+    """Make an open file durable, on any platform. data_only: its modification time may be lost.
+
+    macOS has no fdatasync, and its fsync leaves the data in the drive's cache, which F_FULLFSYNC flushes.
+    """
+    if (full_sync := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
+        try:
+            fcntl.fcntl(descriptor, full_sync)
+        except OSError as error:
+            if error.errno not in _UNSUPPORTED:  # network shares may have only fsync
+                raise
+        else:
+            return
+    sync = getattr(os, "fdatasync", os.fsync) if data_only else os.fsync
+    sync(descriptor)
+
+
+def drop_cached(descriptor: int) -> None:
+    """Drop a synced file from the page cache, so that it is next read from disk. Does nothing on macOS."""
+    if hasattr(os, "posix_fadvise"):
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def _sync(path: Path, flags: int) -> None:
     descriptor = os.open(path, flags | os.O_CLOEXEC)
     try:
-        os.fsync(descriptor)
+        sync_file(descriptor)
     finally:
         os.close(descriptor)
 

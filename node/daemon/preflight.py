@@ -40,6 +40,7 @@ from node.core.base.cpu_quota import default_process_count
 from node.core.base.output_model import OutputModel
 from node.core.keys.files import KeyFileError, load_keys, load_next_key
 from node.core.store.file import StoreDowngradedError, StoreOutdatedError
+from node.core.store.sqlite_version import SqliteTooOldError, require_sqlite
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import has_reset_bug
 from node.daemon.approval_limits import find_bare_limits
@@ -66,7 +67,6 @@ from node.web.users.origins import list_origins
 from node.web.users.roster import build_roster
 
 FREE_BYTES_MIN = 1024**3
-SQLITE_MIN = (3, 37, 0)  # the first with STRICT tables
 
 
 class CheckSeverity(StrEnum):
@@ -87,6 +87,10 @@ class PreflightCheck(OutputModel):
 
 async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     """Run all checks that are possible before a node starts."""
+    try:
+        require_sqlite()
+    except SqliteTooOldError as error:
+        return [_error("sqlite", f"{error}. Nothing else can be checked until then")]
     checks = [
         _python(measure_interpreter()),
         _sqlite(sqlite3.sqlite_version_info),
@@ -161,11 +165,6 @@ def _python(found: PythonBuild) -> PreflightCheck:
 
 def _sqlite(release: tuple[int, ...]) -> PreflightCheck:
     shown = f"SQLite {'.'.join(map(str, release))}"
-    if release < SQLITE_MIN:
-        needed = ".".join(map(str, SQLITE_MIN))
-        return _error(
-            "sqlite", f"{shown}: the store needs {needed} or newer; run the node with another Python"
-        )
     if has_reset_bug(release):
         reason = (
             "this SQLite version may damage a file that two programs write to at once. Yakujo's own programs "

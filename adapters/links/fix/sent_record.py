@@ -13,7 +13,7 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
-from adapters.durable_files import replace_durably
+from adapters.durable_files import replace_durably, sync_file
 from adapters.links.fix.store import read_epoch, read_next_numbers
 
 SENT_IDS_MAX = 100_000
@@ -62,7 +62,7 @@ class SentDeliveryLog:
 
     def sync(self) -> None:
         """Flush the records to disk, and compact the file if it has grown too large."""
-        os.fdatasync(self._descriptor)
+        sync_file(self._descriptor, data_only=True)
         if self._written > self._ids_max:
             os.close(self._descriptor)
             self._descriptor = self._compact()

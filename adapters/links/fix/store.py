@@ -16,7 +16,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from adapters.durable_files import replace_durably, sync_folder, write_atomically
+import psutil
+
+from adapters.durable_files import replace_durably, sync_file, sync_folder, write_atomically
 
 NUMBERS_SKIPPED_AFTER_POWER_CUT = 1000
 STORED = "stored"
@@ -91,7 +93,7 @@ def sync_store(state_dir: Path, session: str) -> None:
     for part in ("body", "header", "seqnums"):
         descriptor = os.open(state_dir / f"{session}.{part}", os.O_RDONLY)
         try:
-            os.fsync(descriptor)
+            sync_file(descriptor)
         finally:
             os.close(descriptor)
     sync_folder(state_dir)
@@ -182,11 +184,12 @@ class StoredWatermark(SequenceWatermark):
 
 
 def _boot() -> str:
-    """Return the host's boot ID, or "" if the system has none."""
-    try:
+    """Return the host's boot ID, or its boot time where it has none, as on macOS; "" if both are hidden."""
+    with suppress(OSError):
         return _BOOT_ID.read_text("ascii").strip()
-    except OSError:
-        return ""
+    with suppress(OSError):
+        return f"{psutil.boot_time():.0f}"
+    return ""
 
 
 def _write_numbers(state_dir: Path, session: str, sending: int, receiving: int) -> None:

@@ -20,7 +20,7 @@ from pydantic_core import from_json, to_json
 from adapters.errors import YakujoError
 from node.consortium.securities.record import Listing, SecurityRecord, fold_code, stem_name
 from node.core.base.private_file import chown_to_folder_owner, make_private_folder
-from node.core.store.connections import BUSY_SECONDS, connect_derived
+from node.core.store.connections import BUSY_SECONDS, connect_derived, make_durable
 
 SECURITIES_FILE: Final = "securities.db"
 
@@ -206,7 +206,8 @@ def write_cross_reference(data_folder: Path) -> Iterator[CrossReferenceWriter]:
         if not path.exists():
             _create(path)
         with closing(connect_derived(path, "rw", BUSY_SECONDS)) as connection:
-            connection.executescript("PRAGMA synchronous = FULL; PRAGMA cache_size = -200000")
+            make_durable(connection)
+            connection.execute("PRAGMA cache_size = -200000")
             connection.execute("BEGIN IMMEDIATE")
             yield CrossReferenceWriter(connection)
             connection.execute("COMMIT")

@@ -9,12 +9,12 @@ that a restart interrupts continues where it was, so every file has its turn.
 import asyncio
 import hashlib
 import json
-import os
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from adapters.durable_files import drop_cached
 from node.core.base.private_file import write_private
 
 CHUNK_BYTES = 1024 * 1024
@@ -86,16 +86,11 @@ def _digest(path: Path) -> str:
     """Return the hex SHA-256 of a file as it is on disk, without filling the page cache."""
     found = hashlib.sha256()
     with path.open("rb", buffering=0) as file:
-        _drop_cached(file.fileno())
+        drop_cached(file.fileno())
         while chunk := file.read(CHUNK_BYTES):
             found.update(chunk)
-        _drop_cached(file.fileno())
+        drop_cached(file.fileno())
     return found.hexdigest()
-
-
-def _drop_cached(descriptor: int) -> None:
-    if hasattr(os, "posix_fadvise"):  # not on macOS
-        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def _load_digests(file: Path) -> dict[str, str]:

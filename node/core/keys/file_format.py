@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from adapters.durable_files import make_folder, replace_durably, sync_folder
+from adapters.durable_files import make_folder, replace_durably, sync_file, sync_folder
 from adapters.file_errors import describe_read_error, describe_wrong_owner
 from node.core.base.private_file import name_file_in_errors
 from node.core.keys.errors import (
@@ -168,7 +168,7 @@ def _write_temp_file(path: Path, owner: str, content: bytes, wrapping: KeyWrappi
         with name_file_in_errors(path), os.fdopen(descriptor, "wb") as file:
             file.write(json.dumps(fields, indent=2).encode() + b"\n")
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
     except BaseException:
         part.unlink()
         raise
@@ -182,4 +182,4 @@ def _overwrite(file: BinaryIO) -> None:
         return
     with contextlib.suppress(OSError):
         os.pwrite(file.fileno(), bytes(status.st_size), 0)
-        os.fsync(file.fileno())
+        sync_file(file.fileno())

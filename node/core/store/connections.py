@@ -124,6 +124,12 @@ def connect_derived(path: Path | None, mode: Literal["ro", "rw"], timeout: float
     return sqlite3.connect(uri, timeout=timeout, isolation_level=None, check_same_thread=False, uri=True)
 
 
+def make_durable(connection: sqlite3.Connection) -> None:
+    """Make a connection's commits survive a power cut."""
+    connection.execute("PRAGMA synchronous = FULL")
+    connection.execute("PRAGMA fullfsync = ON")  # only macOS needs it: see adapters.durable_files.sync_file
+
+
 def define_expand(connection: sqlite3.Connection) -> None:
     """Give a connection the SQL function `expand`, which reads a compressed column."""
     connection.create_function("expand", 1, _expand_for_sql, deterministic=True)

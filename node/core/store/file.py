@@ -16,7 +16,13 @@ import structlog
 from adapters.file_errors import describe_read_error, describe_unwritable
 from node.core.base.exit_codes import NOT_DONE
 from node.core.store import slice_counts
-from node.core.store.connections import StoreConnection, connect, find_permission_problem, find_udf_error
+from node.core.store.connections import (
+    StoreConnection,
+    connect,
+    find_permission_problem,
+    find_udf_error,
+    make_durable,
+)
 from node.core.store.errors import StoreError as StoreError  # noqa: PLC0414 - exported from here too
 from node.core.store.history import HistoryAccess
 from node.core.store.integrity import find_content_damage, find_file_damage
@@ -31,6 +37,7 @@ from node.core.store.seal import (
     write_seal,
 )
 from node.core.store.sqlite_pages import PAGE_BYTES
+from node.core.store.sqlite_version import require_sqlite
 
 SCHEMA = Path(__file__).with_name("schema.sql")
 STORE_FILE = "yakujo.db"  # in the data folder
@@ -100,6 +107,7 @@ def open_store(path: Path, progress: ProgressCallback = no_progress) -> sqlite3.
     Checks its integrity first. If others may write, the caller of this and of close_store must hold the write
     lock (node.core.store.write_lock). Raises StoreError or a subclass.
     """
+    require_sqlite()
     with ExitStack() as stack:
         try:
             path.touch(mode=0o600, exist_ok=True)
@@ -146,6 +154,7 @@ def connect_for_reading(path: Path, oldest: int | None = None) -> StoreConnectio
 
     oldest: the oldest schema version that the caller can read; by default this release's.
     """
+    require_sqlite()
     with ExitStack() as stack:
         try:
             connection = stack.enter_context(closing(connect(path, "ro")))
@@ -234,7 +243,7 @@ def _prepare(connection: sqlite3.Connection, *, is_new: bool) -> None:
     connection.execute("PRAGMA journal_mode = WAL")
     connection.execute(f"PRAGMA wal_autocheckpoint = {LOG_PAGES}")
     connection.execute(f"PRAGMA max_page_count = {PAGES_MAX}")
-    connection.execute("PRAGMA synchronous = FULL")
+    make_durable(connection)
     connection.execute("PRAGMA foreign_keys = ON")
     # Destroyed data must leave no trace, in the store or in temporary files.
     connection.execute("PRAGMA secure_delete = ON")

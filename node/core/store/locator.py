@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from node.core.store.bundle_files import BundleFile, BundleReader, list_files, list_groups
 from node.core.store.bundle_names import list_bundle_names
-from node.core.store.connections import connect_derived
+from node.core.store.connections import connect_derived, make_durable
 from node.core.store.errors import StoreError
 
 LOCATOR_FILE: Final = "locator.db"  # beside the store
@@ -38,7 +38,8 @@ class Locator:
         self._connection = connect_derived(path, "rw" if is_writable else "ro", BUSY_SECONDS)
         if is_writable:
             try:
-                pragmas = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON;"
+                make_durable(self._connection)
+                pragmas = "PRAGMA journal_mode = WAL; PRAGMA secure_delete = ON;"
                 self._connection.executescript(pragmas + _SCHEMA)
             except sqlite3.Error:
                 self.close()

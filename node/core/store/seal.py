@@ -5,13 +5,12 @@ without a seal was not closed cleanly, and its contents are checked instead (nod
 """
 
 import hashlib
-import os
 from collections.abc import Callable
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 
-from adapters.durable_files import sync_folder
+from adapters.durable_files import sync_file, sync_folder
 from node.core.base.private_file import write_private
 from node.core.store.connections import open_raw
 
@@ -51,7 +50,7 @@ def write_seal(store: Path, schema_version: int, progress: ProgressCallback = no
     log = wal_path(store)
     if log.exists():  # a reader is still open: sync the empty WAL, or a power cut could revive it
         with open_raw(store, log) as file:
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
     sync_folder(store.parent)
     size = store.stat().st_size
     unread = (_HEAD_BYTES, size - SEALED_BYTES_MAX) if size > SEALED_BYTES_MAX + _HEAD_BYTES else (0, 0)

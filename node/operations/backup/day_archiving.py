@@ -24,7 +24,7 @@ from zoneinfo import ZoneInfo
 
 import structlog
 
-from adapters.durable_files import sync_folder
+from adapters.durable_files import drop_cached, sync_file, sync_folder
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.consortium.setup.settings import ArchivedDaysSettings, NodeSettings
 from node.core.base.box_cipher import KEY_BYTES, BoxCipher
@@ -355,8 +355,8 @@ def _copied(draft: Path, path: Path, pause: Callable[[], None]) -> bytes:
             written.update(piece)
             pause()
         target.flush()
-        os.fsync(target.fileno())
-        os.posix_fadvise(target.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # verify from disk, not cache
+        sync_file(target.fileno())
+        drop_cached(target.fileno())  # verify from disk, not cache
     sync_folder(path.parent)
     return written.digest()
 

@@ -1,7 +1,6 @@
 """Restore a node from a backup vault into a new folder."""
 
 import asyncio
-import os
 import re
 import shutil
 import sqlite3
@@ -13,7 +12,7 @@ from pathlib import Path, PurePosixPath
 import structlog
 
 from adapters.charsets import decode_text
-from adapters.durable_files import make_folder, sync_folder
+from adapters.durable_files import make_folder, sync_file, sync_folder
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.setup.data_folder import LOCK_FILE, save_archive_folder
@@ -215,7 +214,7 @@ def _write(vault: Vault, backup: BackupManifest, folder: Path, progress: Callabl
                 for piece in file.pieces:
                     out.write(vault.get(piece))
                 out.flush()
-                os.fsync(out.fileno())
+                sync_file(out.fileno())
             path.chmod(file.mode)
         except VaultError as error:
             if file.path != LOCATOR_PATH:

@@ -38,7 +38,7 @@ from node.core.base.output_model import OutputModel
 from node.core.keys.identity import verify_statement
 from node.core.ledger.entry import ActEntry, Entry, decode_entry
 from node.core.rules.needed_version import find_version_problem
-from node.core.store.connections import connect
+from node.core.store.connections import connect, make_durable
 from node.core.store.seal import seal_path
 from node.core.store.store import STORE_FILE, StoreError, close_store, fetch_all, open_store
 from node.core.store.write_lock import WriteLock
@@ -299,7 +299,7 @@ def _queue_alone(folder: Path, entries: Sequence[Entry]) -> bool:
 @contextmanager
 def _transaction(connection: sqlite3.Connection) -> Iterator[None]:
     try:
-        connection.execute("PRAGMA synchronous = FULL")
+        make_durable(connection)
         connection.execute("BEGIN IMMEDIATE")
         yield
         connection.execute("COMMIT")

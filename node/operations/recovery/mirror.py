@@ -26,7 +26,7 @@ from typing import BinaryIO, Final, NamedTuple
 from pydantic import ValidationError
 
 from adapters.clock import current_time
-from adapters.durable_files import replace_durably, sync_folder
+from adapters.durable_files import replace_durably, sync_file, sync_folder
 from adapters.errors import YakujoError
 from node.consortium.setup.lone_network import MIRROR_SECRET_FILE
 from node.consortium.setup.settings import NodeSettings
@@ -229,7 +229,7 @@ class MirrorWriter(Mirror):
                 box = self._cipher.closed(block, f"block {sequence}")
                 file.write(_HEAD.pack(len(box), zlib.crc32(len(box).to_bytes(4))) + box)
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
             is_full = file.tell() >= SEGMENT_BYTES
         self.check_claim()  # afterwards, so that a successor has either read these blocks or locked us out
         self._segment = None if is_full else segment

@@ -15,7 +15,7 @@ from pathlib import Path
 from stat import S_ISREG
 from typing import Final, NamedTuple
 
-from adapters.durable_files import make_folder, replace_durably
+from adapters.durable_files import make_folder, replace_durably, sync_file
 from adapters.link import ReplicatedFiles
 from node.core.store.store import drop_setting, save_setting, settings_matching
 
@@ -125,7 +125,7 @@ def write_piece(folder: Path, piece: FilePiece) -> None:
         file.truncate()
         file.flush()
         os.utime(file.fileno(), ns=(piece.stamp.modified, piece.stamp.modified))
-        os.fsync(file.fileno())
+        sync_file(file.fileno())
     if piece.is_last and not piece.is_added:
         replace_durably(target, path)
 

@@ -15,7 +15,7 @@ from node.consortium.nats.server import EmbeddedServer
 from node.core.base.output_model import OutputModel
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.entry import EntryKind, SealedEntry, decode_entry
-from node.core.store.connections import connect
+from node.core.store.connections import connect, make_durable
 from node.core.store.store import Store, fetch_all
 from node.trials.bench import plain_quickfix, pure
 from node.trials.bench.comparison import ProcessFigures, process_figures, process_table
@@ -245,7 +245,7 @@ def _sqlite_rows_per_second(path: Path, rows: Sequence[bytes], per_commit: int) 
     """Measure plain SQLite inserts per second with the store's settings, `per_commit` rows per commit."""
     connection = connect(path, "rwc")
     connection.execute("PRAGMA journal_mode = WAL")
-    connection.execute("PRAGMA synchronous = FULL")
+    make_durable(connection)
     connection.execute("CREATE TABLE IF NOT EXISTS plain (id INTEGER PRIMARY KEY, bytes BLOB NOT NULL)")
     began = time.perf_counter()
     for first in range(0, len(rows), per_commit):

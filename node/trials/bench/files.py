@@ -6,6 +6,7 @@ bench` measures the ledger's part.
 
 import asyncio
 import re
+import resource
 import shutil
 import sqlite3
 import time
@@ -193,7 +194,10 @@ def _write(file: Path, rows: int) -> int:
 
 
 def _peak_memory() -> int:
-    """Return this process's peak memory; getrusage would include that of its parent."""
-    told = re.search(r"VmHWM:\s+(\d+) kB", Path("/proc/self/status").read_text())
+    """Return this process's peak memory. On Linux, getrusage would include that of its parent."""
+    status = Path("/proc/self/status")
+    if not status.exists():
+        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss  # macOS counts bytes
+    told = re.search(r"VmHWM:\s+(\d+) kB", status.read_text())
     assert told is not None, "Linux reports it"
     return 1024 * int(told[1])

@@ -145,7 +145,7 @@ def test_counting_a_slice_scans_no_table_of_the_store(tmp_path: Path):
         list_stale(connection)
         connection.set_trace_callback(None)
         steps = {row[3] for query in asked for row in connection.execute(f"EXPLAIN QUERY PLAN {query}")}
-    scanned = {step for step in steps if step.startswith("SCAN") and "subquery" not in step}
+    scanned = {step for step in steps if step.startswith("SCAN") and "subquery" not in step.lower()}
     assert {step.split()[1] for step in scanned} <= {"trade", "statement", "slice_count"}
     assert "SCAN slice_count" not in scanned  # only its partial index
 
