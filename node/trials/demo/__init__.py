@@ -24,7 +24,7 @@ from rich.console import Console
 from node.core.base.logs import LogLevel, configure_logging
 from node.trials.demo.colleagues import add_pages
 from node.trials.demo.custodians import INSTRUCTING, add_custodians, grant_fund_management, wait_for_ssis
-from node.trials.demo.dates import TOKYO, in_tokyo, list_trade_dates
+from node.trials.demo.dates import TOKYO, TradeDates, in_tokyo, list_trade_dates
 from node.trials.demo.earlier_days import script_earlier_days
 from node.trials.demo.english_names import add_english_names
 from node.trials.demo.errors import DemoError
@@ -108,8 +108,7 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
     loop = asyncio.get_running_loop()
     days = list_trade_dates(datetime.now(TOKYO).date(), options.days)
     earlier = script_earlier_days(days, options.seed, pages=options.pages)
-    latest = build_scenario(options.blocks, options.seed, EXTRA_MANAGERS, days[-1], is_usual=True)
-    latest = add_guest_trade(add_to_scenario(latest, days[-1].traded), days[-1])
+    latest = script_latest_day(options, days[-1])
     scenario = Scenario(latest.blocks, tuple(earlier.blocks))
     clock = ReplayClock(folder / "clock")
     clock.advance_to(earlier.steps[0].at - timedelta(minutes=2))
@@ -132,10 +131,10 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
         ready = loop.time()
         await play_earlier_days(demo, earlier, clock)
         clock.advance_to(in_tokyo(days[-1].traded, 15, 31))
-        await add_guest_on_page(sponsor)
+        await add_guest_on_page(sponsor, demo.probe_progress)
         await demo.play()
         if any(one.client == GUEST.client for one in latest.blocks):
-            await affirm_for_guest(demo)
+            await affirm_for_guest(sponsor, demo.probe_progress)
         await demo.wait_until_idle()
         clock.catch_up()
         played = loop.time()
@@ -147,6 +146,12 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
             stay(report, tuple(demo.providers.values()))
             await wait_for_interrupt(demo)
     return report
+
+
+def script_latest_day(options: DemoOptions, dates: TradeDates) -> Scenario:
+    """Script the latest day's trades, including those in other instruments and the guest's."""
+    shares = build_scenario(options.blocks, options.seed, EXTRA_MANAGERS, dates, is_usual=True)
+    return add_guest_trade(add_to_scenario(shares, dates.traded), dates)
 
 
 async def wait_for_interrupt(demo: Demo) -> None:

@@ -5,20 +5,31 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from http import HTTPStatus
 from typing import Final, NamedTuple
+from urllib.parse import parse_qsl, urlsplit
 
 from aiohttp import ClientConnectionError, ClientSession, CookieJar
 from lxml import html
 
+from adapters.messages import render
 from node.consortium.setup.node_folder import write_toml_data
+from node.pipeline.preview.models import UNKNOWN
 from node.trials.demo.earlier_days import PageCorrection
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import BROKER, MANAGER_A, DemoFirm
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.stall_watch import ProgressProbe, StallWatch
+from node.web.action_handlers.protocol import ActionStatus
 from node.web.users.files import user_file
 from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 
-PATIENCE_SECONDS: Final = 60.0
-LOOK_SECONDS: Final = 0.1
+LOOK_SECONDS: Final = 0.25
+_BUSY: Final = (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.TOO_MANY_REQUESTS)
+_STATUS_TEXTS: Final = {
+    "acted_proposed": ActionStatus.PROPOSED,
+    "acted_later": ActionStatus.LATER,
+    "details_told_later": ActionStatus.LATER,
+}
+"""The codes of the texts with which the page states a result when it shows the form again."""
 
 
 class Colleague(NamedTuple):
@@ -62,10 +73,10 @@ def create_sign_in_link(provider: DemoProvider, colleague: Colleague) -> str:
     return f"http://127.0.0.1:{provider.page_port}{SIGN_IN_PATH}/{secret}"
 
 
-async def correct_on_page(provider: DemoProvider, correction: PageCorrection) -> None:
+async def correct_on_page(provider: DemoProvider, probe: ProgressProbe, correction: PageCorrection) -> None:
     """Have the clerk type the counterparty's figures over the broker's, and the team lead approve that."""
     reference = correction.block.expected[0].reference
-    async with PageVisit(provider, CLERK) as clerk:
+    async with PageVisit(provider, probe, CLERK) as clerk:
         link = await clerk.find(f"/trades?reference={reference}", "//main//a[starts-with(@href, '/trades/')]")
         trade = link.attrib["href"]
         form = await clerk.find(trade, "//form[@data-check]")
@@ -75,20 +86,20 @@ async def correct_on_page(provider: DemoProvider, correction: PageCorrection) ->
         }
         await clerk.submit(form, typed)
     if correction.is_approved:
-        await approve_on_page(provider, trade)
+        await approve_on_page(provider, probe, trade)
 
 
-async def approve_on_page(provider: DemoProvider, path: str) -> None:
+async def approve_on_page(provider: DemoProvider, probe: ProgressProbe, path: str) -> None:
     """Have the team lead approve the proposal in a view."""
-    async with PageVisit(provider, TEAM_LEAD) as lead:
+    async with PageVisit(provider, probe, TEAM_LEAD) as lead:
         await lead.submit(await lead.find(path, "//form[.//*[@name='approves']]"), {"approves": "Y"})
 
 
 class PageVisit:
     """A colleague's signed-in visit to the page, for use with `async with`. Raises DemoError."""
 
-    def __init__(self, provider: DemoProvider, colleague: Colleague) -> None:
-        self._provider, self._colleague = provider, colleague
+    def __init__(self, provider: DemoProvider, probe: ProgressProbe, colleague: Colleague) -> None:
+        self._provider, self._probe, self._colleague = provider, probe, colleague
         self._origin = f"http://127.0.0.1:{provider.page_port}"
         self._session = ClientSession(self._origin, cookie_jar=CookieJar(unsafe=True))  # cookies of 127.0.0.1
 
@@ -105,23 +116,69 @@ class PageVisit:
         await self._session.close()
 
     async def find(self, path: str, xpath: str) -> html.HtmlElement:
-        """Open a view, again and again until it has an element."""
-        for _ in range(int(PATIENCE_SECONDS / LOOK_SECONDS)):
+        """Open a view, again and again until it has an element.
+
+        A form does not count while the node is too busy for its preview: the page would never accept it.
+        """
+        watch = StallWatch(self._probe)
+        while True:
             with suppress(ClientConnectionError):  # the page's process is still starting
                 async with self._session.get(path) as response:
                     found: list[html.HtmlElement] = html.fromstring(await response.text()).xpath(xpath)
-                if found:
+                if found and UNKNOWN.digest not in _read_fields(found[0]).values():
                     return found[0]
-            await asyncio.sleep(LOOK_SECONDS)
-        raise DemoError(f"the page of {self._provider.sp} does not show {xpath}: see {self._provider.log}")
+            await self._pause(watch, f"shows {xpath}")
 
     async def submit(self, form: html.HtmlElement, typed: Mapping[str, str], path: str = "") -> None:
-        """Send a form, with some of its fields typed over."""
-        fields = {one.attrib["name"]: one.get("value", "") for one in form.iter("input") if one.get("name")}
-        action, headers = path or form.attrib["action"], {"Origin": self._origin}
+        """Send a form with some of its fields typed over, and again while the page says "later"."""
+        action, fields = path or form.attrib["action"], _read_fields(form) | dict(typed)
+        watch, accepted = StallWatch(self._probe), {ActionStatus.DONE, ActionStatus.PROPOSED}
+        while (result := await self._post(action, fields)) == ActionStatus.LATER:
+            if "change" in fields:
+                # An approval of guests may take effect after "later", and its repetition is then outdated.
+                # The caller waits for the admission.
+                accepted.add(ActionStatus.CHANGED)
+            await self._pause(watch, f'no longer says "later" to the form {action}')
+        if result not in accepted:
+            sp, log = self._provider.sp, self._provider.log
+            raise DemoError(f"the page of {sp} rejected the form {action}: {result} (see {log})")
+
+    async def _post(self, action: str, fields: Mapping[str, str]) -> str:
+        """Post a form once. Return its ActionStatus, or else a description of the response."""
         # The next view may time out on a busy machine, although the form was accepted.
-        async with self._session.post(
-            action, data=fields | dict(typed), headers=headers, allow_redirects=False
-        ) as response:
-            if response.status >= HTTPStatus.BAD_REQUEST:
-                raise DemoError(f"the page of {self._provider.sp} rejected a form: HTTP {response.status}")
+        try:
+            async with self._session.post(
+                action, data=fields, headers={"Origin": self._origin}, allow_redirects=False
+            ) as response:
+                if response.status in _BUSY:
+                    return ActionStatus.LATER
+                if response.status == HTTPStatus.SEE_OTHER:
+                    return _read_redirect(response.headers["Location"])
+                return _read_view(response.status, await response.text())
+        except ClientConnectionError as error:
+            return f"the connection failed: {error}"
+
+    async def _pause(self, watch: StallWatch, awaited: str) -> None:
+        watch.check(f"the page of {self._provider.sp} {awaited}: see {self._provider.log}")
+        await asyncio.sleep(LOOK_SECONDS)
+
+
+def _read_fields(form: html.HtmlElement) -> dict[str, str]:
+    return {one.attrib["name"]: one.get("value", "") for one in form.iter("input") if one.get("name")}
+
+
+def _read_redirect(location: str) -> str:
+    """Return the status in a redirect's address. A sign-in states none, and leads to the first view."""
+    if location == "/":
+        return ActionStatus.DONE
+    query = dict(parse_qsl(urlsplit(location).query))
+    return query.get("told") or query.get("answered") or f"a redirect to {location}"
+
+
+def _read_view(http_status: int, text: str) -> str:
+    """Return the status that a view states, or else its heading and its messages."""
+    messages = "//h1 | //main//*[@role='status' or @role='alert' or @class='sub' or @class='turn']"
+    parts = html.fromstring(text).xpath(messages) if text else ()
+    shown = " / ".join(one.xpath("normalize-space()") for one in parts)
+    stated = (status for code, status in _STATUS_TEXTS.items() if render("en", code) in shown)
+    return next(stated, f"HTTP {http_status}: {shown or text[:200]}")

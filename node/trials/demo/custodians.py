@@ -202,7 +202,7 @@ async def wait_for_ssis(demo: Demo, firms: Iterable[DemoFirm]) -> None:
         found = partial(
             count_rows, demo.providers[firm.sp], "standing_detail WHERE institution = ?", firm.lei
         )
-        await demo.wait_for(found, f"the SSIs of {firm.client} are on the ledger")
+        await demo.wait_unless_stalled(found, f"the SSIs of {firm.client} are on the ledger")
 
 
 def list_instruction_files(firm: DemoFirm, provider: DemoProvider) -> list[Path]:

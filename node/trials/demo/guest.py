@@ -12,8 +12,8 @@ from node.trials.demo.market import BROKER, DemoFirm
 from node.trials.demo.native_messages import DemoMessage
 from node.trials.demo.provider_setup import build_client_settings
 from node.trials.demo.providers import DemoProvider
-from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import DemoPayment, ExpectedAnswers, Scenario, ScenarioBlock
+from node.trials.demo.stall_watch import ProgressProbe
 
 GUEST: Final = DemoFirm("Demo Family Office", "", "DFAMJPJT", BROKER.sp, "guest", "delimited")
 _REFERENCE, _FUND, _AGENT, _ACCOUNT = "FO-00001", "FAMILY1", "DCMOJPJT", "70FAMILY1"
@@ -49,24 +49,21 @@ def add_guest_trade(scenario: Scenario, dates: TradeDates) -> Scenario:
     return replace(scenario, blocks=tuple(block if one is plain else one for one in scenario.blocks))
 
 
-async def add_guest_on_page(provider: DemoProvider) -> None:
+async def add_guest_on_page(provider: DemoProvider, probe: ProgressProbe) -> None:
     """Have the clerk fill in the guest's form and the team lead approve it, and wait for the admission."""
     ssi = {"since-1": SINCE.isoformat(), "place-1": DEPOSITORY, "agent-1": _AGENT, "safekeeping-1": _ACCOUNT}
-    async with PageVisit(provider, CLERK) as clerk:
+    async with PageVisit(provider, probe, CLERK) as clerk:
         form = await clerk.find(f"{_SETTINGS}/new", "//main//form")
         await clerk.submit(form, {"name": GUEST.name, "bic": GUEST.bic, "account-1": _FUND, **ssi})
         change = await clerk.find(_SETTINGS, "//a[contains(@href, '/change?')]")
-        await approve_on_page(provider, change.attrib["href"])
+        await approve_on_page(provider, probe, change.attrib["href"])
         await clerk.find("/send", "//select[@name='guest']")
 
 
-async def affirm_for_guest(demo: Demo) -> None:
+async def affirm_for_guest(provider: DemoProvider, probe: ProgressProbe) -> None:
     """Have the clerk affirm the guest's trade, and the team lead approve that."""
-    # The page declines actions while the broker's backlog is too long for a preview.
-    await demo.wait_until_idle(unanswered=1)
-    provider = demo.providers[GUEST.sp]
-    async with PageVisit(provider, CLERK) as clerk:
+    async with PageVisit(provider, probe, CLERK) as clerk:
         trade = (await clerk.find(f"/trades/{_REFERENCE}", "//*[@id='guest']/a")).attrib["href"]
         form = await clerk.find(trade, "//form[.//*[@name='offer']][.//button[@class='main']]")
         await clerk.submit(form, {"reason": "Ms Abe agreed by mail at 15:30"})
-    await approve_on_page(provider, trade)
+    await approve_on_page(provider, probe, trade)

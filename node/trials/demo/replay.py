@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Final
 
 from node.trials.demo.colleagues import correct_on_page
 from node.trials.demo.custodian_reports import DemoCustodians
@@ -11,8 +10,6 @@ from node.trials.demo.market import BROKER
 from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import ExpectedAnswers
 from node.trials.replay_clock import ReplayClock
-
-PATIENCE_SECONDS: Final = 120.0
 
 
 async def play_earlier_days(demo: Demo, days: EarlierDays, clock: ReplayClock) -> None:
@@ -41,7 +38,7 @@ async def _play_step(demo: Demo, step: TimedStep) -> None:
 async def _play_correction(demo: Demo, correction: PageCorrection) -> None:
     """Correct a trade on the page. The node gives the correction a reference, which must end up matched."""
     before, allocation = set(demo.verdict.heard), correction.block.expected[-1]
-    await correct_on_page(demo.providers[BROKER.sp], correction)
+    await correct_on_page(demo.providers[BROKER.sp], demo.probe_progress, correction)
     answers = demo.verdict.heard[allocation.client, allocation.reference]
     await _wait_until(demo, lambda: any(one.status == allocation.final for one in answers))
     demo.collect_answers()
@@ -52,5 +49,9 @@ async def _play_correction(demo: Demo, correction: PageCorrection) -> None:
 
 async def _wait_until(demo: Demo, is_done: Callable[[], bool]) -> None:
     """Wait until a condition holds, and all nodes are idle at the same ledger entry."""
-    what = "a step of the earlier days is processed"
-    await demo.wait_for_answers(lambda: is_done() and demo.is_at_rest(), what, PATIENCE_SECONDS)
+
+    def is_processed() -> bool:
+        demo.collect_answers()
+        return is_done() and demo.is_at_rest()
+
+    await demo.wait_unless_stalled(is_processed, "a step of the earlier days is processed")

@@ -48,8 +48,8 @@ from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import Scenario, ScenarioBlock
 from node.trials.demo.sftp_client import DemoSftpClient
+from node.trials.demo.stall_watch import StallWatch
 
-READY_SECONDS_MAX: Final = 120.0
 PATIENCE_SECONDS: Final = 90.0
 STALL_SECONDS_MAX: Final = 45.0
 LOOK_SECONDS: Final = 0.25
@@ -106,19 +106,35 @@ class Demo:
         """Run a task until the demo stops. `check` raises its error."""
         self._tasks.append(asyncio.create_task(work, name=name))
 
+    async def wait_unless_stalled(self, condition: Callable[[], object], what: str) -> None:
+        """Wait until `condition` holds. Raises DemoError, naming `what`, if the nodes make no progress."""
+        watch = StallWatch(self.probe_progress)
+        while not self._holds(condition):
+            watch.check(what)
+            await asyncio.sleep(self.poll_seconds)
+
+    def probe_progress(self) -> object:
+        """Return a value that changes while the nodes start or work. Raises as `check` does.
+
+        Each kind of log event counts once, or a node that fails again and again would seem to make progress.
+        """
+        self.check()
+        with suppress(StoreError, sqlite3.Error, OSError):
+            events = {
+                (sp, line.get("event")) for sp, one in self.providers.items() for line in one.read_log()
+            }
+            return self.answers, self.entries(), len(events)
+        return None
+
     async def wait_for(
         self, condition: Callable[[], object], what: str, seconds: float = PATIENCE_SECONDS
     ) -> None:
         """Wait until `condition` holds. Raises DemoError, naming `what`, after `seconds`.
 
-        A store that is unreadable at the moment counts as the condition not holding yet.
+        For drills: their background trades would hide a stall from `wait_unless_stalled`.
         """
         deadline = time.monotonic() + seconds
-        while True:
-            self.check()
-            with suppress(StoreError, sqlite3.Error, OSError):
-                if condition():
-                    return
+        while not self._holds(condition):
             if time.monotonic() > deadline:
                 raise DemoError(f"timed out after {seconds:.0f} s of waiting until {what}")
             await asyncio.sleep(self.poll_seconds)
@@ -157,15 +173,14 @@ class Demo:
         self.verdict.expect(block)
         self._affirms |= block.affirms
 
-    async def wait_until_idle(self, patience: float = STALL_SECONDS_MAX, *, unanswered: int = 0) -> None:
+    async def wait_until_idle(self, patience: float = STALL_SECONDS_MAX) -> None:
         """Wait until all expected answers have arrived and all nodes are idle, or progress stalls.
 
         patience: the seconds without progress that count as a stall.
-        unanswered: how many references may still await answers.
         """
         loop = asyncio.get_running_loop()
         before, since = (0, 0), loop.time()
-        while not self._is_settled(unanswered):
+        while not self._is_settled():
             self.check()
             now = (self.answers, self.entries())
             if now != before:
@@ -215,7 +230,7 @@ class Demo:
         for name, client in self.clients.items():
             self.spawn(client.run(), name)
         for name, client in self.clients.items():
-            await self.wait_for(client.is_ready, f"{name} is connected", READY_SECONDS_MAX)
+            await self.wait_unless_stalled(client.is_ready, f"{name} is connected")
 
     async def _stop(self) -> None:
         """Stop everything that was started, the clients first."""
@@ -259,9 +274,16 @@ class Demo:
                     group.create_task(client.send(sending))
             self.sent += len(some)
 
-    def _is_settled(self, unanswered: int) -> bool:
+    def _holds(self, condition: Callable[[], object]) -> bool:
+        """Return whether a condition holds; not yet, if a store is unreadable. Raises as `check` does."""
+        self.check()
+        with suppress(StoreError, sqlite3.Error, OSError):
+            return bool(condition())
+        return False
+
+    def _is_settled(self) -> bool:
         self._look()
-        return self.outstanding <= unanswered and self.is_at_rest() and not any(self._delivery_deviations())
+        return not self.outstanding and self.is_at_rest() and not any(self._delivery_deviations())
 
     def _look(self) -> None:
         self.collect_answers()
