@@ -21,6 +21,9 @@ from released_members import *
 from scene import running
 from settlement_views import confirmation
 
+if virtual_time := sys.modules.get("virtual_time"):  # it would not wait for the stores' threads
+    virtual_time.VirtualTime.is_enabled = False
+
 async def record(folder):
     scene = build_members(folder, 7)
     archivers = [Archiver(node) for node in scene.nodes.values()]

@@ -357,13 +357,30 @@ def _api(document: Tree) -> Tree:
 def _modules(package: Path) -> Iterator[tuple[str, Tree]]:
     """The modules of canonical/ with their public names, each as its definition begins.
 
-    Those of a matching version are left out: its id is a digest of their bytes.
+    Those in contracts/matching are left out: a version's id is a digest of their bytes, and programs import
+    their names from the facade.
     """
     for path in sorted(package.rglob("*.py")):
         parts = path.relative_to(package.parent).with_suffix("").parts
-        if parts[1] != "contracts":
+        if parts[1:] == ("contracts", "facade"):
+            yield ".".join(parts), dict(_list_facade_names(path, package.parent))
+        elif parts[1:3] != ("contracts", "matching"):
             body = ast.parse(path.read_text(encoding="utf-8")).body
             yield ".".join(parts).removesuffix(".__init__"), dict(_names(body))
+
+
+def _list_facade_names(facade: Path, checkout: Path) -> Iterator[tuple[str, Any]]:
+    """Yield the facade's names, each with its definition in the module from which it is imported."""
+    body = ast.parse(facade.read_text(encoding="utf-8")).body
+    sources = {
+        alias.asname or alias.name: (checkout / f"{one.module.replace('.', '/')}.py", alias.name)
+        for one in body
+        if isinstance(one, ast.ImportFrom) and one.module
+        for alias in one.names
+    }
+    for name in dict(_names(body)):
+        path, original = sources[name]
+        yield name, dict(_names(ast.parse(path.read_text(encoding="utf-8")).body))[original]
 
 
 def _names(body: list[ast.stmt]) -> Iterator[tuple[str, Any]]:

@@ -55,8 +55,9 @@ def build_confirmation(name: str) -> bytes:
 
 
 def _terms(name: str, counterparty: str, role: int) -> str:
+    day = 19 if name == "SETTLED" else 20  # a later trade in its position would fetch it from the archive
     return (
-        f"73=1 11={name} 54=1 55=[N/A] 48=JP3633400001 22=4 15=JPY 75=20261120 64=20261125"
+        f"73=1 11={name} 54=1 55=[N/A] 48=JP3633400001 22=4 15=JPY 75=202611{day} 64=20261125"
         f" 60=20261120-06:31:00 453=1 448={counterparty} 447=B 452={role}"
     )
 

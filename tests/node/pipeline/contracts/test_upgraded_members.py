@@ -1,8 +1,9 @@
-"""Three members of release 0.4.0 upgrade and vote for matching/6. Their trades go on."""
+"""Three members of each release since 0.4.0 upgrade and vote for matching/6. Their trades go on."""
 
 import json
 from pathlib import Path
 
+import pytest
 import released_members as trades
 from released_members import CANCEL, REPLACE, build_members, list_instructions, send
 from released_nodes import RELEASED, unpacked
@@ -14,10 +15,12 @@ from node.core.store.store import STORE_FILE, close_store, open_store, save_sett
 
 AMENDED = (trades.OLD_TO_AMEND, trades.TO_AMEND, trades.RIVALS_TO_AMEND)
 CANCELLED = (trades.OLD_TO_CANCEL, trades.TO_CANCEL, trades.RIVALS_TO_CANCEL)
+# Later releases fetch the settled trade back from its archived day, when further trades enter its position.
+WITHOUT_POSITIONS = ("ba73132", "c50d628")
 
 
-async def unpack_members(folder: Path) -> Scene:
-    scene = build_members(unpacked(RELEASED / "ba73132" / "members.tar.xz", folder) / "node", 8)
+async def unpack_members(archive: Path, folder: Path) -> Scene:
+    scene = build_members(unpacked(archive, folder) / "node", 8)
     scene.has_ssis = False  # they have theirs
     for number, block in enumerate((folder / "node" / "ledger.txt").read_text().split()):
         await scene.ledger.append(bytes.fromhex(block), str(number))
@@ -25,8 +28,10 @@ async def unpack_members(folder: Path) -> Scene:
         connection = open_store(node.folder / STORE_FILE)  # which migrates it
         save_setting(connection, FOLDER, f"{node.folder}-old-days")
         close_store(connection, node.folder / STORE_FILE)
-    for node, archived in ((scene.sp2, trades.SETTLED), (scene.sp3, trades.RIVALS_TO_AMEND)):
-        assert not node.rows("SELECT 1 FROM outcome WHERE instr(outcome, ?)", f'"J{archived}-0"')
+    query = "SELECT 1 FROM outcome WHERE instr(outcome, ?)"
+    assert not scene.sp3.rows(query, f'"J{trades.RIVALS_TO_AMEND}-0"')
+    is_archived = not scene.sp2.rows(query, f'"J{trades.SETTLED}-0"')
+    assert is_archived == (archive.parent.name in WITHOUT_POSITIONS)
     return scene
 
 
@@ -36,8 +41,11 @@ def list_new_statuses(node: Node) -> list[str]:
     return sorted(dict(node.rows(query)).values())
 
 
-async def test_all_trades_go_on_and_no_instruction_repeats(tmp_path: Path):
-    async with running(await unpack_members(tmp_path)) as scene:
+@pytest.mark.parametrize(
+    "archive", sorted(RELEASED.glob("*/members.tar.xz")), ids=lambda path: path.parent.name
+)
+async def test_all_trades_go_on_and_no_instruction_repeats(archive: Path, tmp_path: Path):
+    async with running(await unpack_members(archive, tmp_path)) as scene:
         await scene.settled()
         await vote(scene, activate(BY_NAME["matching/6"]), "sp1", "sp3")
         assert [node.link.sent for node in scene.nodes.values()] == [[], [], []]
