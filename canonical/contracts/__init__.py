@@ -54,6 +54,9 @@ CONTRACTS = {
 NEWEST = "matching/6"
 """The matching version that new networks start with."""
 
+DRAFTS = frozenset[str]()
+"""Versions that may still change. A release has none; the name stays for programs that import it."""
+
 SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6"})
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 

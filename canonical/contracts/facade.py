@@ -2,13 +2,13 @@
 
 Code outside canonical/ imports these names from here, so it need not know which version introduced each.
 A later version builds on the records of earlier ones, so the names hold for every version. To run a version,
-use the tables in canonical.contracts.
+use the tables in canonical.contracts. A released name stays, even if the node no longer uses it.
 
 No matching version may import this module: its identity is a digest of all that it imports.
 """
 
 from canonical.contracts.matching.partner import Alone, corrected, likely_partner, list_references
-from canonical.contracts.matching.rebooking import find_cancelled_funds
+from canonical.contracts.matching.rebooking import find_cancelled_funds, find_rebooked_funds
 from canonical.contracts.matching.v1.admission import Spoken
 from canonical.contracts.matching.v1.agreed_change import asked_for
 from canonical.contracts.matching.v1.book import Book
@@ -106,6 +106,7 @@ __all__ = [
     "economics_keys",
     "figures_of",
     "find_cancelled_funds",
+    "find_rebooked_funds",
     "half_key",
     "half_of",
     "history_key",

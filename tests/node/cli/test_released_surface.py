@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from released_surface import gone
 
+from canonical.contracts import CONTRACTS, NEWEST
 from canonical.trade import FundFigures
 from node.web.api.parameters import CLOCK_TIME
 from node.web.api.schemas import PATTERNS, build_schemas
@@ -92,7 +93,15 @@ WIDENED |= {
     r"trade.toml: funds.[].accrued takes string ..21 /^(0|-?(0\.[0-9]*[1-9]|[1-9][0-9]*(\.[0-9]*[1-9])?))$/ "
     r"alone, and took string ..21 /^(0|0\.[0-9]*[1-9]|[1-9][0-9]*(\.[0-9]*[1-9])?)$/"
 }
-CORRECTED = DESCRIBED_WRONGLY | OTHER_DEFAULTS | WIDENED | RESPELT
+# The same calls work: an alias became a function, and `Due` takes `Rules` too, with optional additions.
+RESPELT |= {
+    "canonical.contracts.is_list is (key: str) -> bool, and was = ...",
+    "canonical.contracts.Reminding.due is 'Due', "
+    "and was Callable[[View, tuple[date, str, str], Rules, datetime], Reminder | None]",
+}
+# This constant is meant to change with each matching version.
+ADVANCED = {f"canonical.contracts.NEWEST is = {NEWEST!r}, and was = {one!r}" for one in CONTRACTS}
+CORRECTED = DESCRIBED_WRONGLY | OTHER_DEFAULTS | WIDENED | RESPELT | ADVANCED
 
 
 def without_checks(surface: Any) -> Any:
