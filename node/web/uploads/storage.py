@@ -9,7 +9,6 @@ import json
 import os
 import re
 import sqlite3
-import time
 from collections.abc import Iterator, Mapping
 from contextlib import closing, suppress
 from datetime import UTC, date, datetime, timedelta
@@ -18,6 +17,7 @@ from typing import Final
 
 import structlog
 
+from adapters.clock import epoch_seconds
 from node.core.base.private_file import write_private
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all, read_store
@@ -46,7 +46,7 @@ def save_upload(data_folder: Path, institution: str, given: Upload) -> str:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     content = _pack(given)
     name = _digest(content)
-    write_private(folder / name, content)
+    _write(folder / name, content, epoch_seconds())
     (folder / name).with_suffix(_ANSWERS).unlink(missing_ok=True)
     others = sorted((path for path in folder.iterdir() if path.name != name and not path.suffix), key=_age)
     for path in others[FILES_MAX - 1 :]:
@@ -65,7 +65,8 @@ def load_answers(data_folder: Path, institution: str, name: str) -> dict[str, st
 
 def save_answers(data_folder: Path, institution: str, name: str, answers: Mapping[str, str]) -> None:
     """Save the answers for an upload that `load_upload` has found. They expire as uploads do."""
-    write_private(data_folder / FOLDER / institution / f"{name}{_ANSWERS}", json.dumps(answers).encode())
+    path = data_folder / FOLDER / institution / f"{name}{_ANSWERS}"
+    _write(path, json.dumps(answers).encode(), epoch_seconds())
 
 
 def load_upload(data_folder: Path, institution: str, name: str) -> Upload | None:
@@ -89,9 +90,7 @@ def discard_sent(data_folder: Path, institution: str, name: str, mark: str) -> N
         return
     path = data_folder / FOLDER / institution / name
     with suppress(FileNotFoundError):
-        uploaded = path.stat().st_mtime
-        write_private(path, mark.encode())
-        os.utime(path, (uploaded, uploaded))
+        _write(path, mark.encode(), path.stat().st_mtime)
 
 
 def delete_expired_uploads(data_folder: Path) -> None:
@@ -104,6 +103,12 @@ def delete_uploads(data_folder: Path, institution: str) -> None:
     """Delete all uploads of an institution that destroys a day: any of them may list that day's trades."""
     for path in (data_folder / FOLDER / institution).glob("*"):
         _delete(path)
+
+
+def _write(path: Path, content: bytes, uploaded: float) -> None:
+    """Write a file, and record the upload's time on the node's clock as its modification time."""
+    write_private(path, content)
+    os.utime(path, (uploaded, uploaded))
 
 
 def _find_stored(data_folder: Path, institution: str, mark: str, day: date) -> Upload | None:
@@ -145,5 +150,5 @@ def _digest(content: bytes) -> str:
 
 def _age(path: Path) -> float:
     with suppress(FileNotFoundError):
-        return time.time() - path.stat().st_mtime
+        return epoch_seconds() - path.stat().st_mtime
     return 0.0
