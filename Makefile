@@ -5,7 +5,7 @@
 help:
 	@echo "make demo              confirm a day's trades between three local providers"
 	@echo "make test              run the quick tests (one folder: scripts/test inbound)"
-	@echo "make test-all          also test nodes, browser, drills, upgrades and the manual"
+	@echo "make test-all          run every test; after an interruption, it resumes"
 	@echo "make check             check lint, formatting and types"
 	@echo "make docs              build the manual as HTML with search, in build/docs/html"
 	@echo "make bundle            build an archive for offline installation"
@@ -26,8 +26,8 @@ demo: bootstrap
 test: bootstrap
 	@scripts/test -m quick
 
-test-all: test
-	@scripts/test -m "not quick"
+test-all: bootstrap
+	@scripts/test --resume
 
 check: bootstrap
 	@scripts/check

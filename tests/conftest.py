@@ -1,4 +1,4 @@
-"""Setup for all tests: fixed seeds, the folder of optional samples, and a guard for open stores.
+"""Setup for all tests: fixed seeds and date, the folder of optional samples, and a guard for open stores.
 
 Every run tries the same examples, in CI and elsewhere. YAKUJO_TESTS_SEARCH=1 searches with new seeds.
 """
@@ -6,12 +6,13 @@ Every run tries the same examples, in CI and elsewhere. YAKUJO_TESTS_SEARCH=1 se
 import gc
 import os
 import sys
+from contextvars import ContextVar
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
 
-from adapters.clock import use_clock
+from adapters import clock
 from node.core.store import connections
 from node.core.store.store import Store
 
@@ -20,11 +21,14 @@ ROOT = Path(__file__).parent.parent
 PATTERNS = ("*/*.py", "adapters/**/*.py", "node/**/*.py")
 sys.path += sorted({str(path.parent) for each in PATTERNS for path in (ROOT / "tests").glob(each)})
 
-import fork_server  # noqa: E402 - one of them
+import fixed_date  # noqa: E402 - one of them
+import fork_server  # noqa: E402 - another
 import optional_programs  # noqa: E402 - another
+import run_report  # noqa: E402 - another
 import sql_calls  # noqa: E402 - another
 import tiers  # noqa: E402 - another
 import virtual_time  # noqa: E402 - another
+import waits  # noqa: E402 - another
 
 SEARCH = os.environ.get("YAKUJO_TESTS_SEARCH", "") not in ("", "0")
 SEED = 1
@@ -51,11 +55,15 @@ if not SEARCH:
     )
 
 
+pytest_addoption = run_report.add_options
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Fix the seed of the test order, of `random` and of the workers' set order, unless this is a search."""
     for name, meaning in tiers.MARKERS.items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
+    config.pluginmanager.register(run_report.RunReport(config))
     if hasattr(config, "workerinput"):
         os.environ.pop("PYTHONHASHSEED", None)  # processes that tests start must agree with any hash seed
     elif not SEARCH:
@@ -67,25 +75,20 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_itemcollected(item: pytest.Function) -> None:
     """Give a test its tier, and keep each file on one worker, which then builds its fixtures once."""
     tiers.assign_tier(item)
+    fixed_date.register_test(item)
     if item.get_closest_marker("xdist_group") is None:
         item.add_marker(pytest.mark.xdist_group(item.path.stem))
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Start the longest tests first, so that all workers finish together."""
-    files = {item.path: place for place, item in enumerate(items)}
-    items.sort(
-        key=lambda one: (not tiers.is_whole(one), files[one.path], bool(one.get_closest_marker("last")))
-    )
-
-
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_protocol(item: pytest.Item):
+def pytest_runtest_protocol(item: pytest.Function, nextitem: pytest.Item | None):
     """Run a test and its fixtures on the loop's clock, which is virtual once an in-process node starts."""
     virtual_time.VirtualTime.is_enabled = item.get_closest_marker("real_time") is None
-    with use_clock(virtual_time.LOOP_CLOCK):
-        return (yield)
+    virtual_time.VirtualTime.date_offset = fixed_date.choose_offset(item)
+    result = yield
+    if nextitem is None or nextitem.path != item.path:
+        waits.forget_watched()
+    return result
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -114,6 +117,8 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
 sys.addaudithook(refuse_to_open)
 sql_calls.allow_plain_sql_in_tests()
 fork_server.begin()
+clock._clock = ContextVar("clock", default=virtual_time.LOOP_CLOCK)  # also for threads, which inherit none
+virtual_time.VirtualTime.date_offset = fixed_date.choose_offset()
 Store.__aenter__ = virtual_time.open_store_inline
 gc.disable()  # what is collected stays to the end: looking through it takes longer than many tests
 

@@ -17,6 +17,7 @@ import pytest
 import tomli_w
 from json_schema import faults
 from running_node import PATIENCE_SECONDS, Daemon, free_ports, yakujo
+from waits import StallDetector
 
 from node.consortium.setup.package_data import shared_folder
 from node.web.api.document import build_openapi
@@ -86,8 +87,8 @@ class ApiClient:
 
     def hear(self, wanted: Callable[[Any], object], seconds: float = PATIENCE_SECONDS) -> Any:
         """The first answer that is wanted, of those not taken yet; all up to it are taken."""
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
+        detector = StallDetector(seconds)
+        while not detector.is_stalled():
             for answer in self.get(f"/v1/answers?wait=2&limit=10&after={self.taken}").json["answers"]:
                 self.taken = answer["id"]
                 self.heard.append(answer)
@@ -146,12 +147,12 @@ class ApiDaemon(Daemon):
     def wait_until_it_runs(self) -> None:
         """Return when the API is up."""
         super().wait_until_it_runs()
-        deadline = time.monotonic() + PATIENCE_SECONDS
+        detector = StallDetector()
         while True:
             try:
                 assert ApiClient(self.port, "").get("/v1/health").status == 200
             except OSError:
-                assert time.monotonic() < deadline, self.logged()
+                assert not detector.is_stalled(), self.logged()
                 time.sleep(0.05)
             else:
                 return

@@ -1,7 +1,7 @@
 """Archive the days of a node in a scene, while it runs or not, and read its tables whole."""
 
 from contextlib import closing
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -10,13 +10,14 @@ from zoneinfo import ZoneInfo
 from plain_store import plain_rows
 from scene import Node
 
+from adapters.clock import current_time
 from node.consortium.setup.settings import ArchivedDaysSettings
 from node.core.store.archived_days import FOLDER
 from node.core.store.history import include_archived
 from node.core.store.store import STORE_FILE, Store, read_store, save_setting
 from node.operations.backup import background_work, day_archiving
 
-LATER = max(datetime.now(UTC).date(), date(2026, 11, 25)) + timedelta(days=100)  # all has settled by then
+LATER = max(current_time().date(), date(2026, 11, 25)) + timedelta(days=100)  # all has settled by then
 
 
 class Archiver:
@@ -34,7 +35,7 @@ class Archiver:
         return self.store
 
     async def archive(self, today: date = LATER) -> date | None:
-        """Every row has the machine's date, so each day but the first gets the date after the last."""
+        """Every row has the test's date, so each day but the first gets the date after the last."""
         assert self.store is not None
         find = day_archiving._next_day
 

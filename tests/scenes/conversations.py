@@ -19,7 +19,6 @@ import json
 import os
 import re
 import textwrap
-import time
 import tomllib
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
@@ -30,9 +29,10 @@ from pathlib import Path
 from typing import Any
 
 from aiomqtt import Client, MqttError
-from fix_peers import fix_text, until
+from fix_peers import fix_text
 from lxml import etree
 from running_node import Daemon, as_data, free_ports, yakujo
+from waits import StallDetector, until
 
 from node.consortium.setup.package_data import shared_folder
 
@@ -315,8 +315,8 @@ async def sent(
     """
     before, heard = taken(node, parties), {one: len(parties[one].heard) for one in answered}
     now = await parties[name].send(text, file)
-    patience = time.monotonic() + ANSWER_SECONDS
-    while time.monotonic() < patience and any(len(parties[one].heard) == heard[one] for one in answered):  # noqa: ASYNC110 - a file tells nobody that it is there
+    detector = StallDetector(ANSWER_SECONDS)
+    while not detector.is_stalled() and any(len(parties[one].heard) == heard[one] for one in answered):  # noqa: ASYNC110 - a file tells nobody that it is there
         await asyncio.sleep(0.05)
     await until(lambda: taken(node, parties) not in (before, None))
     return now

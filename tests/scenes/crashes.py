@@ -9,8 +9,9 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
-from scene import PATIENCE_SECONDS, Node, Scene, until
+from scene import Node, Scene, until
 from virtual_time import InlineWriter
+from waits import while_progressing
 
 from node.core.store.store import Job, Result, Store, StoreError
 
@@ -157,7 +158,7 @@ async def kept_alive(scene: Scene, deaths: Mapping[str, Sequence[Death]]) -> Asy
 
 async def hand_over(node: Node, name: str, raw: bytes, origin: str) -> None:
     """Send as a client does: the same again until it was taken."""
-    async with asyncio.timeout(PATIENCE_SECONDS):
+    async with while_progressing():
         while True:
             await until(lambda: node.link.receive is not None)
             try:

@@ -10,17 +10,16 @@ import re
 import socket
 import sys
 import tempfile
-import time
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from aiohttp import ClientSession, DummyCookieJar
 from conversations import FixParty, Parties, trial_with
-from fix_peers import until
 from http_scene import listening
 from page_browser import Browser
 from running_node import Daemon, yakujo
+from waits import StallDetector, until
 
 FOLDER = Path(__file__).resolve().parents[2] / "docs" / "reference" / "conversations" / "settlement"
 PATIENCE_SECONDS = 20.0
@@ -70,8 +69,8 @@ class ConversationRunner:
 
     async def _holds(self, line: str, talk: CustodianConversation) -> bool:
         if line.startswith(("expect ", "# trace ")):
-            patience = time.monotonic() + PATIENCE_SECONDS
-            while not (found := self._is_heard(line)) and time.monotonic() < patience:  # noqa: ASYNC110 - another process's doing
+            detector = StallDetector(PATIENCE_SECONDS)
+            while not (found := self._is_heard(line)) and not detector.is_stalled():  # noqa: ASYNC110 - another process's doing
                 await asyncio.sleep(0.1)
             return found
         if line.startswith("# book "):

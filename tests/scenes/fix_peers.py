@@ -4,19 +4,19 @@ import asyncio
 import os
 import signal
 import ssl
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Literal
 
+from waits import until, watch_progress, while_progressing
+
 from adapters.link import Arrival, ClientUnreachableError, Delivery, LargeFile, OversizedInput
 from adapters.links.fix.link import EngineReject, FixLink
 from adapters.links.fix.settings import FixLinkSettings, FixSession
 from node.trials.ports import claim_ports
-
-PATIENCE_SECONDS = 50.0
 
 
 def free_port() -> int:
@@ -60,13 +60,6 @@ def session(client: str, role: Literal["acceptor", "initiator"], port: int, **mo
     return FixSession.model_validate({"client": client, "role": role, "port": port, **words})
 
 
-async def until(condition: Callable[[], bool], seconds: float = PATIENCE_SECONDS) -> None:
-    """Return when the condition holds; fail where it never does."""
-    async with asyncio.timeout(seconds):
-        while not condition():  # noqa: ASYNC110  # what is waited for is another process's doing
-            await asyncio.sleep(0.01)
-
-
 def alive(pid: int) -> bool:
     """Whether a process runs that is no zombie."""
     with suppress(FileNotFoundError):
@@ -88,6 +81,9 @@ class Inbox:
 
     arrivals: list[Arrival] = field(default_factory=list)
     rejects: list[tuple[str, bytes, bytes]] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        watch_progress(lambda: len(self.arrivals))
 
     async def receive(self, arrival: Arrival) -> None:
         """A link hands over a message."""
@@ -153,7 +149,7 @@ class BareClient:
 
     async def connect(self, port: int, *logon: tuple[int, str]) -> None:
         """Connect and log on."""
-        async with asyncio.timeout(PATIENCE_SECONDS):
+        async with while_progressing():
             while True:
                 with suppress(ConnectionRefusedError):
                     connecting = asyncio.open_connection("127.0.0.1", port, ssl=self.tls)

@@ -2,9 +2,11 @@
 
 import asyncio
 import hashlib
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
+
+from waits import watch_progress
 
 from adapters.link import Arrival, OversizedInput, Receive
 from adapters.links.folder.link import FolderLink
@@ -34,6 +36,7 @@ class FakeInbox:
 
     def __init__(self) -> None:
         self.arrivals: list[Arrival] = []
+        watch_progress(lambda: len(self.arrivals))
 
     async def receive(self, arrival: Arrival) -> None:
         """Keep it."""
@@ -48,12 +51,6 @@ async def running(link: FolderLink, receive: Receive) -> AsyncIterator[None]:
     finally:
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
-
-
-async def until(condition: Callable[[], object]) -> None:
-    async with asyncio.timeout(10):
-        while not condition():  # noqa: ASYNC110 - a file system tells nobody when it has changed
-            await asyncio.sleep(0.005)
 
 
 def names(folder: Path) -> list[str]:

@@ -3,11 +3,12 @@
 import asyncio
 import json
 import ssl
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
 from running_node import free_ports
+from waits import while_progressing
 
 from adapters.links.http.access import ApiAccount, TokenAuthenticator, generate_token, token_digest
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
@@ -20,7 +21,6 @@ ACCOUNTS = (
     ApiAccount("alice", (token_digest(generate_token()), token_digest(ALICE))),
     ApiAccount("bob", (token_digest(BOB),)),
 )
-SECONDS_MAX = 20
 
 
 class Handlers:
@@ -87,7 +87,7 @@ class Server:
 
     async def raw(self, sent: bytes, tls: ssl.SSLContext | None = None) -> tuple[int, Any]:
         """Send bytes; status and body of what comes back, (0, None) where nothing does."""
-        async with asyncio.timeout(SECONDS_MAX):
+        async with while_progressing():
             reader, writer = await asyncio.open_connection("127.0.0.1", self.port, ssl=tls)
             try:
                 writer.write(sent)
@@ -140,16 +140,9 @@ async def serving(limits: HttpLimits | None = None, **tls: Any) -> AsyncIterator
         await asyncio.gather(task, return_exceptions=True)
 
 
-async def until(condition: Callable[[], object]) -> None:
-    """Return when the condition holds; fail where it never does."""
-    async with asyncio.timeout(SECONDS_MAX):
-        while not condition():  # noqa: ASYNC110 - what is waited for tells nobody
-            await asyncio.sleep(0.01)
-
-
-async def listening(port: int, seconds: float = SECONDS_MAX) -> None:
+async def listening(port: int, seconds: float | None = None) -> None:
     """Return when somebody listens there."""
-    async with asyncio.timeout(seconds):
+    async with while_progressing(seconds):
         while True:
             try:
                 (await asyncio.open_connection("127.0.0.1", port))[1].close()

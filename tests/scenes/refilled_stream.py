@@ -5,6 +5,7 @@ from contextlib import aclosing
 
 from archives import StoppedNode
 from memory_ledger import MemoryLedger
+from waits import while_progressing
 
 from node.core.ledger.ledger import LedgerUnavailableError
 from node.operations.recovery.generation import Generation, load_current_generation
@@ -42,5 +43,5 @@ def now(member: StoppedNode) -> Generation | None:
 
 async def starts(stream: Stream, *members: StoppedNode) -> None:
     """All of them at the same time."""
-    async with asyncio.timeout(20):
+    async with while_progressing():
         await asyncio.gather(*(prepare_stream(stream, one.store, now(one)) for one in members))

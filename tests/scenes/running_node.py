@@ -15,8 +15,10 @@ from pathlib import Path
 from typing import Any
 
 import structlog
+from waits import STALL_SECONDS, StallDetector, choose_pause, watch_store
 
 from node.cli import app
+from node.core.store.store import STORE_FILE
 from node.trials.ports import claim_node_ports
 
 YAKUJO = str(Path(sys.executable).with_name("yakujo"))
@@ -60,18 +62,15 @@ def free_ports(count: int) -> int:
     return claim_node_ports(count)
 
 
-def until(condition: Callable[[], object], seconds: float = PATIENCE_SECONDS) -> None:
-    """Return when the condition holds; fail where it never does.
-
-    A costly condition, such as a command, is polled less often, which leaves the processor to the nodes.
-    """
-    deadline = time.monotonic() + seconds
+def until(condition: Callable[[], object], seconds: float = STALL_SECONDS) -> None:
+    """Block until the condition holds. Fail after `seconds` without progress."""
+    detector = StallDetector(seconds)
     while True:
         before = time.thread_time()
         if condition():
             return
-        assert time.monotonic() < deadline, "it did not happen in time"
-        time.sleep(min(0.05 + 4 * (time.thread_time() - before), 1))
+        assert not detector.is_stalled(), f"no progress for {seconds:g} seconds"
+        time.sleep(choose_pause(0.05, before))
 
 
 @dataclass
@@ -98,6 +97,7 @@ class Daemon:
     def start(self) -> None:
         """Start it; a member of a network of several runs when enough of them have been started."""
         self.log = (self.folder / "test.log").open("a+")
+        watch_store(self.folder / "data" / STORE_FILE)
         self.began = len(self.logged())
         command = [*self.program, "run", str(self.folder), "--log", "json"]
         environment = {**os.environ, **self.environment}

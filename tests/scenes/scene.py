@@ -24,6 +24,7 @@ from memory_link import MemoryLink
 from network_setup import SERVED, client, founded, keys_of, network
 from plain_store import open_sqlite, plain_rows, read_searchable
 from virtual_time import IN_NODE, LOOP_CLOCK
+from waits import until, watch_store, while_progressing
 
 from adapters.clock import epoch_microseconds, use_clock
 from adapters.link import Arrival, Link, RejectionHandler
@@ -43,7 +44,6 @@ from node.pipeline.replica.assembly import MakeHandlers, build_handlers
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
-PATIENCE_SECONDS = 20.0
 DAY = date(2026, 11, 20)
 PACE = TaskIntervals(look=0.1, stagger=0.01, away=0.05)
 
@@ -114,6 +114,7 @@ class Node:
         self.link.receive = None
         ready = asyncio.Event()
         virtual_time.begin()
+        watch_store(self.folder / STORE_FILE)
         with self._own_context():
             self.task = asyncio.create_task(self._run(ready), name=self.sp)
         waiting = asyncio.create_task(ready.wait())
@@ -180,7 +181,7 @@ class Node:
     async def ended(self) -> list[BaseException]:
         """What it ended with, once it has."""
         assert self.task is not None
-        async with asyncio.timeout(PATIENCE_SECONDS):
+        async with while_progressing():
             await asyncio.wait({self.task})
         error = self.task.exception()
         return list(_leaves(error)) if error is not None else []
@@ -360,15 +361,6 @@ async def running(scene: Scene) -> AsyncIterator[Scene]:
     finally:
         for node in scene.nodes.values():
             await node.stop()
-
-
-async def until(condition: Callable[[], object]) -> None:
-    """Wait for something that other tasks bring about."""
-    async with asyncio.timeout(PATIENCE_SECONDS):
-        pause = 0.01
-        while not condition():  # stores tell nobody when they have changed
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, 0.05)
 
 
 def _leaves(error: BaseException) -> Iterator[BaseException]:

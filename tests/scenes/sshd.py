@@ -12,8 +12,8 @@ from typing import Any, Self
 import asyncssh
 import psutil
 import pytest
-from fix_peers import until
 from optional_programs import find_program
+from waits import until
 
 from node.core.base.private_file import write_private
 from node.trials.ports import claim_ports

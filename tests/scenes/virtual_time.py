@@ -27,11 +27,12 @@ class VirtualTime:
     """The time of one event loop. inline: whether the test's own thread work also runs on the loop."""
 
     is_enabled = True
+    date_offset = 0  # microseconds from the machine's clock to the test's: see fixed_date.py
 
     def __init__(self, loop: Any, start: float, *, inline: bool = False) -> None:
         self._loop, self._inline = loop, inline
         self._state: tuple[float, float | None] = (start, None)  # and since when it passes at the real rate
-        self._epoch = SYSTEM_CLOCK.microseconds() - round(start * 1e6)
+        self._epoch = _read_wall_time() - round(start * 1e6)
         self._last_reading = 0
         self._threads: list[asyncio.Future] = []
         self._children: list[asyncio.SubprocessTransport] = []
@@ -106,12 +107,16 @@ def _current() -> VirtualTime | None:
     return getattr(asyncio._get_running_loop(), "virtual_time", None) or getattr(_thread, "time", None)
 
 
+def _read_wall_time() -> int:
+    return SYSTEM_CLOCK.microseconds() + VirtualTime.date_offset
+
+
 LOOP_CLOCK = Clock(
-    microseconds=lambda: found.microseconds() if (found := _current()) else SYSTEM_CLOCK.microseconds(),
+    microseconds=lambda: found.microseconds() if (found := _current()) else _read_wall_time(),
     monotonic=lambda: found.monotonic() if (found := _current()) else SYSTEM_CLOCK.monotonic(),
     uptime=lambda: found.monotonic() if (found := _current()) else SYSTEM_CLOCK.uptime(),
 )
-"""The clock of all tests: the running loop's virtual time, or else the system's."""
+"""The clock of all tests: the running loop's virtual time, or else real time on the test's date."""
 
 
 class InlineWriter:

@@ -1,4 +1,4 @@
-"""Five defects of release 0.4.0, put back by patches, each with a plan whose simulation must find it."""
+"""Defects of earlier releases, put back by patches, each with a plan whose simulation must find it."""
 
 from collections.abc import Mapping
 from contextlib import nullcontext

@@ -3,19 +3,19 @@
 import asyncio
 import contextlib
 import shutil
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import TracebackType
 
 from ledger_scene import (
-    PATIENCE_SECONDS,
     STREAM,
     append_until_acknowledged,
     cluster_settings,
     first,
     ledger_on,
 )
+from waits import until
 
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.jetstream import JetStreamLedger
@@ -130,13 +130,6 @@ async def watching(guard: EmbeddedWatchdog) -> AsyncIterator[EmbeddedWatchdog]:
         finally:
             work.cancel()
             await asyncio.gather(work, return_exceptions=True)
-
-
-async def until(holds: Callable[[], bool]) -> None:
-    """Wait until it holds; a test alone may do so."""
-    async with asyncio.timeout(PATIENCE_SECONDS):
-        while not holds():  # noqa: ASYNC110 - tests alone wait for it
-            await asyncio.sleep(0.05)
 
 
 async def until_word(guard: EmbeddedWatchdog, word: ServerCondition) -> None:

@@ -10,6 +10,7 @@ from typing import Any
 
 import nats
 from nats.aio.client import Client
+from waits import while_progressing
 
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
@@ -59,7 +60,7 @@ def ledger_on(server: EmbeddedServer, sp: str = "sp1", replicas: int = 1, **othe
 async def first(ledger: JetStreamLedger, count: int, after: int = 0) -> list[tuple[int, bytes]]:
     """The next `count` sequences and blocks."""
     found: list[tuple[int, bytes]] = []
-    async with asyncio.timeout(PATIENCE_SECONDS), contextlib.aclosing(ledger.read(after)) as blocks:
+    async with while_progressing(), contextlib.aclosing(ledger.read(after)) as blocks:
         async for item in blocks:
             found.append(item)
             if len(found) == count:
@@ -69,7 +70,7 @@ async def first(ledger: JetStreamLedger, count: int, after: int = 0) -> list[tup
 
 async def append_until_acknowledged(ledger: JetStreamLedger, block: bytes, message_id: str) -> int:
     """What a node's outbox does."""
-    async with asyncio.timeout(PATIENCE_SECONDS):
+    async with while_progressing():
         while True:
             try:
                 return await ledger.append(block, message_id)

@@ -42,6 +42,8 @@ from node.trials.bench.steps import STEPS, TIMED, StepProfiler, profile_steps
 
 UNITS = ("_per_second", "_percent", "_microseconds", "_milliseconds", "_ratio", "_per_block", "seconds")
 
+pytestmark = pytest.mark.process
+
 
 @pytest.fixture(scope="module")
 def report() -> BenchReport:

@@ -7,6 +7,8 @@ from running_node import as_data
 from node.trials.bench.history import HistoryReport, compare_figure
 from node.trials.bench.report import print_report
 
+pytestmark = pytest.mark.process
+
 
 @pytest.mark.timeout(900)
 def test_a_tiny_history_has_every_figure(tmp_path):

@@ -9,6 +9,8 @@ from node.trials.bench.options import BenchOptions
 from node.trials.bench.report import print_report
 from node.trials.bench.runner import run_benchmark
 
+pytestmark = pytest.mark.process
+
 
 @pytest.mark.timeout(400)
 def test_ten_funds_take_more_disk_than_one():

@@ -6,31 +6,9 @@ from pathlib import Path
 
 import pytest
 from compare_commits import PRODUCT, ROOT, copy_tree, load, record, report
+from planted_faults import FAULTS, RANDOM, RESENT, plant
 from stream_differences import list_differences
 
-RANDOM, RESENT = "random 6 2 6", "resent 6 0 2"
-FAULTS = {
-    "a wrong code in an instruction": (
-        ("mappings/mt/MT541.toml", 'value = "ACTU"', 'value = "PREM"'),
-        RANDOM,
-        "deliveries",
-    ),
-    "an incomplete instruction is not held": (
-        ("canonical/settlement/would_fail.py", "\ndef lacking(", "\nlacking = lambda _: ()\ndef unused("),
-        RANDOM,
-        "holds",
-    ),
-    "a resend is taken for a new message": (
-        ("node/pipeline/inbound/resends.py", "if not sent.reference or", "if sent.reference or"),
-        RESENT,
-        "submissions",
-    ),
-    "a list miscounts funds": (
-        ("node/reporting/inspection/trades.py", "=summary.funds_total", "=summary.funds_total + 1"),
-        RANDOM,
-        "commands trades [][].funds_total",
-    ),
-}
 HARMLESS = (
     "node/core/store/store.py",
     "        return await self._done(job)",
@@ -49,9 +27,7 @@ def change(original: Path, folder: Path, path: str, old: str, new: str) -> Path:
     """Return a copy of the product with one text replaced."""
     for name in PRODUCT:
         shutil.copytree(original / name, folder / name)
-    text = (folder / path).read_text(encoding="utf-8")
-    assert text.count(old) == 1, f"{path} has changed: plant the fault anew"
-    (folder / path).write_text(text.replace(old, new), encoding="utf-8")
+    plant(folder, path, old, new)
     return copy_tree(folder, original.parent)
 
 

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 from fix_peers import BareClient, value
-from fix_peers import until as eventually
 from manual_shell import CONF, ROOT, execute, move_ports, shell_of
 from running_node import Daemon, as_data, free_ports, yakujo
 from typer.main import get_command
+from waits import until as eventually
 
 from node.cli import put_together
 from node.cli.command_list import COMMANDS

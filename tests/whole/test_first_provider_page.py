@@ -9,6 +9,7 @@ from pathlib import Path
 from fix_peers import Inbox, deliver, free_port, running, session
 from manual_shell import CONF, ROOT, execute, shell_of
 from running_node import Daemon, free_ports, until, yakujo
+from waits import while_progressing
 
 from node.consortium.setup.settings import load_settings
 from node.onboarding.mapping_tools.client_file import read_client_file
@@ -70,7 +71,7 @@ def add_second_manager(folder: Path) -> None:
 async def report_trade(folder: Path, port: int, report: bytes) -> None:
     """Send the broker's report through QuickFIX, and stay logged on until both funds are instructed."""
     broker = session("BROKER", "initiator", port, target_comp_id="YAKUJO")
-    async with asyncio.timeout(120), running([broker], folder / "engine", Inbox()) as engine:
+    async with while_progressing(120), running([broker], folder / "engine", Inbox()) as engine:
         await deliver(engine, "BROKER", "report", report)
         await asyncio.to_thread(until, lambda: len(read_outbox(folder / "sp1", "custodian")) == 2)
 

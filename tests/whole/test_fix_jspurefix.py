@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 from fix_nodes import kill_engine, make_node
-from fix_peers import free_port, until, value
+from fix_peers import free_port, value
 from running_node import Daemon, as_data
+from waits import until
 
 pytest.importorskip("quickfix")
 pytestmark = pytest.mark.timeout(300)

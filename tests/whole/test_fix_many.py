@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 from fix_nodes import kill_engine, make_node
-from fix_peers import Inbox, deliver, fix_text, free_port, kill_child, running, session, until, value
+from fix_peers import Inbox, deliver, fix_text, free_port, kill_child, running, session, value
 from running_node import Daemon, as_data
+from waits import until
 
 from adapters.links.fix.link import FixLink
 

@@ -10,6 +10,8 @@ from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.consortium.nats.server import EmbeddedServer
 from node.core.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
 
+pytestmark = pytest.mark.process
+
 
 def later(server: EmbeddedServer, **other: bool) -> JetStreamLedger:
     """The ledger of a node in generation 2."""

@@ -15,18 +15,20 @@ from guard_scene import (
     fill,
     fill_network,
     flip,
-    until,
     until_word,
     watching,
 )
 from ledger_scene import first, ledger_on
 from structlog.testing import capture_logs
+from waits import until
 
 from node.consortium.nats.server import EmbeddedServer
 from node.consortium.watchdog import own_server as guarding
 from node.consortium.watchdog import start_check
 from node.consortium.watchdog.state import ServerCondition
 from node.core.ledger.ledger import LedgerUnavailableError
+
+pytestmark = pytest.mark.process
 
 
 @pytest.fixture(scope="module")

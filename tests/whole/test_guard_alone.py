@@ -10,8 +10,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from guard_scene import MEMBERS, NEVER_LOW, fill, flip, until, watching
+from guard_scene import MEMBERS, NEVER_LOW, fill, flip, watching
 from ledger_scene import STREAM, alive, api, first, ledger_on, raw_client, single_settings
+from waits import until, while_progressing
 
 from adapters import child_process
 from node.consortium.nats import monitoring
@@ -24,6 +25,8 @@ from node.consortium.watchdog.external_server import ExternalWatchdog
 from node.consortium.watchdog.own_server import EmbeddedWatchdog, LedgerDamagedError, WatchdogSettings
 from node.consortium.watchdog.state import ServerCondition
 from node.core.ledger.ledger import LedgerUnavailableError
+
+pytestmark = pytest.mark.process
 
 
 def _settings(folder: Path) -> WatchdogSettings:
@@ -144,7 +147,8 @@ async def test_an_examination_that_outlived_its_daemon_is_ended(tmp_path: Path) 
         assert not alive(pid)
         await until(lambda: guard.state.word is ServerCondition.WELL)
         assert guard.state.sequence == 2
-    assert await asyncio.wait_for(orphan.wait(), 5) == 0
+    async with while_progressing():
+        assert await orphan.wait() == 0
 
 
 async def test_an_external_server_is_watched_and_stopped_by_the_operators_command(tmp_path: Path) -> None:

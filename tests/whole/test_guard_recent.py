@@ -6,22 +6,15 @@ from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
-from guard_scene import (
-    BLOCKS,
-    Network,
-    Others,
-    all_blocks,
-    copied_network,
-    fill_network,
-    flip,
-    until,
-    watching,
-)
+from guard_scene import BLOCKS, Network, Others, all_blocks, copied_network, fill_network, flip, watching
+from waits import until
 
 from node.consortium.watchdog import verified_files
 from node.consortium.watchdog.block_files import VERIFIED_FILE, BlockFileScan
 from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.consortium.watchdog.verified_files import VerifiedFiles
+
+pytestmark = pytest.mark.process
 
 
 @pytest.fixture(scope="module")

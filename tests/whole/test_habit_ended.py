@@ -2,7 +2,7 @@
 
 import re
 import tomllib
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -12,6 +12,7 @@ from page_users import person
 from page_views import viewing
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
+from adapters.clock import current_time
 from node.consortium.network.loader import load_network
 from node.consortium.setup.settings import load_settings
 
@@ -60,7 +61,7 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
         page: Any = SimpleNamespace(
             settings=load_settings(node / "node.toml"), network=load_network(node / "network.toml")
         )
-        async with viewing(page, lambda: datetime.now(UTC)) as seen:
+        async with viewing(page, current_time) as seen:
             reader = person("tanaka", MANAGER, "act")
             today = await seen.text("/?day=2026-11-20", reader)
             found = re.search(r'href="(/habits/[^"?]+)\?day=2026-11-20"', today)

@@ -10,7 +10,6 @@ from typing import Any
 import nats.errors
 import pytest
 from ledger_scene import (
-    PATIENCE_SECONDS,
     STREAM,
     alive,
     api,
@@ -22,6 +21,7 @@ from ledger_scene import (
     single_settings,
 )
 from nats.aio.msg import Msg
+from waits import while_progressing
 
 from node.consortium.nats import feed as jetstream_feed
 from node.consortium.nats import jetstream
@@ -34,7 +34,10 @@ from node.consortium.nats.stream_settings import check_monitoring, stream_config
 from node.core.ledger.ledger import LedgerError, LedgerGapError, LedgerUnavailableError, LedgerUnsafeError
 
 # Where a server dies as it is greeted, nats-py drops the connection without closing it: Python 3.13 says so.
-pytestmark = pytest.mark.filterwarnings("ignore:unclosed <StreamWriter:ResourceWarning")
+pytestmark = [
+    pytest.mark.process,
+    pytest.mark.filterwarnings("ignore:unclosed <StreamWriter:ResourceWarning"),
+]
 
 
 async def test_three_members_order_alike_and_lose_nothing_when_killed(tmp_path: Path) -> None:
@@ -89,7 +92,7 @@ async def test_a_member_that_ends_is_not_felt_by_the_others(tmp_path: Path) -> N
         await asyncio.gather(*(stack.enter_async_context(ledger) for ledger in ledgers.values()))
         readers = {sp: asyncio.create_task(first(ledger, 2)) for sp, ledger in ledgers.items()}
         await append_until_acknowledged(ledgers["sp1"], b"before", "1")
-        async with asyncio.timeout(PATIENCE_SECONDS):
+        async with while_progressing():
             while await _served_by(servers["sp1"]) != sorted(servers):  # noqa: ASYNC110 - tests alone wait
                 await asyncio.sleep(0.05)
 
@@ -128,7 +131,7 @@ async def _leader(server: EmbeddedServer) -> str:
 async def _restarted(server: EmbeddedServer) -> None:
     """Wait until the supervision has brought the server back."""
     restarts = server.restarts
-    async with asyncio.timeout(PATIENCE_SECONDS):
+    async with while_progressing():
         while server.restarts == restarts or server.pid is None:  # noqa: ASYNC110 - tests alone wait for it
             await asyncio.sleep(0.05)
 

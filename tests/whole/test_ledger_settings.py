@@ -23,6 +23,8 @@ from node.consortium.nats.stream_settings import check_server_version, check_str
 from node.consortium.watchdog.server_snapshot import poll_server
 from node.core.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
 
+pytestmark = pytest.mark.process
+
 
 async def test_wrong_stream_settings_are_refused_all_at_once(tmp_path: Path) -> None:
     """The operator sees every setting that could lose blocks, in one message."""

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 from ledger_scene import (
     CLUSTER_SECRET,
-    PATIENCE_SECONDS,
     alive,
     first,
     ledger_on,
     single_settings,
 )
+from waits import while_progressing
 
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.server import (
@@ -44,6 +44,8 @@ async def main():
 
 asyncio.run(main())
 """
+
+pytestmark = pytest.mark.process
 
 
 async def test_a_killed_daemon_does_not_block_its_successor(tmp_path: Path) -> None:
@@ -131,7 +133,7 @@ async def test_a_fenced_server_stays_down_until_it_may_start(tmp_path: Path) -> 
         await server.fence()
         assert (server.pid, server.ready, server.restarts) == (None, False, 0)
         server.unfence()
-        async with asyncio.timeout(PATIENCE_SECONDS):
+        async with while_progressing():
             while server.trouble is None:  # noqa: ASYNC110 - tests alone wait for it
                 await asyncio.sleep(0.01)
             assert server.trouble == "the others are away"

@@ -78,6 +78,13 @@ def test_crashes_on_a_faulty_ledger_lose_no_row(topology: int):
 
 
 @pytest.mark.parametrize("name", REVERTED_FIXES)
+def test_an_earlier_defect_stays_fixed(name: str):
+    """The next test shows that each of these plans finds its defect."""
+    story = simulate(REVERTED_FIXES[name].plan)
+    assert story.finding is None, story.format()
+
+
+@pytest.mark.parametrize("name", REVERTED_FIXES)
 def test_a_reverted_fix_is_found(name: str, monkeypatch: pytest.MonkeyPatch):
     patches, plan, checks = REVERTED_FIXES[name]
     for target, value in patches.items():

@@ -17,6 +17,8 @@ from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 expect.set_options(timeout=30_000)  # a guard against hangs, as in chromium.py
 pytestmark = [
+    pytest.mark.browser,
+    pytest.mark.process,
     pytest.mark.timeout(900),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]

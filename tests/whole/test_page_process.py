@@ -26,6 +26,7 @@ from node.web.page.child import PageSupervisor
 from node.web.users.sessions import PageSessions
 
 
+@pytest.mark.process
 @pytest.mark.real_time
 async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
     found = in_folder(tmp_path / "nodes", MemoryLedger())

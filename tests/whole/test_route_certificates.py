@@ -6,10 +6,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from ledger_scene import CLUSTER_SECRET, PATIENCE_SECONDS, cluster_settings, raw_client
+from ledger_scene import CLUSTER_SECRET, cluster_settings, raw_client
 from nats.aio.client import Client
 from nats.aio.subscription import Subscription
+from waits import while_progressing
 
 from node.consortium.nats.monitoring import fetch_monitoring
 from node.consortium.nats.route_certificates import RouteCertificates
@@ -17,6 +19,8 @@ from node.consortium.nats.server import EmbeddedServer
 from node.trials.ports import claim_ports
 
 SAID = b"nobody reads this on its way"
+
+pytestmark = pytest.mark.process
 
 
 async def test_members_alone_get_in_and_nobody_reads_what_they_say(tmp_path: Path) -> None:
@@ -49,7 +53,7 @@ async def test_members_alone_get_in_and_nobody_reads_what_they_say(tmp_path: Pat
         assert CLUSTER_SECRET.encode() not in heard
 
         turned_away = b"client didn't provide a certificate"
-        async with asyncio.timeout(PATIENCE_SECONDS):
+        async with while_progressing():
             while turned_away not in (first.directory / "nats.log").read_bytes():  # noqa: ASYNC110 - as below
                 await asyncio.sleep(0.05)
         assert await _connected(one) == {"sp2"}
@@ -84,7 +88,7 @@ def _relay(port: int, heard: bytearray) -> Callable[..., object]:
 
 async def _until_heard(speaker: Client, subscription: Subscription) -> None:
     """Speak until the other server has heard of the subscription, and passes it on."""
-    async with asyncio.timeout(PATIENCE_SECONDS):
+    async with while_progressing():
         while True:
             await speaker.publish("ledger.sp1", SAID)
             with contextlib.suppress(TimeoutError):
@@ -98,6 +102,6 @@ async def _connected(server: EmbeddedServer) -> set[str]:
 
 
 async def _until_connected(server: EmbeddedServer, names: set[str]) -> None:
-    async with asyncio.timeout(PATIENCE_SECONDS):
+    async with while_progressing():
         while await _connected(server) != names:  # noqa: ASYNC110 - tests alone wait
             await asyncio.sleep(0.05)

@@ -14,6 +14,7 @@ import pytest
 import tomli_w
 from consortium import Consortium, done, level, running
 from running_node import as_data, until
+from waits import while_progressing
 
 from node.consortium.network.loader import load_network
 from node.consortium.setup.cards import make_member
@@ -57,7 +58,7 @@ async def delete_stream(folder: Path) -> None:
     (server / "nats.conf").write_text(text.replace("STREAM.DELETE.LEDGER", "STREAM.DELETE.NONE"))
     os.kill(int((server / "nats.pid").read_text()), signal.SIGHUP)
     address, password = f"nats://127.0.0.1:{ledger['client_port']}", (server / "client.password").read_text()
-    async with asyncio.timeout(60):
+    async with while_progressing():
         while True:
             client = await nats.connect(address, user="yakujo", password=password.strip())
             try:

@@ -5,10 +5,10 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import asyncssh
-from fix_peers import until
 from folder_scene import names, running
 from sftp_scene import RecordingNode
 from sftp_server_client import Client
+from waits import until
 
 from adapters.links.sftp_server.link import SftpServerLink, build_sftp_server_link
 from adapters.links.sftp_server.settings import SftpServerSettings

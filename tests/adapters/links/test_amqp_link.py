@@ -12,8 +12,8 @@ from uuid import UUID
 import pytest
 from amqp_client import ANYTHING, DISPOSITION, HEARTBEAT, Relay, message, put, take
 from fix_certificates import identity
-from fix_peers import until
 from rabbitmq import ANSWER_BYTES_MAX, ODD_QUEUES, OTHER_HOST, RabbitMq, shared_broker
+from waits import until
 
 from adapters.link import (
     Arrival,

@@ -5,18 +5,8 @@ import socket
 from pathlib import Path
 
 import pytest
-from fix_peers import (
-    BareClient,
-    Inbox,
-    deliver,
-    free_port,
-    report,
-    running,
-    session,
-    settings_of,
-    until,
-    value,
-)
+from fix_peers import BareClient, Inbox, deliver, free_port, report, running, session, settings_of, value
+from waits import until
 
 pytest.importorskip("quickfix")
 

@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 from fix_certificates import Identity, identity
-from fix_peers import BareClient, Inbox, deliver, free_port, report, running, session, until, value
+from fix_peers import BareClient, Inbox, deliver, free_port, report, running, session, value
+from waits import until
 
 from adapters.links.fix import proxy
 from adapters.links.fix.envelope import wrap_message
@@ -124,6 +125,7 @@ async def test_a_logon_says_what_it_carries_in_fix_5() -> None:
         assert await asked(front, port, "NEW", (1137, "9"), begin="FIXT.1.1") == ""
 
 
+@pytest.mark.real_date
 async def test_certificates(tmp_path: Path) -> None:
     """Who shows the certificate in its file is let in, also the next one; all others are told apart."""
     ours, first, following, strange, old, authority = (
@@ -270,6 +272,7 @@ async def test_sessions_come_and_go() -> None:
             await client.close()
 
 
+@pytest.mark.real_date
 async def test_where_we_connect(tmp_path: Path) -> None:
     """The engine finds the client behind a door on this host. The password goes to the right client alone."""
     ours, theirs, strange = (identity(tmp_path, name) for name in ("ours", "theirs", "strange"))

@@ -6,7 +6,8 @@ from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import pytest
-from fix_peers import BareClient, Inbox, free_port, running, session, settings_of, until, value
+from fix_peers import BareClient, Inbox, free_port, running, session, settings_of, value
+from waits import until
 
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule
 

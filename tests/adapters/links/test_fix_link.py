@@ -20,9 +20,9 @@ from fix_peers import (
     report,
     running,
     session,
-    until,
     value,
 )
+from waits import until
 
 from adapters.child_process import reap
 from adapters.link import ClientUnreachableError, Delivery

@@ -7,7 +7,8 @@ import threading
 from pathlib import Path
 
 import pytest
-from folder_scene import client_in, names, never_too_large, until
+from folder_scene import client_in, names, never_too_large
+from waits import until
 
 from adapters import durable_files
 from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError

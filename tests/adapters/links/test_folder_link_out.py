@@ -6,8 +6,9 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
-from folder_scene import FakeInbox, client_in, drop, names, never_too_large, running, until
+from folder_scene import FakeInbox, client_in, drop, names, never_too_large, running
 from structlog.testing import capture_logs
+from waits import until
 
 from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError
 from adapters.links.folder.link import FolderLink

@@ -5,7 +5,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
 import pytest
-from http_scene import ALICE, BOB, SECONDS_MAX, Server, serving, until
+from http_scene import ALICE, BOB, Server, serving
+from waits import until, while_progressing
 
 from adapters.address_rules import normalize_address
 from adapters.links.http.call import HttpError
@@ -98,7 +99,7 @@ async def test_who_has_nothing_under_way_is_let_in():
 
 @asynccontextmanager
 async def _following(server: Server, token: str) -> AsyncIterator[None]:
-    async with asyncio.timeout(SECONDS_MAX):
+    async with while_progressing():
         reader, writer = await asyncio.open_connection("127.0.0.1", server.port, limit=1_000_000)
         writer.write(f"GET /events HTTP/1.1\r\nHost: here\r\nAuthorization: Bearer {token}\r\n\r\n".encode())
         assert b" 200 " in await reader.readuntil(b"\r\n\r\n")

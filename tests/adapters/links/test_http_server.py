@@ -14,8 +14,9 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import pkcs12
 from cryptography.x509.oid import NameOID
-from http_scene import ACCOUNTS, ALICE, BOB, SECONDS_MAX, serving, until
+from http_scene import ACCOUNTS, ALICE, BOB, serving
 from structlog.testing import capture_logs
+from waits import until, while_progressing
 
 from adapters.links.http.access import ApiAccount, TokenAuthenticator, token_digest
 from adapters.links.http.limits import HttpLimits
@@ -150,7 +151,7 @@ async def test_it_ends_at_once():
         half = asyncio.create_task(server.raw(b"GET /who HTTP/1.1\r\n"))
         await until(lambda: server.handlers.waiting == 1)
         server.task.cancel()
-        async with asyncio.timeout(SECONDS_MAX):
+        async with while_progressing():
             await asyncio.gather(server.task, return_exceptions=True)
             assert (await half)[0] == 0
             assert (await waiting)[0] in (0, 500)

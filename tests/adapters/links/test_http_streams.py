@@ -5,7 +5,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
-from http_scene import ALICE, BOB, SECONDS_MAX, Server, serving, until
+from http_scene import ALICE, BOB, Server, serving
+from waits import until, while_progressing
 
 from adapters.links.http.limits import HttpLimits
 from adapters.links.http.streams import encode_event
@@ -16,7 +17,7 @@ async def following(
     server: Server, token: str = ALICE, target: str = "/events HTTP/1.1"
 ) -> AsyncIterator[asyncio.StreamReader]:
     """A client that follows events, from behind the head on."""
-    async with asyncio.timeout(SECONDS_MAX):
+    async with while_progressing():
         reader, writer = await asyncio.open_connection("127.0.0.1", server.port, limit=1_000_000)
         head = f"GET {target}\r\nHost: here\r\nAuthorization: Bearer {token}\r\n\r\n"
         writer.write(head.encode())

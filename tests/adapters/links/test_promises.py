@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from fix_peers import Inbox, until
+from fix_peers import Inbox
 from mqtt_broker import needs_mosquitto
+from waits import until
 
 from adapters.catalog import LINKS
 from adapters.link import Arrival, CheckableLink, ClientUnreachableError, Delivery, Link, Receive

@@ -9,11 +9,11 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path
 
 import pytest
-from fix_peers import until
 from folder_scene import running
 from pydantic import ValidationError
 from sftp_scene import RecordingNode, deliver, movable_clock
 from sshd import Sshd
+from waits import until
 
 from adapters.link import Delivery
 from adapters.links.sftp.connection import SftpConnection

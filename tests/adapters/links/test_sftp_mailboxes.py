@@ -9,10 +9,10 @@ from typing import Any
 
 import asyncssh
 import pytest
-from fix_peers import until
 from folder_scene import running
 from sftp_scene import RecordingNode, movable_clock
 from sshd import Sshd, make_key
+from waits import until
 
 from adapters.link import Delivery, DeliveryInDoubtError
 from adapters.links.sftp.link import SftpLink, build_sftp_link

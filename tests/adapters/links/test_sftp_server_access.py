@@ -8,12 +8,12 @@ from pathlib import Path
 import asyncssh
 import paramiko
 import pytest
-from fix_peers import until
 from folder_scene import names, running
 from sftp_scene import RecordingNode, deliver
 from sftp_server_client import Client
 from sftp_server_scene import is_idle, logged_in, serving, upload
 from sshd import make_key
+from waits import until
 
 from adapters.links.sftp_server import admission
 from adapters.links.sftp_server.link import SftpServerLink, build_sftp_server_link

@@ -1,12 +1,12 @@
 """What a setr.027 of an asset manager says: each element counts, or is refused by its name."""
 
-from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 from iso_trade import COMMISSION, NAME, PLAIN, TAX, text_of, trade
 from mapping_scene import codec, given_for, mapping, said, sample
 
+from adapters.clock import current_time
 from adapters.mapping.mapping import read_native
 from adapters.mapping.objections import list_ignored_problems
 from adapters.mapping.write import write_native
@@ -215,7 +215,7 @@ def test_a_matching_model_is_carried_both_ways(model: str):
     """It says whether a trust bank has a say, and the other side reads it in its copy."""
     [instruction, calculation] = trade(before=f"<BizPrcTp><Cd>{model}</Cd></BizPrcTp>").messages
     assert {each.terms.matching_model for each in (instruction, calculation)} == {MODELS[model]}
-    beside = {"@now": datetime.now(UTC), "@client": {"role": "broker"}, "@copy": "1", "@echo": {}}
+    beside = {"@now": current_time(), "@client": {"role": "broker"}, "@copy": "1", "@echo": {}}
     [copy] = write_native(mapping("iso20022/setr.027.block"), instruction, beside)
     assert copy.fields["TradDtls"]["BizPrcTp"] == {"Cd": model}
 

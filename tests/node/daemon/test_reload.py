@@ -7,12 +7,13 @@ from pathlib import Path
 import pytest
 from aiomqtt import Client as Subscriber
 from fix_certificates import identity
-from fix_peers import free_port, until
+from fix_peers import free_port
 from mqtt_broker import Broker
 from network_setup import lei
 from page_users import cookie_of
 from reload_operator import MANAGER, Operator, served
 from running_node import yakujo
+from waits import until
 
 from adapters.links.http.access import token_digest
 from node.web.users.second_factor import TotpStore

@@ -2,14 +2,15 @@
 
 import asyncio
 import datetime
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 from cryptography import x509
 from governance_acts import DAY, admit, enact, key
 from network_setup import keys_of, network
+from waits import until, while_progressing
 
+from adapters.clock import current_time
 from node.consortium.nats import route_certificates
 from node.consortium.nats.config import NatsServerSettings, render_server_config
 from node.consortium.nats.route_certificates import RouteCertificates, route_file_fault
@@ -61,12 +62,6 @@ def let_in(server: Server) -> set[bytes]:
     """The keys whose owners may connect."""
     found = x509.load_pem_x509_certificates(server.settings.members_file.read_bytes())
     return {one.public_key().public_bytes_raw() for one in found}
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(20):
-        while not condition():  # noqa: ASYNC110 - tests alone wait
-            await asyncio.sleep(0.01)
 
 
 def test_old_networks_stay_as_they_are(tmp_path: Path):
@@ -179,7 +174,7 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
     routes = RouteTlsManager(settings_in(tmp_path), network(), server, [keys_of("sp1").signing])
     routes.prepare(NetworkState(network()), is_new=False)
     assert (await routes.explain_isolation()).endswith("permanently, see `yakujo ledger rebuild`")
-    now = datetime.datetime.now()  # noqa: DTZ005 - as nats-server writes it
+    now = current_time().astimezone()  # local, as nats-server writes it
     lines = [
         (now, "10.0.0.2:16222", "tls: first record does not look like a TLS handshake"),
         (now, "10.0.0.9:50000", "tls: first record does not look like a TLS handshake"),
@@ -212,7 +207,7 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
                 lambda c: fetch_all(c, "SELECT COUNT(*) FROM alarm WHERE cleared IS NULL")[0][0]
             )
 
-        async with routes.alarm_while_isolated(store), asyncio.timeout(20):
+        async with routes.alarm_while_isolated(store), while_progressing():
             while await alarms() != 3:  # noqa: ASYNC110 - tests alone wait
                 await asyncio.sleep(0.01)
         assert await alarms() == 0
@@ -224,7 +219,7 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
 
 def test_a_failure_from_before_new_certificates_is_no_alarm(tmp_path: Path):
     """A joining member's server is refused until this node has read the vote for its key."""
-    settings, now = Server(tmp_path).settings, datetime.datetime.now().astimezone()
+    settings, now = Server(tmp_path).settings, current_time().astimezone()
     settings.directory.mkdir(parents=True)
     (settings.directory / "nats.log").write_text(
         f"[7] {now:%Y/%m/%d %H:%M:%S.%f} [ERR] 10.0.0.4:16222 - rid:8 - TLS route handshake error: "

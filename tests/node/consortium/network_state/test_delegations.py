@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from access_grants import grants, secrets
+from fixed_date import AFTER_SETTLEMENT
 from forged_blocks import act, delegate, entries, found_on, queue, say, stated
 from governance_acts import signed
 from ledger_connection import LedgerConnection
@@ -161,6 +162,7 @@ async def test_a_late_reader_whose_secret_is_missing_says_nothing(scene: Scene):
         assert {f for (f,) in scene.sp1.rows("SELECT finality FROM decided")} == {"final"}
 
 
+@pytest.mark.starts_at(AFTER_SETTLEMENT)  # on the trade date, the new SP also sends that day's copies
 async def test_an_institution_moves_from_one_sp_to_another(scene: Scene):
     """What it says through the new one before that can read everything is answered, and final, in the end."""
     line = scene.sp1.ledger = LedgerConnection(scene.ledger)
@@ -195,6 +197,7 @@ def copied(node: Node) -> list[str]:
     ]
 
 
+@pytest.mark.starts_at(AFTER_SETTLEMENT)  # the first trade is of an earlier day
 async def test_an_sp_whose_keys_were_lost_comes_to_the_same_again(tmp_path: Path):
     """It acted for two investors from the founding on; its new keys are granted days in any order."""
     both = (INVESTOR, RIVAL)
@@ -241,6 +244,7 @@ async def test_an_sp_that_acts_for_an_institution_again_is_granted_what_it_misse
         assert state(scene.sp3) == state(scene.sp1)
 
 
+@pytest.mark.starts_at(AFTER_SETTLEMENT)  # only a past day can be destroyed
 async def test_an_sp_that_comes_after_a_day_was_destroyed_sees_what_leans_on_it(scene: Scene, monkeypatch):
     """The broker's report of that day is granted by nobody; the investor's answer of the next day is."""
     found_on(NEWEST, scene, monkeypatch, agreeing=OPEN_FIGURES)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pytest
+from waits import while_progressing
 
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.health import StreamCopy
@@ -54,7 +55,7 @@ class Scene:
 
     async def wait_for_progress(self, word: ServerCondition) -> None:
         """Wait for the guard to say it."""
-        async with asyncio.timeout(20):
+        async with while_progressing():
             while self.guard.state.word is not word:  # noqa: ASYNC110 - tests alone wait for it
                 await asyncio.sleep(0.01)
 
@@ -140,7 +141,7 @@ async def test_members_that_have_just_come_back_get_time_to_choose_a_leader(
     await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     away.clear()
     told.clear()
-    async with asyncio.timeout(20):
+    async with while_progressing():
         while len(told) < 2:  # noqa: ASYNC110 - as above
             await asyncio.sleep(0.001)
     assert "not connected: sp2" in told[1], "the first look at which all are there says nothing yet"

@@ -4,12 +4,12 @@ import ast
 import os
 import secrets
 from collections.abc import Callable
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
+from adapters.clock import current_time
 from adapters.durable_files import write_atomically
 from adapters.links.fix.possible_resends import PossibleResend, ResendQueue
 from adapters.links.fix.sent_record import SentDeliveryLog
@@ -81,7 +81,7 @@ def backed_up(folder: Path) -> None:
     _, key = create_vault(folder / "vault", new_encryption_key().public)
     vault = Vault(folder / "vault", key)
     file = BackupFile(path="keys/sp.key", mode=0o600, pieces=(vault.put(secrets.token_bytes(99))[0],))
-    made = BackupManifest(at=datetime.now(UTC), sp="sp1", sequence=0, size=0, root="", files=(file,))
+    made = BackupManifest(at=current_time(), sp="sp1", sequence=0, size=0, root="", files=(file,))
     vault.put_manifest("20261120T000000Z", made.model_dump_json().encode())
     restore_backup(vault, None, folder / "node")
 

@@ -7,13 +7,14 @@ from random import Random
 import memory_ledger
 import pytest
 from memory_ledger import Faults, MemoryLedger
+from waits import while_progressing
 
 from node.core.ledger.ledger import Ledger, LedgerGapError, LedgerUnavailableError
 
 
 async def _read(ledger: Ledger, count: int, after: int = 0) -> list[tuple[int, bytes]]:
     found: list[tuple[int, bytes]] = []
-    async with asyncio.timeout(10), contextlib.aclosing(ledger.read(after)) as blocks:
+    async with while_progressing(), contextlib.aclosing(ledger.read(after)) as blocks:
         async for item in blocks:
             found.append(item)
             if len(found) == count:

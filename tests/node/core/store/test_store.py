@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
+from waits import while_progressing
 
 from node.core.store.store import (
     STORE_FILE,
@@ -95,7 +96,7 @@ async def test_a_job_that_fails_leaves_nothing_and_spoils_nothing(store: Store, 
     names = [f"n{number}" for number in range(50)]
     failing = {"n0", "n7"}  # the first has the transaction for itself until then
     jobs = [keeping(name, fails=error if name in failing else None) for name in names]
-    async with asyncio.timeout(20):
+    async with while_progressing():
         ends = await together(store, *jobs)
     assert [end for end in ends if isinstance(end, str)] == [name for name in names if name not in failing]
     expected = type(error) if not isinstance(error, StopIteration) else RuntimeError

@@ -1,11 +1,12 @@
 """Damage the files of archived days, and interrupt archiving."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from adapters.clock import current_time
 from node.core.keys.node_keys import new_encryption_key
 from node.operations.backup import day_archiving
 
@@ -19,7 +20,7 @@ def flip(path: Path, at: int) -> None:
     path.write_bytes(content)
 
 
-LATER = datetime.now(UTC).date() + timedelta(days=40)
+LATER = current_time().date() + timedelta(days=40)
 
 
 class KilledError(Exception):

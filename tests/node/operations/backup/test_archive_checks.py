@@ -12,6 +12,7 @@ from scene import Node, in_folder, running
 from shredded_days import traded
 from store_reader import seen
 
+from adapters.clock import epoch_microseconds
 from node.cli.market_clock import MarketClock
 from node.cli.status import print_status
 from node.consortium.setup.settings import ArchivedDaysSettings
@@ -66,8 +67,8 @@ async def test_status_counts_archived_days_and_names_a_client_that_holds_archivi
     settings = node.settings.model_copy(update={"old_days": wanted})
 
     def printed(days: int) -> str:
-        queued = "(unixepoch() - ? * 86400) * 1000000"
-        node.change(f"UPDATE delivery SET delivered = NULL, queued = {queued}", days)  # noqa: S608 - a constant
+        queued = epoch_microseconds() - days * 86_400_000_000
+        node.change("UPDATE delivery SET delivered = NULL, queued = ?", queued)
         console = Console(width=300, record=True)
         with seen(node) as view:
             status = read_node_status(StoreReader(settings, node.network, view.connection))

@@ -5,7 +5,7 @@ import json
 import shutil
 from contextlib import closing
 from dataclasses import replace
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from functools import partial
 from pathlib import Path
 from zoneinfo import ZoneInfo
@@ -22,6 +22,7 @@ from running_node import yakujo
 from scene import Node, first_answers, in_folder, outcomes, running
 from shredded_days import OLD, restarted, shred, traded
 
+from adapters.clock import current_time
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
 from node.consortium.setup.settings import ArchivedDaysSettings, NodeSettings, load_settings
@@ -37,7 +38,7 @@ from node.reporting.audit.day_range import audit_days
 from node.reporting.audit.scrub import ScrubReport, ScrubRotation, scrub
 from node.reporting.audit.scrub_verifier import build_verifier
 
-LATER = datetime.now(UTC).date() + timedelta(days=40)
+LATER = current_time().date() + timedelta(days=40)
 ARCHIVED = [f"1970-01-{day:02}" for day in range(1, 11)]
 
 
@@ -165,7 +166,7 @@ async def test_an_audit_of_some_days_compares_the_tree_with_what_members_signed(
     async with running(scene):
         for number in range(2):
             await traded(scene, number)
-    node, today = scene.sp2, datetime.now(ZoneInfo(scene.sp2.network.time_zone)).date() - timedelta(days=1)
+    node, today = scene.sp2, current_time(ZoneInfo(scene.sp2.network.time_zone)).date() - timedelta(days=1)
     node.change("UPDATE archive SET time = 1 WHERE sequence <= 8")
     sound = audit_days(node.folder / STORE_FILE, node.network, today, None)
     assert (sound.first_sequence, sound.found, sound.root) == (9, 0, node.head().root)

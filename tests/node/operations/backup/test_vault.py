@@ -3,13 +3,13 @@
 import fcntl
 import secrets
 import shutil
-from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 from running_node import free_ports, yakujo
 
+from adapters.clock import current_time
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import load_settings
 from node.core.keys.node_keys import new_encryption_key
@@ -62,7 +62,7 @@ def test_a_node_is_brought_back_whole_or_not_at_all(tmp_path: Path):
     vault, node = Vault(tmp_path / "vault", key), tmp_path / "node"
     pieces = {"node.toml": vault.put(b"whole")[0], "keys/sp.key": "lost"}
     files = tuple(BackupFile(path=path, mode=0o600, pieces=(name,)) for path, name in pieces.items())
-    made = BackupManifest(at=datetime.now(UTC), sp="sp1", sequence=0, size=0, root="", files=files)
+    made = BackupManifest(at=current_time(), sp="sp1", sequence=0, size=0, root="", files=files)
     vault.put_manifest("20261120T000000Z", made.model_dump_json().encode())
     with pytest.raises(VaultError, match="cannot be read"):
         restore_backup(vault, None, node)

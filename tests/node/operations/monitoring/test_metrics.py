@@ -23,6 +23,7 @@ from memory_ledger import MemoryLedger
 from messages import report
 from running_node import free_ports
 from scene import Node, in_folder, running
+from waits import while_progressing
 
 from node.consortium.setup.monitoring_settings import MetricsSettings, TelemetrySettings
 from node.consortium.setup.node_folder import write_toml
@@ -280,6 +281,6 @@ async def test_a_large_store_keeps_nobody_waiting(monkeypatch: pytest.MonkeyPatc
     may_end.clear()
     assert [await sampler.now(), await sampler.now()] == [0, 0]
     may_end.set()
-    async with asyncio.timeout(20):
+    async with while_progressing():
         while await sampler.now() == 0:  # noqa: ASYNC110 - it tells nobody when it has counted
             await asyncio.sleep(0.001)

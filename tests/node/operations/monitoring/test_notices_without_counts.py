@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from released_nodes import RELEASED, unpacked
+from waits import while_progressing
 
 from adapters.messages import CodedText
 from node.consortium.setup.settings import load_settings
@@ -30,7 +31,7 @@ async def test_a_migrated_store_is_counted_once_and_alarms_never_wait_for_it(
         assert counted == []
         before = await StatusSampler(settings).now()
         keeping = asyncio.create_task(keep_usage_records(settings, store))
-        async with asyncio.timeout(20):
+        async with while_progressing():
             while store.read(slice_counts.list_stale):  # noqa: ASYNC110 - the store has no event for this
                 await asyncio.sleep(0.01)
         keeping.cancel()

@@ -19,7 +19,7 @@ from network_setup import BROKER, INVESTOR, client
 from scene import PACE, Node, Scene, in_folder, running, until
 from structlog.testing import capture_logs
 
-from adapters.clock import epoch_microseconds, monotonic
+from adapters.clock import current_time, epoch_microseconds, monotonic
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.monitoring_settings import MetricsSettings
 from node.consortium.setup.settings import ApiSettings
@@ -220,6 +220,6 @@ def test_a_key_that_all_can_read_is_told(tmp_path: Path):
 
 def certificate(lasts: timedelta) -> bytes:
     """One that has signed itself."""
-    key, name, now = Ed25519PrivateKey.generate(), x509.Name([]), datetime.now(UTC)
+    key, name, now = Ed25519PrivateKey.generate(), x509.Name([]), current_time()
     made = x509.CertificateBuilder(name, name, key.public_key(), 1, now - HOUR, now + lasts).sign(key, None)
     return made.public_bytes(Encoding.PEM)

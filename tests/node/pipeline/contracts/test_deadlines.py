@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from audits import own
+from fixed_date import AFTER_SETTLEMENT
 from forged_blocks import act, say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
@@ -218,6 +219,7 @@ async def test_members_set_deadlines_for_all_that_have_none(tmp_path: Path):
     assert (found.findings, found.not_checked) == ((), ())
 
 
+@pytest.mark.starts_at(AFTER_SETTLEMENT)  # status compares the ledger's time with its own clock
 async def test_in_a_network_of_two_a_deadline_waits_for_who_is_away(tmp_path: Path):
     """It is told once the second is back; until then status says since when time stands, and for whom."""
     two = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL)}

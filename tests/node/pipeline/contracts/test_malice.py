@@ -5,6 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from fixed_date import TRADE_DAY
 from forged_blocks import (
     NOTHING,
     act,
@@ -97,12 +98,15 @@ WORDS: dict[str, Callable[[], tuple[Entry, ...]]] = {
 }
 
 
+@pytest.mark.starts_at(TRADE_DAY)  # day secrets are checked only while the clocks show the business day
 @pytest.mark.parametrize("name", WORDS)
 async def test_words_that_make_no_sense_stop_nobody(scene: Scene, name: str):
     async with running(scene):
         await applied(scene, forged("sp2", 1, *WORDS[name]()))
         await assert_goes_on(scene)
-        assert scene.sp1.alarms() == scene.sp3.alarms() == {}
+        is_ahead = name == "a secret for a day after the last"
+        assert list(scene.sp1.alarms()) == ([f"day secret/{BROKER}/{INVESTOR}"] if is_ahead else [])
+        assert scene.sp3.alarms() == {}
 
 
 async def test_a_kind_that_the_matching_version_does_not_know_stops_nobody(scene: Scene, monkeypatch):

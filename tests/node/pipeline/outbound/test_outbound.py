@@ -10,6 +10,7 @@ from memory_link import MemoryLink
 from messages import block, file
 from network_setup import INVESTOR
 from scene import Node, Scene, in_folder, outcomes, running, until
+from waits import while_progressing
 
 from adapters.link import Delivery
 from node.core.store.store import StoreError
@@ -167,7 +168,7 @@ async def test_a_client_is_released_at_any_moment(monkeypatch: pytest.MonkeyPatc
         changed.set()
         for _ in range(steps):
             await asyncio.sleep(0)
-        async with asyncio.timeout(10):
+        async with while_progressing():
             await outbound.release(["investor"])
         outbound.set_links(links)
     running.cancel()

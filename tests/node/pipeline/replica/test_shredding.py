@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import time
 from datetime import date, timedelta
 from pathlib import Path
 
@@ -19,6 +18,7 @@ from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running, until
 from shredded_days import OLD, restarted, shred, traded
 from store_reader import seen
 
+from adapters.clock import epoch_seconds
 from canonical.contracts import NEWEST
 from node.consortium.encryption.cipher import encrypt_secret, new_secret
 from node.consortium.network.act import DestroyDay
@@ -94,7 +94,7 @@ async def test_uploads_are_deleted_by_the_clock_and_with_a_destroyed_day(scene: 
     own, other, old = (
         folder / "lists" / lei / save_upload(folder, lei, Upload(name, b"a,b")) for lei, name in uploads
     )
-    os.utime(old, (0, time.time() - 86_401))
+    os.utime(old, (0, epoch_seconds() - 86_401))
     assert load_upload(folder, RIVAL, old.name) is None
     async with running(scene):
         await until(lambda: not old.exists())

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
+from fixed_date import AFTER_SETTLEMENT
 from instructed_custodians import Custodians, found, status
 from memory_ledger import MemoryLedger
 from messages import report
@@ -72,6 +73,7 @@ async def test_what_a_custodian_rejected_is_not_sent_anew_by_the_book(scene: Sce
         assert scene.sp2.rows(STANDING, INVESTOR)[-1] == (2, "refused")
 
 
+@pytest.mark.starts_at(AFTER_SETTLEMENT)
 async def test_what_was_held_back_does_not_leave_once_its_day_is_over(scene: Scene):
     """Else the first entries of a book would instruct all that was settled otherwise before."""
     async with running(scene):

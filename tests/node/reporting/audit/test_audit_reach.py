@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from audits import altered, audited, confirmed, own, value
+from fixed_date import AFTER_SETTLEMENT
 from forged_blocks import entries, say, stated
 from memory_ledger import MemoryLedger
 from messages import block, file, report
@@ -172,6 +173,7 @@ async def destroyed(scene: Scene, day: datetime.date, *, spans: bool) -> None:
 
 
 @pytest.mark.parametrize("spans", [True, False])
+@pytest.mark.starts_at(AFTER_SETTLEMENT)  # only a past day can be destroyed
 async def test_a_destroyed_day_is_told(tmp_path: Path, *, spans: bool):
     """What rests on it cannot be replayed; what is public of it, and what does not rest on it, is checked."""
     scene = in_folder(tmp_path, MemoryLedger())

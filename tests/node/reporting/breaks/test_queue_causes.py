@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from desk_messages import CANCEL, REPLACE, write_acceptance
 from desk_scene import BLOCK, Desks, open_desks, write
+from fixed_date import AFTER_SETTLEMENT, TRADE_DAY
 from network_setup import BROKER, INVESTOR, client
 
 from node.consortium.setup.cut_offs import CutOff
@@ -42,13 +43,22 @@ async def test_both_firms_see_an_agreed_trade_without_its_notice(
         ]
 
 
-async def test_a_notice_that_stays_in_force_is_in_no_queue(tmp_path: Path):
+@pytest.mark.parametrize(
+    "groups",
+    [
+        pytest.param(["settlement-request"], marks=pytest.mark.starts_at(TRADE_DAY), id="on the trade date"),
+        pytest.param([], marks=pytest.mark.starts_at(AFTER_SETTLEMENT), id="after settlement"),
+    ],
+)
+async def test_a_notice_that_stays_in_force_is_in_no_queue(tmp_path: Path, groups: list[str]):
+    """The broker only sees that its request was rejected, up to the settlement date."""
     async with open_desks(tmp_path) as desks:
         await agree_with_notice(desks, "MT513", "MT515")
         await desks.state(BROKER, "MT513", "N2", action=CANCEL, earlier="N1")
         refusal = write_acceptance("MT509", INVESTOR, "NO", "N2", "").replace(b"CAND", b"DEND")
         await desks.send(INVESTOR, "MT509", refusal)
-        assert (desks.statuses(), desks.queue(BROKER), desks.queue(INVESTOR)) == (["MAGR"], (), ())
+        assert (desks.statuses(), desks.queue(INVESTOR)) == (["MAGR"], ())
+        assert [one.group for one in desks.queue(BROKER)] == groups
 
 
 async def test_a_correction_sent_as_new_is_queued_but_a_resend_is_not(tmp_path: Path):

@@ -8,6 +8,7 @@ from pathlib import Path
 from threading import Timer
 
 import pytest
+from fixed_date import AFTER_SETTLEMENT
 from forged_blocks import say, stated
 from listed import LONG, indexed, listed, viewed
 from memory_ledger import MemoryLedger
@@ -24,6 +25,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
 
 
+@pytest.mark.starts_at(AFTER_SETTLEMENT)  # only a past day can be destroyed
 async def test_nothing_is_left_of_a_destroyed_day(tmp_path: Path):
     """A trade of that day, and the half of one that was answered the day after."""
     folder = tmp_path / "sp1"

@@ -12,6 +12,7 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, RIVAL
 from scene import running, two_nodes
+from waits import while_progressing
 
 from adapters.links.http.call import HttpError, HttpRequest
 from node.pipeline.clients.permissions import AccessRights, Permission
@@ -45,7 +46,7 @@ async def followed(
     reply = await following.follow(HttpRequest(client, last_event=after), readers[client])
     assert reply.events is not None
     found: list[dict[str, Any]] = []
-    async with asyncio.timeout(20):
+    async with while_progressing():
         while len(found) < count:
             raw = (await anext(reply.events)).decode()
             assert raw.endswith("\n\n")

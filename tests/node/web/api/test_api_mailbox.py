@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from api_queue import ApiQueue, opened
+from waits import while_progressing
 
 from node.pipeline.outbound.pending_delivery import COPY
 
@@ -65,7 +66,7 @@ async def test_news_wakes_who_waits_for_it_alone(queue: ApiQueue):
     await queue.mailbox.poll()
     running = asyncio.create_task(queue.mailbox.run())
     try:
-        async with asyncio.timeout(20):
+        async with while_progressing():
             mark, other = queue.mailbox.mark("one"), queue.mailbox.mark("two")
             waiting = asyncio.create_task(queue.mailbox.wait_for_change("one", mark))
             another = asyncio.create_task(queue.mailbox.wait_for_change("two", other))

@@ -20,6 +20,7 @@ from page_users import let_in, person
 from page_views import sources_of
 from scene import Scene, in_folder, running
 from trade_notes import known
+from waits import while_progressing
 
 from adapters.links.http.call import HttpError, HttpResponse
 from canonical.message import Kind
@@ -191,7 +192,7 @@ async def test_a_quantity_that_keeps_two_trades_apart_is_accepted_where_today_le
     assert "differ only in" in text
     assert "Correct your figures" in text
     day = ""
-    async with asyncio.timeout(20):
+    async with while_progressing():
         while "differ only in" not in day:  # what is new may take two looks
             await pages["sp2"].look()
             day = (await browser.get("/?day=2026-11-20")).text

@@ -128,6 +128,7 @@ async def test_the_header_hides_nothing_that_is_moved_to_on_a_phone(shown: Shown
             assert held["y"] >= header["height"]
 
 
+@pytest.mark.real_date  # the browser's clock gives the time
 async def test_who_is_signed_out_hears_it_and_the_page_asks_no_more(shown: Shown):
     """By the market's clock, wherever the reader is."""
     async with signed_in(shown.browser, shown.page, "tanaka", timezone_id="America/New_York") as tab:

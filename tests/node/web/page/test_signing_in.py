@@ -2,7 +2,6 @@
 
 import os
 import re
-import time
 from base64 import b32decode
 from collections.abc import Mapping
 from pathlib import Path
@@ -284,7 +283,7 @@ async def test_the_proxys_session_does_not_renew_a_sign_in(tmp_path: Path):
         [begun] = (tmp_path / "sign-ins" / "begun").iterdir()
         await browser.get("/sign-in")
         assert list(begun.parent.iterdir()) == [begun]
-        os.utime(begun, (0, time.time() - 5 * 3_600))
+        os.utime(begun, (0, epoch_seconds() - 5 * 3_600))
         assert "url=/oauth2/sign_out" in (await browser.get((await browser.get("/")).to)).text
         assert list(begun.parent.iterdir()) == []
         await browser.get("/sign-in")  # back from the identity provider
