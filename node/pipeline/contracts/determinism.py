@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "3f0a3cf761ac16a994ac4181dbb2b763b66e43885eb94c7fe87b909fdea7b54a"
+JUDGED = "d9748960d845eb3f2a443c083924a309cf4094918f8fa1551d0bc28159c2b76d"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
