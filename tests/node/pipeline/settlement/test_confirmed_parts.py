@@ -12,6 +12,7 @@ from network_setup import INVESTOR
 from scene import Scene
 from settlement_views import confirmation
 
+from canonical.amounts import Money
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.instruction import Movement
 from canonical.settlement.lifecycle import progress_of
@@ -69,6 +70,13 @@ def test_a_part_that_is_reported_again_under_another_reference_counts_once(
 ):
     sent = replace(instruction(Movement.RECEIVE), quantity=WHOLE)
     assert progress_of(sent, said, is_taken_back=False).settled == found
+
+
+def test_a_partial_reversal_reduces_the_settled_cash():
+    net = Money(amount=WHOLE * 5, currency="EUR")
+    sent = replace(instruction(Movement.RECEIVE), quantity=WHOLE, net=net)
+    progress = progress_of(sent, [part("1", 1_000), part("2", 400, back=True)], is_taken_back=False)
+    assert (progress.settled, progress.settled_amount) == (600, 600 * 5)
 
 
 def test_nothing_may_remain():
