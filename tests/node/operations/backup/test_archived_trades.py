@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from archiving import Archiver, count_live, whole
 from day_file_faults import KilledError, killed_after
+from fixed_date import TRADE_DAY
 from forged_blocks import say
 from late_trade_messages import EVERYTHING, MATCHED, changed, waiting
 from memory_ledger import MemoryLedger
@@ -34,6 +35,8 @@ from node.pipeline.trade_view.store_snapshot import outcomes_back_from
 from node.reporting.inspection.trades import find_trade_ids, list_trades
 
 STEPS = ("write_closed_trades", "_published", "_record", "_update_locator", "_read_bundles", "move_bundles")
+
+pytestmark = pytest.mark.starts_at(TRADE_DAY)  # all rows must be of one day, which is then archived
 
 
 @pytest.fixture

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from archiving import Archiver
 from day_file_faults import READER, flip
+from fixed_date import TRADE_DAY
 from forged_blocks import say
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR
@@ -20,6 +21,8 @@ from node.operations.backup.create import LOCATOR_PATH, read_manifest, take_back
 from node.operations.backup.restore import check_backup_store, restore_backup, restore_missing_days
 from node.operations.backup.vault import Vault, decrypt_vault_key, read_vault_header
 from node.reporting.inspection.trades import find_trade_ids
+
+pytestmark = pytest.mark.starts_at(TRADE_DAY)  # all rows must be of one day, which is then archived
 
 
 @pytest.fixture

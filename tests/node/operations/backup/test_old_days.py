@@ -13,6 +13,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from archives import founded, traffic
 from day_file_faults import LATER, KilledError, killed_after
+from fixed_date import TRADE_DAY
 from forged_blocks import say
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR, opener
@@ -46,6 +47,8 @@ CONTENTS = (
     "SELECT number, expand(bytes) FROM delivery",
     "SELECT sequence, block FROM archive",
 )
+
+pytestmark = pytest.mark.starts_at(TRADE_DAY)  # all rows must be of one day, which is then archived
 
 
 def contents(node: Node) -> list[list[tuple[Any, ...]]]:

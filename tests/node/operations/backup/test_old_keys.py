@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from archiving import Archiver, count_live, whole
+from fixed_date import TRADE_DAY
 from forged_blocks import say
 from memory_ledger import MemoryLedger
 from messages import report
@@ -31,6 +32,8 @@ from node.reporting.inspection.trades import find_trade_ids
 
 DAYS = [OLD + timedelta(days=20 * number) for number in range(4)]  # each needs another announcement
 OUTCOMES = "SELECT id, outcome FROM outcome ORDER BY id"
+
+pytestmark = pytest.mark.starts_at(TRADE_DAY)  # all rows must be of one day, which is then archived
 
 
 @pytest.fixture

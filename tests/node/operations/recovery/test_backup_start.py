@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
+from fixed_date import TRADE_DAY
 from memory_ledger import MemoryLedger
 from memory_link import MemoryLink
 from messages import report
@@ -43,6 +44,8 @@ COMPARED = (
     "SELECT id, client, kind, status, delivered IS NULL FROM delivery ORDER BY id",
     "SELECT source, client, fate FROM submission ORDER BY source",
 )
+
+pytestmark = pytest.mark.starts_at(TRADE_DAY)  # a replay treats earlier days differently
 
 
 @pytest.fixture

@@ -12,6 +12,7 @@ import rule_agreements
 from break_views import AT, day_of, viewed
 from custodians import custodian_settings
 from dispatch_faults import losing_records, without_records
+from fixed_date import TRADE_DAY
 from forged_blocks import act, delegate, say
 from inherited_store import state
 from instructed_custodians import agreed, custodian, settled, told, with_custodians
@@ -125,6 +126,7 @@ async def test_a_hold_survives_a_host_that_died_before_it_could_record_it(scene:
         assert (held(scene.sp2), amounts(scene.sp2)) == (["F1"], ["28486300"])
 
 
+@pytest.mark.starts_at(TRADE_DAY)  # a replay treats earlier days differently
 async def test_a_replay_does_not_hold_what_a_release_without_the_check_sent(scene: Scene):
     with without_records(), patch.object(ReleaseGate, "check", return_value=[]):
         async with running(scene):
