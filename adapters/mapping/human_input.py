@@ -5,6 +5,7 @@ Unambiguous input is accepted. Ambiguous input and obvious typos give an error t
 
 import re
 import unicodedata
+from collections.abc import Iterable
 from datetime import date, timedelta
 from functools import lru_cache
 from typing import Final, Literal, TypeAlias
@@ -199,6 +200,14 @@ def is_ordered_date(text: str, first: DateOrder) -> bool:
     except ValueError:
         return False
     return True
+
+
+def infer_date_order(texts: Iterable[str]) -> DateOrder | None:
+    """Return the only order of day and month in which all of a column's dates are valid, if there is one."""
+    both: set[DateOrder] = {"day", "month"}
+    possible = ({first for first in both if is_ordered_date(text, first)} for text in set(texts))
+    orders = both.intersection(*filter(None, possible))
+    return orders.pop() if len(orders) == 1 else None
 
 
 @lru_cache(maxsize=1024)  # a day's files have few dates

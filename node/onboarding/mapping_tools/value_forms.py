@@ -5,11 +5,8 @@ from collections.abc import Callable, Sequence
 
 from adapters.formats.delimited.column_names import LONDON_CODES, is_named
 from adapters.layout import SampleColumn
-from adapters.mapping.human_input import is_ordered_date
+from adapters.mapping.human_input import infer_date_order
 from adapters.mapping.security_codes import detect_scheme
-from node.onboarding.mapping_tools.review import (
-    ORDERS,
-)
 from node.pipeline.clients.tables.column_guess import (
     ISIN,
     SECURITY,
@@ -57,7 +54,4 @@ def choose_date_converter(column: SampleColumn | None, every: Sequence[SampleCol
 
 def find_date_order(columns: Sequence[SampleColumn | None]) -> str:
     """Return "day" or "month" if only that can stand first in the columns' dates; else an empty text."""
-    values = {value for column in columns if column for value in column.values if value}
-    possible = [{first for first in ORDERS if is_ordered_date(value, first)} for value in values]
-    orders = set(ORDERS).intersection(*filter(None, possible))
-    return orders.pop() if len(orders) == 1 else ""
+    return infer_date_order(value for column in columns if column for value in column.values) or ""

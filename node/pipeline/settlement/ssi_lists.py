@@ -14,6 +14,7 @@ from typing import Final
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
 from adapters.formats.delimited.recogniser import IGNORED, ColumnChoiceError
 from adapters.layout import SampleColumn
+from adapters.mapping.human_input import infer_date_order, is_ordered_date, parse_ordered_date
 from adapters.mapping.market_names import find_country
 from adapters.messages import CodedText
 from canonical.currencies import MINOR_UNITS
@@ -121,6 +122,7 @@ class SsiListReader:
         )
         faults += _check_global_custodian(table, rows)
         has_dates = any(to == "since" and any(one.values) for one, to in table.columns)
+        _apply_date_order(rows)
         for row in rows:
             row.cells["since"] = row.cells["since"] if has_dates else self.since.isoformat()
             faults += self._complete_keys(row, is_own=is_own)
@@ -305,3 +307,11 @@ def _list_phrases(title: str) -> set[str]:
     return {
         " ".join(words[at : at + more + 1]) for at in range(len(words)) for more in range(_NAME_WORDS_MAX)
     }
+
+
+def _apply_date_order(rows: Sequence[ListRow]) -> None:
+    """Rewrite dates such as 03.02.2027 in ISO format, if other rows show whether the day comes first."""
+    if order := infer_date_order(row.cells["since"] for row in rows):
+        for _, cells in rows:
+            if is_ordered_date(cells["since"], order):
+                cells["since"] = parse_ordered_date(cells["since"], order).isoformat()

@@ -194,3 +194,17 @@ def test_a_global_custodian_may_be_its_own_agent(tmp_path):
 def test_a_participant_number_is_sent_or_reported(tmp_path, row, count):
     details = read(write(tmp_path, f"Participant ID,PSET,Agent,agent_account|91234,{row}"))
     assert ["91234" in one for one in describe_unsent_numbers(details)] == [True] * count
+
+
+@pytest.mark.parametrize(
+    ("other", "meant"), [("15.01.2027", date(2027, 2, 3)), ("01.15.2027", date(2027, 3, 2))]
+)
+def test_another_row_settles_the_order_of_day_and_month(tmp_path, other, meant):
+    found = read(write(tmp_path, f"Market,Since,Agent BIC|FR,03.02.2027,@|DE,{other},@"))
+    assert [one.since for one in found] == [meant, date(2027, 1, 15)]
+
+
+@pytest.mark.parametrize("others", ["DE,04.01.2027,@", "DE,15.01.2027,@|ES,01.15.2027,@"])
+def test_a_date_that_no_other_row_settles_is_rejected(tmp_path, others):
+    with pytest.raises(SetupError, match="since"):
+        read(write(tmp_path, f"Market,Since,Agent BIC|FR,03.02.2027,@|{others}"))
