@@ -9,6 +9,7 @@ from node.cli.options import make_console
 from node.consortium.setup.cards import SetupError, load_card
 from node.consortium.setup.genesis import assemble_network
 from node.consortium.setup.node_folder import NETWORK_FILE, write_toml
+from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.core.base.toml_files import read_toml
 from node.operations.governance.code_validation import plan_faults
 
@@ -31,7 +32,8 @@ def assemble(
     """
     if output.exists():
         raise SetupError(f"{output} exists and is not overwritten: name another file with --output")
-    network = assemble_network(read_toml(plan, SetupError), [load_card(card) for card in cards])
+    planned = with_shipped_markets(read_toml(plan, SetupError))
+    network = assemble_network(planned, [load_card(card) for card in cards])
     if network.replicas > len(cards):
         given = ", ".join(member.sp for member in network.members)
         raise SetupError(

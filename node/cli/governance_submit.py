@@ -10,7 +10,15 @@ from node.cli.change_review import SHOW_ONLY, Review, review_change
 from node.cli.options import make_console, print_json
 from node.cli.prose import print_prose
 from node.consortium.encryption.document import PrivateDocument
-from node.consortium.network.act import ActivateContract, GovernanceAct, RemoveMember
+from node.consortium.network.act import (
+    ActivateContract,
+    GovernanceAct,
+    RemoveMember,
+    SetCalendar,
+    SetDeadlines,
+    SetMarket,
+)
+from node.consortium.network.act_descriptions import describe_act
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.exit_codes import FOUND
 from node.operations.governance.act_submission import (
@@ -21,9 +29,16 @@ from node.operations.governance.act_submission import (
     submit_act,
     submit_acts,
 )
+from node.operations.governance.differences import is_adopted
+from node.operations.governance.preview import preview_change
 from node.operations.governance.removal import list_removal_warnings, removes_itself
 from node.operations.governance.rule_readings import list_reading_warnings
 from node.reporting.inspection.store_reader import open_reader
+
+_MARKETS_OVERRIDE = (
+    "These deadlines do not apply in the markets {names}, which have their own. To change those, set "
+    "remind_at in the market's file, and propose it with `yakujo propose master-data`."
+)
 
 
 def submit_and_exit(
@@ -57,6 +72,7 @@ def submit_all_and_exit(
 ) -> NoReturn:
     """Submit one or more governance acts, print one combined result and exit."""
     if len(acts) == 1:
+        _exit_if_adopted(settings, acts[0], review, as_json=as_json)
         _warn(settings, acts[0])
     review_change(settings, acts, document, review, as_json=as_json)
     found = combine_outcomes(submit_acts(settings, acts, wait_seconds, document))
@@ -65,6 +81,24 @@ def submit_all_and_exit(
     else:
         print_prose(describe_list_outcome(found))
     _end(found, wait_seconds)
+
+
+def _exit_if_adopted(settings: NodeSettings, act: GovernanceAct, review: Review, *, as_json: bool) -> None:
+    """Exit with 0, and submit nothing, if the network already has an act's calendar or market."""
+    if not isinstance(act, SetCalendar | SetMarket):
+        return
+    with open_reader(settings) as view:
+        if not is_adopted(view.register.now, act):
+            return
+        preview = preview_change(view, [act])
+    if as_json:
+        print_json(preview if review.dry_run else ActOutcome(act=describe_act(act), in_effect=True))
+    else:
+        name = (
+            f"calendar {act.calendar.name}" if isinstance(act, SetCalendar) else f"market {act.market.name}"
+        )
+        print_prose(f"The network already has {name} as in this file. The master data stays as it is.")
+    raise typer.Exit
 
 
 def _end(found: ActOutcome, wait_seconds: float) -> NoReturn:
@@ -78,6 +112,11 @@ def _warn(settings: NodeSettings, act: GovernanceAct) -> None:
         with open_reader(settings) as view:
             for line in list_reading_warnings(view.register, act.contract):
                 make_console(stderr=True).print(line, markup=False)
+    if isinstance(act, SetDeadlines):
+        with open_reader(settings) as view:
+            names = ", ".join(dict.fromkeys(one.name for one in view.register.now.markets))
+        if names:
+            print_prose(_MARKETS_OVERRIDE.format(names=names), stderr=True)
     if not isinstance(act, RemoveMember):
         return
     with open_reader(settings) as view:

@@ -26,6 +26,7 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.key_protection import load_key_protection
 from node.consortium.setup.monitoring_settings import LOOPBACK
+from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import (
     ClientSettings,
     EmbeddedLedger,
@@ -111,6 +112,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
         return [*checks, _warning("data", f"{error}; keys and clients cannot be checked until then"), *rest]
     except (StoreError, NetworkError) as error:
         return [*checks, _error("data", error)]
+    checks += _check_markets(register.now)
     checks += _catch_os_error("keys", _keys(settings, register))
     checks += await _ledger(settings, network)
     checks += _catch_os_error("clients", _clients(settings, register))
@@ -209,6 +211,18 @@ def _network(network: Network) -> Iterator[PreflightCheck]:
         yield _error(
             "network",
             f"{network.replicas} replicas need as many members, and there are {len(network.members)}",
+        )
+
+
+def _check_markets(network: Network) -> Iterator[PreflightCheck]:
+    """Mention a network without markets. That is no fault: its plan may have asked for none."""
+    if not network.markets:
+        folder = shared_folder("conf") / "markets"
+        yield _ok(
+            "markets",
+            "the network has no market, so foreign trades must state their settlement date, and no date is "
+            f"checked against their holidays. Propose the files in {folder} with `yakujo propose "
+            "master-data`, calendars first",
         )
 
 

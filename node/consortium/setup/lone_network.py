@@ -24,6 +24,7 @@ from node.consortium.setup.cards import (
 from node.consortium.setup.genesis import create_signed_network
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_toml, write_toml_data
 from node.consortium.setup.settings import NodeSettings
+from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.consortium.setup.trial import OLD_DAYS, page_port, trial_ledger_settings
 from node.core.base.private_file import load_or_create_secret, make_private_folder, write_private
 from node.core.base.toml_files import validate_model
@@ -62,7 +63,7 @@ def found_alone(
     if mirror is not None:
         ensure_mirror_secret(folder / "keys")
     key = load_keys(folder / "keys", read_secret(provider.passphrase_file)).signing
-    plan = {"name": name, "replicas": 1, "time_zone": time_zone}
+    plan = with_shipped_markets({"name": name, "replicas": 1, "time_zone": time_zone})
     network = create_signed_network(plan, [card], (), {provider.sp: key})
     finish_node(folder, network, settings, secrets.token_hex(32))
     return network

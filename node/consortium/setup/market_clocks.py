@@ -29,14 +29,15 @@ def with_clock(market: Mapping[str, Any], since: date) -> dict[str, Any]:
 def with_clocks(plan: Mapping[str, Any]) -> dict[str, Any]:
     """Add UTC offsets to all markets of a plan, starting from the first day of each one's calendar."""
     markets, calendars = plan.get("markets", ()), plan.get("calendars", ())
-    if not _are_tables(markets) or not _are_tables(calendars):
+    if not are_tables(markets) or not are_tables(calendars):
         return dict(plan)  # validation reports this later
     first = {one.get("name"): one.get("first") for one in calendars}
     known = [with_clock(one, first.get(one.get("calendar")) or _NEVER) for one in markets]
     return {**plan, **({"markets": known} if known else {})}
 
 
-def _are_tables(given: object) -> bool:
+def are_tables(given: object) -> bool:
+    """Return whether a plan's value is an array of tables."""
     return isinstance(given, list | tuple) and all(isinstance(one, Mapping) for one in given)
 
 

@@ -1,7 +1,7 @@
 """Compare governance acts with the master data that they would change."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from datetime import date, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from typing import Literal, NamedTuple
 
 from canonical.calendar import Calendar, calendar_named
@@ -25,6 +25,7 @@ from node.core.base.output_model import OutputModel
 from node.reporting.trade_index.change_impact import ChangeScope
 
 _DAY = timedelta(days=1)
+_CLOCK_COMPARED = timedelta(days=3653)
 _UNCHANGED = "Agreed trades keep their figures and dates."
 
 
@@ -58,8 +59,32 @@ def compare_acts(network: Network, acts: Sequence[GovernanceAct]) -> Iterator[Co
     for lei in dict.fromkeys(act.institution for act in declared):
         yield _compare_funds(network, lei, [act for act in declared if act.institution == lei])
     for act in acts:
-        if (found := _compare_act(network, act)) is not None:
+        if not is_adopted(network, act) and (found := _compare_act(network, act)) is not None:
             yield found
+
+
+def is_adopted(network: Network, act: GovernanceAct) -> bool:
+    """Return whether an act states a calendar or market that the network already has."""
+    match act:
+        case SetCalendar():
+            return act.calendar in network.calendars
+        case SetMarket(market=new):
+            known = [one for one in network.markets if one.name == new.name]
+            return bool(known) and _continues(known[-1], new)
+        case _:
+            return False
+
+
+def _continues(old: Market, new: Market) -> bool:
+    """Return whether a market's new version changes nothing. Its clock always reaches further."""
+    start = datetime.combine(new.from_trade_date, time(), UTC)
+    changes = (one.moment for one in (*old.clock, *new.clock))
+    moments = (start, *(one for one in changes if timedelta() < one - start < _CLOCK_COMPARED))
+    return (
+        old.from_trade_date <= new.from_trade_date
+        and old == new.model_copy(update={"from_trade_date": old.from_trade_date, "clock": old.clock})
+        and all(old.on_its_clock(one).utcoffset() == new.on_its_clock(one).utcoffset() for one in moments)
+    )
 
 
 def _compare_act(network: Network, act: GovernanceAct) -> Comparison | None:
