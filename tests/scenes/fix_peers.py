@@ -137,8 +137,8 @@ class BareClient:
     slow_seconds: how far its clock is behind. is_awake: it answers test requests.
     """
 
-    def __init__(self, name: str, begin: str = "FIX.4.4", slow_seconds: int = 0) -> None:
-        self._name = name
+    def __init__(self, name: str, begin: str = "FIX.4.4", slow_seconds: int = 0, target: str = "SP") -> None:
+        self._name, self._target = name, target
         self._begin = begin
         self._slow = timedelta(seconds=slow_seconds)
         self._number = 0
@@ -166,7 +166,7 @@ class BareClient:
         if number is None:
             self._number = number = self._number + 1
         now = (datetime.now(UTC) - self._slow).strftime("%Y%m%d-%H:%M:%S.%f")[:-3]
-        header = ((35, kind), (49, self._name), (56, "SP"), (34, str(number)), (52, now))
+        header = ((35, kind), (49, self._name), (56, self._target), (34, str(number)), (52, now))
         return fix_text(*header, *fields, begin=self._begin)
 
     def write(self, raw: bytes) -> None:

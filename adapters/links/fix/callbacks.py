@@ -96,6 +96,7 @@ class FixSessionState:
         self.client = settings.client
         self.state_dir = state_dir
         self.incoming = IncomingFixBuffer()
+        state_dir.mkdir(mode=0o700, exist_ok=True)
         restore_epoch(state_dir, settings.name)
         self.sent = SentDeliveryLog(state_dir, settings.name)
         self._stored = StoredWatermark(state_dir, settings.name)

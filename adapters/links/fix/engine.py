@@ -42,7 +42,7 @@ from adapters.links.fix.frames import RELEASE, DaemonChannel, EngineFrame, Frame
 from adapters.links.fix.incoming_buffer import describe_framing_error
 from adapters.links.fix.quickfix_config import render_engine_settings, write_relaxed
 from adapters.links.fix.session_commands import CommandRejectedError, SessionCommands
-from adapters.links.fix.store import sync_store
+from adapters.links.fix.store import locate_store, sync_store
 
 SENDS_PER_SYNC_MAX = 256
 ADDRESS_SPACE_BYTES_MAX = (
@@ -76,7 +76,8 @@ class EngineProcess:
         known = {path: fix.DataDictionary(str(write_relaxed(path, self._state_dir))) for path in needed}
         self._sessions = [
             QuickfixSession(
-                FixSessionState(each, self._state_dir), [known[path] for path in each.dictionaries]
+                FixSessionState(each, locate_store(self._state_dir, each.sender_comp_id)),
+                [known[path] for path in each.dictionaries],
             )
             for each in settings
         ]
@@ -123,7 +124,8 @@ class EngineProcess:
             return
         path = self._state_dir / f"{role}.cfg"
         path.write_text(render_engine_settings(chosen, self._state_dir, port), "utf-8")
-        settings, stores = fix.SessionSettings(str(path)), fix.FileStoreFactory(str(self._state_dir))
+        settings = fix.SessionSettings(str(path))
+        stores = fix.FileStoreFactory(settings)
         started = maker(self._application, stores, settings, self._logs)
         self._running += [settings, stores, started]
         for each in chosen:
@@ -180,7 +182,7 @@ class EngineProcess:
         for client in {frame.header["client"] for frame in frames}:
             book = self._by_client[client].book
             book.sent.sync()
-            sync_store(self._state_dir, book.settings.name)
+            sync_store(book.state_dir, book.settings.name)
         for delivery, kind, reason in outcomes:
             self._wire.write(kind, id=delivery, reason=reason)
 
@@ -225,7 +227,7 @@ class EngineProcess:
             if not session.lookup().isLoggedOn() or not self._entered(session, name, message):
                 return
         book.sent.sync()
-        sync_store(self._state_dir, book.settings.name)
+        sync_store(book.state_dir, book.settings.name)
         book.resends.remove(waiting)
 
 

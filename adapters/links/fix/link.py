@@ -35,7 +35,7 @@ from adapters.links.fix.child import EngineChild, EngineReject, FixSessionCounte
 from adapters.links.fix.frames import FREE
 from adapters.links.fix.proxy import FixProxy
 from adapters.links.fix.settings import FixLinkSettings, FixSession, check_sessions
-from adapters.links.fix.store import read_next_numbers
+from adapters.links.fix.store import locate_store, read_next_numbers
 
 MESSAGE_BYTES_MAX = 4 * 1024 * 1024  # quickfix takes up to 80 times that in memory while it parses one
 
@@ -226,7 +226,8 @@ class FixLink:
 
     def _status(self, session: FixSession) -> SessionStatus:
         counts = self._counts[session.client]
-        next_sent, next_received = read_next_numbers(self._state_dir, session.name)
+        store = locate_store(self._state_dir, session.sender_comp_id)
+        next_sent, next_received = read_next_numbers(store, session.name)
         return SessionStatus(
             client=session.client,
             session=session.name,

@@ -14,6 +14,7 @@ from pathlib import Path
 from xml.sax.saxutils import quoteattr
 
 from adapters.links.fix.engine_session import EngineSession
+from adapters.links.fix.store import locate_store
 
 # A client may log on with any of them (tag 1137), or name one in a message (1128).
 _CARRIED_BY_FIXT = ("FIX.4.4", "FIX.5.0", "FIX.5.0SP1", "FIX.5.0SP2")
@@ -24,7 +25,6 @@ _OF_TRADES = frozenset(("8", "AD", "AE", "AK", "AQ", "AR", "AS", "AT", "BM", "BN
 def render_engine_settings(sessions: Iterable[EngineSession], state_dir: Path, listen_port: int) -> str:
     """Render quickfix's settings file for sessions of one role. Acceptors share `listen_port`."""
     default = {
-        "FileStorePath": str(state_dir),
         "UseDataDictionary": "Y",
         "ValidateLengthAndChecksum": "Y",
         "ValidateFieldsOutOfOrder": "N",
@@ -126,6 +126,7 @@ def _session_words(session: EngineSession, state_dir: Path, listen_port: int) ->
         "BeginString": session.begin_string,
         "SenderCompID": session.sender_comp_id,
         "TargetCompID": session.target_comp_id,
+        "FileStorePath": str(locate_store(state_dir, session.sender_comp_id)),
         "MaxLatency": str(session.latency_seconds_max),
         **_dictionary_words([relaxed_path(each, state_dir) for each in session.dictionaries]),
     }

@@ -15,14 +15,14 @@ from adapters.link import ReplicatedFiles
 from adapters.links.fix.access_settings import FixAccessSettings
 from adapters.links.fix.field_scanner import DataFields
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule, Weekday
-from adapters.links.fix.store import STORED, PowerCutRecovery
+from adapters.links.fix.store import STORED, PowerCutRecovery, locate_store
 from adapters.settings_text import HOST, is_loopback
 
 
 def _comp_id(text: str) -> str:
-    """Validate a CompID. It is used in file names and logs, where "-" and "/" would be ambiguous."""
-    if not re.fullmatch(r"[A-Za-z0-9_.:@]{1,64}", text):
-        raise ValueError("Input should be 1 to 64 letters, digits and signs of _.:@")
+    """Validate a CompID. It becomes part of file names, and of quickfix's settings file."""
+    if not re.fullmatch(r"[A-Za-z0-9_.:@-]{1,64}", text):
+        raise ValueError("Input should be 1 to 64 letters, digits and signs of -_.:@")
     return text
 
 
@@ -125,13 +125,14 @@ class FixLinkSettings(FixAccessSettings):
     def replicated_files(self, client: str, state: Path) -> ReplicatedFiles:
         """Return the session's store. A number counts as used only if its message is copied too."""
         parts = ("session", STORED, "taken", "again", "seqnums", "sent", "header", "body")
-        patterns = tuple(f"{self.name}.{part}" for part in parts)
+        folder = locate_store(Path(), self.sender_comp_id)
+        patterns = tuple(str(folder / f"{self.name}.{part}") for part in parts)
         return ReplicatedFiles(state, patterns, logs=(".sent", ".header", ".body"))
 
     @override
     def prepare_takeover(self, state: Path) -> None:
         """Skip the outgoing numbers that the former host may have used last."""
-        PowerCutRecovery(state, self.name).record_lost_host()
+        PowerCutRecovery(locate_store(state, self.sender_comp_id), self.name).record_lost_host()
 
     @property
     def hours(self) -> FixSchedule | None:
@@ -226,14 +227,18 @@ class FixSession(FixLinkSettings):
 
 def check_sessions(sessions: Iterable[FixSession]) -> None:
     """Raise ValueError if a FIX dictionary is missing, or a client or session id occurs twice."""
-    seen: set[str] = set()
+    seen: set[tuple[str, str]] = set()
     for session in sessions:
         if session.data_dictionary is not None and not session.data_dictionary.is_file():
             raise ValueError(
                 f"client {session.client}: no such data dictionary: {session.data_dictionary}."
                 " Correct the path in its file"
             )
-        for word in (f"client {session.client}", f"session {session.name}"):
-            if word in seen:
+        # A-B with C, and A with B-C, are two sessions of one name.
+        for word, sender in (
+            (f"client {session.client}", ""),
+            (f"session {session.name}", session.sender_comp_id),
+        ):
+            if (word, sender) in seen:
                 raise ValueError(f"{word} occurs twice among the FIX sessions: change one of them")
-            seen.add(word)
+            seen.add((word, sender))

@@ -27,6 +27,15 @@ _SECOND = 10**9  # in nanoseconds
 _BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
+def locate_store(state_dir: Path, sender_comp_id: str) -> Path:
+    """Return the folder of a session's store.
+
+    quickfix joins both CompIDs with a hyphen to name the files, so A-B with C would get those of A with B-C.
+    A SenderCompID that has a hyphen therefore has a folder of its own.
+    """
+    return state_dir / f"{sender_comp_id}.sessions" if "-" in sender_comp_id else state_dir
+
+
 def read_epoch(state_dir: Path, session: str) -> str:
     """Return the id of a session's epoch (period between sequence resets); empty without a store.
 

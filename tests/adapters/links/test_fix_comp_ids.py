@@ -1,0 +1,43 @@
+"""CompIDs as firms have them: with hyphens, dots and underscores."""
+
+from pathlib import Path
+
+import pytest
+from fix_peers import BareClient, Inbox, free_port, running, session, value
+from waits import until
+
+from adapters.links.fix.settings import FixSession
+from adapters.links.fix.store import read_next_numbers
+
+
+def copied_files(one: FixSession, state: Path) -> set[Path]:
+    folder, patterns, _ = one.replicated_files(one.client, state)
+    return {path for pattern in patterns for path in folder.glob(pattern)}
+
+
+@pytest.mark.process
+async def test_sessions_whose_joined_comp_ids_are_equal_keep_their_own_numbers(tmp_path: Path) -> None:
+    """Also over a restart, and on a standby. A session without a hyphen has its files where they were."""
+    pytest.importorskip("quickfix")
+    port, inbox = free_port(), Inbox()
+    pairs = [("A-B", "C"), ("A", "B-C"), ("SP_1", "OMS.NY")]
+    sessions = [session(theirs, "acceptor", port, sender_comp_id=ours) for ours, theirs in pairs]
+    clients = [BareClient(theirs, target=ours) for ours, theirs in pairs]
+    for start in (1, 2):
+        async with running(sessions, tmp_path, inbox):
+            for count, client in enumerate(clients, 1):
+                client.heard.clear()
+                await client.connect(port)
+                for _ in range(count):
+                    client.write(client.framed("8", (17, "E")))
+            await until(lambda: len(inbox.arrivals) == 6 * start)  # noqa: B023
+            for client in clients:
+                assert [(value(raw, 35), value(raw, 34)) for raw in client.heard] == [("A", str(start))]
+                await client.close()
+    assert read_next_numbers(tmp_path, "FIX.4.4-SP_1-OMS.NY")[1] == 9
+    copied = [copied_files(one, tmp_path) for one in sessions]
+    numbers = [
+        [int(one.read_text().split(":")[1]) for one in paths if one.suffix == ".seqnums"] for paths in copied
+    ]
+    assert numbers == [[5], [7], [9]]
+    assert not copied[0] & copied[1]
