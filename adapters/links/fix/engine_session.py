@@ -55,4 +55,5 @@ def _hours_of(words: Mapping[str, Any]) -> FixSchedule:
         zone=ZoneInfo(words["zone"]),
         days=words["days"],
         holidays=[date.fromisoformat(day) for day in words["holidays"]],
+        end_day=words["end_day"],
     )

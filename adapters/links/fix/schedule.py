@@ -18,7 +18,8 @@ WEEKDAYS: tuple[Weekday, ...] = get_args(Weekday)
 class FixSchedule:
     """The opening hours of a FIX session. days: the weekdays on which it opens, except on holidays.
 
-    start, end: local times in `zone`; an end that is not after the start is on the next day.
+    start, end: local times in `zone`; an end that is not after the start is on the next day. end_day: the
+    weekday on which a weekly session ends.
     """
 
     start: time
@@ -26,11 +27,12 @@ class FixSchedule:
     zone: ZoneInfo
     days: Container[str]
     holidays: Container[date]
+    end_day: Weekday | None = None
 
     def opened(self, now: datetime) -> datetime | None:
         """Return when the opening period that contains `now` began; None if the session is closed."""
         today = now.astimezone(self.zone).date()
-        for day in (today, today - timedelta(days=1)):
+        for day in (today - timedelta(days=back) for back in range(len(WEEKDAYS) + 1)):
             begin, end = self._opening(day)
             if self._opens_on(day) and begin <= now < end:
                 return begin
@@ -42,5 +44,7 @@ class FixSchedule:
     def _opening(self, day: date) -> tuple[datetime, datetime]:
         """Return a day's session start and end in UTC, as daylight saving can change its length."""
         last = day if self.end > self.start else day + timedelta(days=1)
+        if self.end_day is not None:
+            last += timedelta(days=(WEEKDAYS.index(self.end_day) - last.weekday()) % len(WEEKDAYS))
         begin, end = datetime.combine(day, self.start, self.zone), datetime.combine(last, self.end, self.zone)
         return begin.astimezone(UTC), end.astimezone(UTC)

@@ -80,6 +80,7 @@ class FixLinkSettings(FixAccessSettings):
         at the start. None: always open.
     time_zone: whose clock, such as "Asia/Tokyo"; None for UTC.
     days, holidays: the weekdays on which it opens, and the dates on which it does not.
+    end_day: makes the session weekly: it opens on the one day of `days`, and ends on this one.
     reset_on: where the client's rules ask to restart sequence numbers more often.
     """
 
@@ -105,6 +106,7 @@ class FixLinkSettings(FixAccessSettings):
     end_time: ClockTime | None = None
     time_zone: TimeZone | None = None
     days: Annotated[tuple[Weekday, ...], Field(min_length=1)] = WEEKDAYS
+    end_day: Weekday | None = None
     holidays: tuple[date, ...] = ()
     reset_on: tuple[Literal["logon", "logout", "disconnect"], ...] = ()
 
@@ -114,6 +116,22 @@ class FixLinkSettings(FixAccessSettings):
             raise ValueError("start_time and end_time must be given together or not at all")
         if self.start_time is None and (self.time_zone or self.holidays or self.days != WEEKDAYS):
             raise ValueError("time_zone, days and holidays need start_time and end_time")
+        return self
+
+    @model_validator(mode="after")
+    def _one_week(self) -> Self:
+        if self.end_day is None:
+            return self
+        if self.start_time is None or self.end_time is None or len(self.days) != 1:
+            raise ValueError(
+                'end_day needs start_time, end_time and the opening day, as in days = ["sunday"]'
+            )
+        if self.holidays:
+            raise ValueError("a weekly session stays open on holidays: remove holidays, or end_day")
+        if self.end_day in self.days and self.end_time > self.start_time:
+            raise ValueError(
+                "a weekly session that ends on its opening day needs an end_time that is not after start_time"
+            )
         return self
 
     @property
@@ -142,7 +160,9 @@ class FixLinkSettings(FixAccessSettings):
         if self.time_zone is None and self.days == WEEKDAYS and not self.holidays:
             return None
         start, end = time.fromisoformat(self.start_time), time.fromisoformat(self.end_time)
-        return FixSchedule(start, end, ZoneInfo(self.time_zone or "UTC"), self.days, self.holidays)
+        return FixSchedule(
+            start, end, ZoneInfo(self.time_zone or "UTC"), self.days, self.holidays, self.end_day
+        )
 
     @property
     @override
@@ -220,6 +240,7 @@ class FixSession(FixLinkSettings):
                 "end": self.end_time,
                 "zone": hours.zone.key,
                 "days": self.days,
+                "end_day": self.end_day,
                 "holidays": [day.isoformat() for day in self.holidays],
             },
         }

@@ -157,9 +157,7 @@ def _put_link(draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedH
     plain = [one for one in restarts if one.value("141") != "Y"]
     if len(plain) > 1:
         lines = f"lines {plain[0].recorded.line} and {plain[1].recorded.line}"
-        why = (
-            f"sequence numbers are reset, {lines}; use start_time and end_time instead, if that is once a day"
-        )
+        why = f"sequence numbers are reset, {lines}; if that is daily or weekly, use start_time and end_time"
         draft.put("link", "reset_on", ["logon"], InferenceConfidence.LIKELY, why)
     login = next((one for one in logons if one.value("553")), None)
     if login is not None:

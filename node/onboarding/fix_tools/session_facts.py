@@ -13,7 +13,7 @@ _TOLD = frozenset(
     (
         *("kind", "role", "begin_string", "sender_comp_id", "target_comp_id", "host", "port"),
         *("heartbeat_seconds", "reconnect_seconds", "latency_seconds_max", "data_dictionary"),
-        *("start_time", "end_time", "time_zone", "days", "holidays", "reset_on"),
+        *("start_time", "end_time", "time_zone", "days", "end_day", "holidays", "reset_on"),
         *("tls", "username", "password_file"),
     )
 )
@@ -73,9 +73,13 @@ def _hours(session: FixLinkSettings) -> str:
     """Describe when the client can log on."""
     if session.start_time is None:
         return "always open"
+    zone = session.time_zone or "UTC"
+    if session.end_day is not None:
+        first, last = session.days[0].capitalize(), session.end_day.capitalize()
+        return f"weekly, from {first} {session.start_time} to {last} {session.end_time} {zone}"
     closed = f", except {', '.join(map(str, session.holidays))}" if session.holidays else ""
     days = ", ".join(day.capitalize() for day in session.days)
-    return f"{session.start_time} to {session.end_time} {session.time_zone or 'UTC'}, on {days}{closed}"
+    return f"{session.start_time} to {session.end_time} {zone}, on {days}{closed}"
 
 
 def _numbers(session: FixLinkSettings) -> str:

@@ -304,6 +304,16 @@ def words(**more: object) -> dict[str, object]:
         {"start_time": "00:00:00"},
         {"start_time": "24:00:00", "end_time": "01:00:00"},
         {"prot": 1},
+        {"end_day": "friday"},
+        {"start_time": "08:00:00", "end_time": "17:00:00", "end_day": "friday"},
+        {"start_time": "08:00:00", "end_time": "17:00:00", "days": ["friday"], "end_day": "friday"},
+        {
+            "start_time": "08:00:00",
+            "end_time": "17:00:00",
+            "days": ["monday"],
+            "end_day": "friday",
+            "holidays": ["2026-11-23"],
+        },
     ],
 )
 def test_settings_are_checked(wrong: dict[str, object]) -> None:

@@ -133,10 +133,10 @@ def test_what_a_log_says_stays_text(tmp_path: Path):
 def test_broken_messages_are_listed_like_others(tmp_path: Path):
     """A message type that is no text, and a CompID that the node cannot have."""
     odd = message("J\N{LATIN SMALL LETTER E WITH ACUTE}", 4).replace("é".encode(), b"\xe9")
-    (tmp_path / "log").write_bytes(b"\n".join([report(2), odd]).replace(OWN.encode(), b"ABC-SEC"))
+    (tmp_path / "log").write_bytes(b"\n".join([report(2), odd]).replace(OWN.encode(), b"ABC/SEC"))
     found = json.loads(yakujo("fix", "learn", tmp_path / "log", "--json").stdout)
     assert {one["line"] for one in found["refused"]} == {1, 2}
-    assert "cannot have the CompID 'ABC-SEC'" in found["file"]
+    assert "cannot have the CompID 'ABC/SEC'" in found["file"]
 
 
 def split(number: int, *more: tuple[int, str]) -> bytes:
