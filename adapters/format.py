@@ -180,6 +180,10 @@ class FormatSettings(BaseModel):
         """The settings of the SWIFT interface that the client's messages pass through, if there is one."""
         return None
 
+    def read_order(self, message: NativeMessage) -> tuple[str, dict[str, str]] | None:  # noqa: ARG002 - most have none
+        """Return an order-handling message's id, and the fields that its rejection repeats; else None."""
+        return None
+
     def get_transport_fields(self, message: NativeMessage) -> Mapping[str, Any]:  # noqa: ARG002 - for subclasses
         """Return the fields in which a resend of this message may differ."""
         return self.transport_fields

@@ -133,7 +133,8 @@ class Node:
     async def _run(self, ready: asyncio.Event) -> None:
         def links(_: NodeSettings, refusals: RejectionHandler) -> dict[str, Link]:
             self.link.refusals = refusals
-            return {"folder": self.link} if self.clients else {}
+            kind = "fix" if any(one.link.kind == "fix" for one in self.clients) else "folder"
+            return {kind: self.link} if self.clients else {}
 
         async with self.make_store(self.folder / STORE_FILE) as store:
             await compose.serve(

@@ -16,6 +16,15 @@ from adapters.formats.fix.text import DEFAULT_CHARSET
 
 _APPLICATION = {"FIXT.1.1": ("FIX.5.0SP2", "9")}  # the version that a transport carries, and its ApplVerID
 _FRAMED = re.compile(rb"(8=[^\x01]+\x01)9=\d+\x01(35=[^\x01]+\x01)(.*)10=\d{3}\x01", re.DOTALL)
+_ORDER_ID_TAGS = {
+    **dict.fromkeys(("D", "F", "G", "H", "9", "AB", "AC", "q", "r", "CA", "BZ"), "11"),  # ClOrdID
+    **dict.fromkeys(("E", "K", "L", "M", "N", "m"), "66"),  # ListID
+    **dict.fromkeys(("s", "t", "u"), "548"),  # CrossID
+    **dict.fromkeys(("DJ", "DK"), "2423"),  # MassOrderRequestID
+    "AF": "584",  # MassStatusReqID
+}
+"""By MsgType, the tag that names an order-handling message in BusinessRejectRefID (379)."""
+_ECHOED = ("34", "115", "116")
 
 
 class FixSettings(FormatSettings):
@@ -51,6 +60,14 @@ class FixSettings(FormatSettings):
     def get_transport_fields(self, message: NativeMessage) -> Mapping[str, Any]:
         """Add TransactTime (60), unless it stands in for the trade date (75)."""
         return {**self.transport_fields, "60": None} if "75" in message.fields else self.transport_fields
+
+    @override
+    def read_order(self, message: NativeMessage) -> tuple[str, dict[str, str]] | None:
+        if (tag := _ORDER_ID_TAGS.get(message.message)) is None:
+            return None
+        texts = {tag: text for tag, text in message.fields.items() if isinstance(text, str) and text}
+        name = texts.get(tag) or texts.get("11") or texts.get("37", "")
+        return name, {tag: texts[tag] for tag in _ECHOED if tag in texts}
 
     @override
     def mark_duplicates(self, raw: bytes) -> bytes:

@@ -94,10 +94,13 @@ class RelaxedMessageWriter:
         self._written: dict[tuple[str | None, bool], str] = {}
 
     def message(self, message: ET.Element) -> str:
-        """Render one message's XML; empty for a long one unrelated to trades, to save engine memory."""
+        """Render one message's XML. A long one unrelated to trades loses its groups, to save engine memory.
+
+        Its type stays known, so that the daemon gets the message and rejects it with a reason.
+        """
         groups, kind = self._members(message, in_group=False), message.get("msgtype", "")
         if len(groups) > _LONG_MESSAGE and kind not in _OF_TRADES:
-            return ""
+            groups = ""
         words = "".join(f" {name}={quoteattr(value)}" for name, value in message.items())
         return f"<message{words}>{groups}</message>"
 

@@ -16,4 +16,5 @@ known_fields                      strips fields that older releases do not know
 permissions                       who may read which data of an institution
 trust_bank                        what a trust bank may send
 direct_replies                    builds rejections
+orders                            rejects orders
 """

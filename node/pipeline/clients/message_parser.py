@@ -45,6 +45,7 @@ from node.pipeline.clients.known_fields import (
 from node.pipeline.clients.minor_units import with_minor_unit_advice
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
+from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.security_kind import KIND, detect_security_kind, mark_units
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.clients.stored_upload import digest_upload_source
@@ -381,6 +382,8 @@ class MessageParser:
 
     def _unread(self, client: Client, decoded: NativeMessage, source: str) -> DirectReply:
         """Reject a message that is undecodable or of a type that the client has no mapping for."""
+        if (order := reject_order(client, decoded, source)) is not None:
+            return order
         reads = client.settings.reads
         text = f"your connection does not accept this message type: send one of {', '.join(reads)}"
         if not reads:

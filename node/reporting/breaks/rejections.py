@@ -16,6 +16,7 @@ from node.core.store import decrypted_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
+from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.history.message_state import MessageState, filter_cancelled, format_origin
 from node.pipeline.trade_view.trade_summary import list_trade_names
@@ -32,10 +33,10 @@ NUMBER_CHARACTERS_MIN = 4  # shorter order numbers would match by chance
 ACCEPTED_NAMED_MAX = 10  # references of a file's accepted trades
 FILE_ROWS_MAX = 2_000  # an unreadable file with more rows is not recognised when it is sent again
 
-_LATEST = """
-    SELECT id FROM refused WHERE at >= ? AND client IN (SELECT value FROM json_each(?))
+_LATEST = f"""
+    SELECT id FROM refused WHERE at >= ? AND client IN (SELECT value FROM json_each(?)) AND {NOT_AN_ORDER}
     ORDER BY at DESC LIMIT ?
-"""
+"""  # noqa: S608 - a constant
 _REFUSED = "SELECT client, source, reference, at, problems, codes FROM refused WHERE id = ?"
 _ARRIVAL = "SELECT raw FROM submission WHERE source = ? AND client = ?"
 _MESSAGES = (

@@ -22,6 +22,7 @@ from node.core.store import decrypted_table
 from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
+from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.history.message_state import filter_cancelled
 from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.dismissals import filter_dismissed
@@ -48,11 +49,11 @@ _BEFORE_LEDGER: Final = timedelta(hours=1)  # a correction can be rejected while
 _RESEND: Final = (Rule.DUPLICATE, "reference")  # the same message again; other duplicates bring new figures
 _LAST = "SELECT COALESCE((SELECT MAX(rowid) FROM refused), 0), COALESCE((SELECT MAX(at) FROM refused), 0)"
 # Neither condition is enough alone: a rowid is reused after a deletion, and a clock may be set back.
-_NEW = """
+_NEW = f"""
     SELECT id, client, reference, at, problems FROM refused
     WHERE rowid IN (SELECT rowid FROM refused WHERE rowid > ?1 UNION SELECT rowid FROM refused WHERE at > ?2)
-    AND client IN (SELECT value FROM json_each(?3)) ORDER BY at
-"""
+    AND client IN (SELECT value FROM json_each(?3)) AND {NOT_AN_ORDER} ORDER BY at
+"""  # noqa: S608 - a constant
 _SINCE = "SELECT id FROM refused WHERE at >= ?"
 _KEPT = "SELECT id FROM refused WHERE id IN (SELECT value FROM json_each(?))"
 

@@ -30,7 +30,7 @@ async def test_sessions_whose_joined_comp_ids_are_equal_keep_their_own_numbers(t
                 await client.connect(port)
                 for _ in range(count):
                     client.write(client.framed("8", (17, "E")))
-            await until(lambda: len(inbox.arrivals) == 6 * start)  # noqa: B023
+            await until(lambda: len(inbox.arrivals) == 6 * start)  # noqa: B023 - awaited at once
             for client in clients:
                 assert [(value(raw, 35), value(raw, 34)) for raw in client.heard] == [("A", str(start))]
                 await client.close()
