@@ -72,6 +72,23 @@ def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
     connection.execute(declare(query, "delivery", text=(1, 6)), (*row[:6], compress(row[6]), *row[7:]))
 
 
+def insert_unless_repeated(connection: sqlite3.Connection, row: tuple[object, ...], pattern: str) -> None:
+    """Queue like `insert`, unless the previous answer to the client's message matches a GLOB pattern.
+
+    The previous answer is found by ledger position, so that a replay leaves out the same answers.
+    """
+    query = """INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)
+        SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9 WHERE NOT IFNULL((
+            SELECT status = ?5 AND CAST(expand(bytes) AS TEXT) GLOB ?10 FROM delivery WHERE number = (
+                SELECT number FROM delivery CROSS JOIN outcome ON outcome.id = delivery.outcome
+                WHERE source = ?6 AND +client = ?2 AND delivery.kind <> 'copy' AND NOT instr(delivery.id, '~')
+                    AND position <= (SELECT position FROM outcome WHERE id = ?4)
+                ORDER BY position DESC, number DESC LIMIT 1)), 0)
+        ON CONFLICT (id) DO NOTHING"""
+    statement = declare(query, "delivery outcome", text=(1, 6))
+    connection.execute(statement, (*row[:6], compress(row[6]), *row[7:], pattern))
+
+
 def mark_delivered(connection: sqlite3.Connection, rows: Iterable[tuple[int, int]]) -> None:
     """Mark deliveries as done. rows: the time and the number of each."""
     query = "UPDATE delivery SET delivered = ? WHERE number = ?"

@@ -2,6 +2,7 @@
 
 deliveries         decides which client gets which answer or copy
 pending_delivery   encodes and queues one delivery
+repeated_acks      recognises an acknowledgement that tells a FIX session nothing new
 retryable          replies and copies, with the data that a retry needs
 explanations       drops a result's diagnosis if wording it fails
 rejection_fields   restates a rejection in the fields of the client's own message

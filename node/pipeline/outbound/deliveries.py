@@ -43,6 +43,7 @@ from node.pipeline.outbound.earlier_messages import (
 from node.pipeline.outbound.open_funds import add_open_funds, answers_funds_together
 from node.pipeline.outbound.pending_delivery import ANSWER, COPY, REFUSAL, PendingDelivery
 from node.pipeline.outbound.rejection_fields import locate_in_native_fields
+from node.pipeline.outbound.repeated_acks import build_repetition_pattern
 from node.pipeline.outbound.requested_cancellations import list_unreported
 from node.pipeline.outbound.third_party import build_drop_copies, restrict_answer
 
@@ -309,7 +310,9 @@ class DeliveryRouter:
         if kind == REFUSAL:
             record_rejection(connection, client.name, answer)
         about = (kind, answer.outcome, _status_label(answer), answer.to[0].raw)
-        return self._queue(connection, client, answer.id, about, lambda: client.answer(mapping, answer, echo))
+        write = partial(client.answer, mapping, answer, echo)
+        repeats = partial(build_repetition_pattern, client, answer)
+        return self._queue(connection, client, answer.id, about, write, repeats=repeats)
 
     def queue_copies(
         self,
@@ -449,9 +452,11 @@ class DeliveryRouter:
         write: Callable[[], list[bytes]],
         *,
         is_silent: bool = False,
+        repeats: Callable[[bytes], str] | None = None,
     ) -> PendingDelivery:
         """Queue what `write` gives: see PendingDelivery."""
-        due = PendingDelivery(client.name, name, about, write, is_silent, self._is_replaying(), self._work)
+        is_past = self._is_replaying()
+        due = PendingDelivery(client.name, name, about, write, is_silent, is_past, self._work, repeats)
         if self._gathered is None:
             due.queue(connection)
         else:

@@ -17,7 +17,8 @@ class PendingDelivery:
 
     write: encodes it, maybe later, so it must not read the store or state. is_silent: stored but held back
     (node.core.store.delivery_table). is_past: replayed in a restore, so already delivered. work: the item to
-    set aside if encoding fails; None makes `queue` raise.
+    set aside if encoding fails; None makes `queue` raise. repeats: gives the pattern of a previous answer
+    that makes the encoded one needless (node.pipeline.outbound.repeated_acks).
     """
 
     client: str
@@ -27,6 +28,7 @@ class PendingDelivery:
     is_silent: bool
     is_past: bool
     work: Callable[[], WorkItem] | None
+    repeats: Callable[[bytes], str] | None = None
     _written: list[bytes] | Exception | None = None
 
     @property
@@ -54,4 +56,8 @@ class PendingDelivery:
         told = delivery_table.held_back_at(now) if self.is_silent else told
         for number, raw in enumerate(written):
             name = f"{self.name}-{number}-{self.client}"
-            delivery_table.insert(connection, (name, self.client, *self.about, raw, now, told))
+            row = (name, self.client, *self.about, raw, now, told)
+            if self.repeats is not None and len(written) == 1 and (pattern := self.repeats(raw)):
+                delivery_table.insert_unless_repeated(connection, row, pattern)
+            else:
+                delivery_table.insert(connection, row)
