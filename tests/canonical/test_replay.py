@@ -1,6 +1,7 @@
 """A recorded ledger is decided for ever alike, by every version, on every interpreter, in every process."""
 
 import os
+import runpy
 import shutil
 import subprocess
 import sys
@@ -17,6 +18,7 @@ from canonical.contracts.arithmetic import PRECISION_DIGITS, contract_arithmetic
 
 ROOT = Path(__file__).parent.parent.parent
 FOLDER = ROOT / "tests" / "golden" / "ledger"
+CALLS = runpy.run_path(str(FOLDER / "calls.py"))
 HERE = ".".join(map(str, sys.version_info[:2]))
 NEEDED = "import pydantic, stdnum"
 VERSIONS = sorted(CONTRACTS)
@@ -24,7 +26,8 @@ SEEDS = ("0", "1", "4711")  # of hashes, and so of the order of sets
 
 
 def recorded(name: str) -> list[str]:
-    return (FOLDER / f"{name.replace('/', '-')}.txt").read_text().split()
+    ledgers = (FOLDER / f"{name.replace('/', '-')}.txt").read_text().split()
+    return ledgers + [call["returned"] for call in CALLS["load_calls"](name)]
 
 
 def replayed(name: str, python: str = sys.executable, **environment: str) -> list[str]:
@@ -44,12 +47,13 @@ def test_the_past_does_not_change(name: str, seed: str):
 
 
 WITHOUT_WORDS = """
-import runpy, sys
+import os, runpy, sys
 for name in ("english", "japanese", "written"):
     sys.modules["canonical.diagnosis." + name] = None  # whoever imports it fails
 for name in ("answer", "answer_text", "difference_japanese"):
     sys.modules["canonical." + name] = None
 sys.argv = sys.argv[1:]
+sys.path.insert(0, os.path.dirname(sys.argv[0]))
 runpy.run_path(sys.argv[0], run_name="__main__")
 """
 

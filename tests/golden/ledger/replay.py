@@ -1,24 +1,24 @@
-"""Replay a recorded ledger under a version of a contract: one digest a line of what it decides.
+"""Replay the recorded ledgers and calls under a matching version: a line with a digest for each decision.
 
     python replay.py matching/1
 
 It needs nothing but the canonical package: any interpreter that has pydantic and python-stdnum can run it.
 """
 
-import hashlib
 import json
-import re
 import sys
 from collections.abc import Iterator
 from datetime import date, datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
+from calls import digest_returned, load_calls, prepare_call
+
 from canonical.base import Canonical
 from canonical.calendar import Calendar
 from canonical.contracts import CONTRACTS, WITH_BONDS
-from canonical.contracts.state import Decision, Entry
-from canonical.encoding import canonical_bytes, from_canonical_bytes
+from canonical.contracts.state import Entry
+from canonical.encoding import from_canonical_bytes
 from canonical.rules import Rules
 from canonical.security import SecurityTerms
 from canonical.submission import SUBMISSION
@@ -32,16 +32,6 @@ CALENDAR = Calendar(
 )
 ENTRIES = Path(__file__).with_name("entries.jsonl")
 BONDS = Path(__file__).with_name("bonds.jsonl")
-YOUNGER = (
-    "matching_model", "refused_by", "transaction_type", "bond", "by_currency", "chain", "codes", "conditions",
-    "derived", "disclosed", "expected", "listing_market", "parts", "per_piece", "security_terms", "step_out",
-)  # fmt: skip
-"""Fields that records have gained since: nodes store no field without a value, and never did."""
-
-_YOUNGER_IN_PLACE = re.compile(
-    r'(?:("quantity":"[^"]*"),"settlement_currency":null|,"settlement":null(?=,"terms"))'
-)
-"""Those of a block and of a notice: funds had fields of the same names before."""
 
 
 def decisions(contract: str) -> list[str]:
@@ -77,25 +67,15 @@ def _decide(contract: str, entries: Iterator[Entry], rules: Rules) -> Iterator[s
                 state.pop(key, None)
             else:
                 state[key] = record
-        yield _digest(decision)
+        yield digest_returned(decision)
 
 
-def _digest(decision: Decision) -> str:
-    told = hashlib.sha256()
-    for outcome in decision.outcomes:
-        told.update(canonical_bytes(outcome) + b"\n")
-    for key, record in sorted(decision.changes.items()):
-        told.update(f"{key} {_text(record) if record is not None else ''}\n".encode())
-    return told.hexdigest()
-
-
-def _text(record: Canonical) -> str:
-    text = record.model_dump_json()
-    for name in YOUNGER:
-        text = text.replace(f'"{name}":null,', "")
-    text = text.replace(',"step_out":null', "")
-    return _YOUNGER_IN_PLACE.sub(r"\1", text)
+def replay(contract: str) -> list[str]:
+    """Return the digests of the recorded ledgers, followed by those of the recorded calls."""
+    return decisions(contract) + [
+        digest_returned(prepare_call(contract, one)()) for one in load_calls(contract)
+    ]
 
 
 if __name__ == "__main__":
-    sys.stdout.write("\n".join(decisions(sys.argv[1])) + "\n")
+    sys.stdout.write("\n".join(replay(sys.argv[1])) + "\n")
