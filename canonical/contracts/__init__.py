@@ -3,8 +3,8 @@
     apply(view, entry, rules, contract) -> Decision
 
 `view` looks up state records by key, `rules` returns the rules of a trade date, and `Decision.changes` holds
-the new records: None deletes one. Each version has its own directory and never changes once a network has
-used it; a later one may import its modules, as its identity covers all of them.
+the new records: None deletes one. A version's decisions never change once it is released. Versions 1 to 6
+each have their own code; later ones share that of version 6, and differ by its `features`.
 
     halves_of(view, submission) -> the sides of trades that an accepted submission refers to
     forget(view, halves) -> changes
@@ -38,6 +38,7 @@ from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
 from canonical.contracts.matching.v6 import contract as matching_v6
 from canonical.contracts.matching.v6 import erasure, pending, reminders, side
+from canonical.contracts.matching.v7 import contract as matching_v7
 from canonical.contracts.state import View
 from canonical.market import Market
 from canonical.message import Reminder
@@ -50,23 +51,24 @@ CONTRACTS = {
     "matching/4": matching_v4.apply,
     "matching/5": matching_v5.apply,
     "matching/6": matching_v6.apply,
+    "matching/7": matching_v7.apply,
 }
-NEWEST = "matching/6"
+NEWEST = "matching/7"
 """The matching version that new networks start with."""
 
-DRAFTS = frozenset[str]()
-"""Versions that may still change. A release has none; the name stays for programs that import it."""
+DRAFTS = frozenset({"matching/7"})
+"""Versions that may still change. A release has none."""
 
-SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6"})
+SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6", "matching/7"})
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 
-WITH_MARKETS = frozenset({"matching/4", "matching/5", "matching/6"})
+WITH_MARKETS = frozenset({"matching/4", "matching/5", "matching/6", "matching/7"})
 """Versions that support markets, and the fields added to canonical/trade.py with them."""
 
-WITH_BONDS = frozenset({"matching/5", "matching/6"})
+WITH_BONDS = frozenset({"matching/5", "matching/6", "matching/7"})
 """Versions that support bond terms, negative accrued interest, a second currency and security terms."""
 
-WITH_AGREED_TRADE = frozenset({"matching/6"})
+WITH_AGREED_TRADE = frozenset({"matching/6", "matching/7"})
 """Versions that attest the agreed trade, and support settlement chains, conditions and signed charges."""
 
 FORGET = {
@@ -76,6 +78,7 @@ FORGET = {
     "matching/4": erasure.extend_erasure(matching_v4.forget),
     "matching/5": erasure.extend_erasure(matching_v5.forget),
     "matching/6": erasure.erase_sides,
+    "matching/7": erasure.erase_sides,
 }
 HALVES_OF = {
     "matching/1": forgetting_v1.halves_of,
@@ -84,6 +87,7 @@ HALVES_OF = {
     "matching/4": matching_v4.halves_of,
     "matching/5": matching_v5.halves_of,
     "matching/6": erasure.list_sides,
+    "matching/7": erasure.list_sides,
 }
 
 
@@ -134,6 +138,7 @@ REMINDING = {
     "matching/4": Reminding(*_KEYS, reminding_v4.due),
     "matching/5": Reminding(*_KEYS, reminding_v4.due),
     "matching/6": Reminding(*_KEYS, reminders.find_due_reminder),
+    "matching/7": Reminding(*_KEYS, reminders.find_due_reminder),
 }
 
 

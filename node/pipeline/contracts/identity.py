@@ -1,8 +1,8 @@
 """Identify a matching version by a digest of the sources that determine its results.
 
-A released version and its id never change. The layout that it uses may gain optional fields, which changes
-the digest; it then keeps the digest of the release that introduced it. Recorded ledgers prove that it still
-decides the same: tests/canonical/test_replay.
+A released version's id and decisions never change. Its sources may gain optional fields, or the features of a
+later version; it then keeps the digest of the release that introduced it. Recorded ledgers and calls prove
+that it still decides the same: tests/canonical/test_replay.
 """
 
 import hashlib

@@ -11,5 +11,5 @@
     results, disclosure, reminders       what the parties are sent
 
 All of them use `lifecycle` (the transition table) and the state: `book`, `side`, `statement` and `figures`.
-Only `storage` imports earlier versions.
+Only `storage` imports earlier versions. Later versions run this code too, with the flags in `features`.
 """  # noqa: D400 - the summary introduces a table

@@ -6,6 +6,7 @@ from decimal import Decimal
 
 from canonical.amounts import plain
 from canonical.contracts.matching.v6.admission import AdmittedMessage, Register, reject
+from canonical.contracts.matching.v6.features import FIRST_VERSION, Feature
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.side import Revision, TradeSide
 from canonical.contracts.matching.v6.statement import Statement
@@ -49,8 +50,8 @@ class Book:
     sides: those read so far; None for one that is gone. touched: those whose trades must be compared again.
     """
 
-    def __init__(self, state: Working, broker: str, investor: str) -> None:
-        self.state, self.broker, self.investor = state, broker, investor
+    def __init__(self, state: Working, broker: str, investor: str, version: int = 6) -> None:
+        self.state, self.broker, self.investor, self._version = state, broker, investor, version
         self.relationship = f"{broker}/{investor}"
         self.register = Register(state, self.relationship)
         self.sides: dict[str, TradeSide | None] = {}
@@ -60,6 +61,10 @@ class Book:
         self._keys: dict[str, list[str]] = {}  # where each restated side is indexed
         self._restated: dict[str, TradeSide] = {}  # those whose keys may be out of date
         self._affected: dict[str, str] = {}  # the cards that share a key with a restated side
+
+    def has(self, feature: Feature) -> bool:
+        """Return whether the matching version in force has a feature."""
+        return self._version >= FIRST_VERSION[feature]
 
     def find(self, name: str | None) -> TradeSide | None:
         """Return the side with an id; None if it is gone."""

@@ -24,12 +24,16 @@ REMAINDER: Final = Remainder.LARGER_FRACTION
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """An entry with its relationship's rules, the version's id, and the market of its trade, if any."""
+    """An entry with its relationship's rules, the version's id, and the market of its trade, if any.
+
+    version: the number of the matching version, which selects the `features`.
+    """
 
     entry: Entry
     rules: RulesOn
     contract: str
     market: Market | None = None
+    version: int = 6
 
     @property
     def local_time(self) -> datetime:
@@ -47,7 +51,7 @@ class Context:
     def open_book(self, view: View) -> Book:
         """Open the book of the entry's relationship, as it was before the entry."""
         first = self.entry.submission.messages[0]
-        return Book(Working(view), str(first.broker.lei), str(first.investor.lei))
+        return Book(Working(view), str(first.broker.lei), str(first.investor.lei), self.version)
 
     def identify(self, subject: str) -> dict[str, Any]:
         """Return the fields that every outcome has. subject: makes its id unique within the entry."""

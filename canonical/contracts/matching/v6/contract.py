@@ -1,6 +1,7 @@
 """The entry point of matching/6: one ledger entry in, its outcomes and the changed records out."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import date
 from typing import Final
 
@@ -60,13 +61,18 @@ _LIMITS: Final[Mapping[str, Problem]] = {
 
 def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
     """Apply one entry: accept all of its messages, or reject it with the reasons."""
-    context = Context(entry, rules, contract)
+    return apply_version(6, view, entry, rules, contract)
+
+
+def apply_version(version: int, view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
+    """Apply one entry with the features of matching/6 or a later version."""
+    context = Context(entry, rules, contract, version=version)
     book = context.open_book(view)
     try:
         with contract_arithmetic():
             if _is_reminder(entry):
                 return remind(book, context)
-            return _decide(book, Context(entry, rules, contract, find_market(book, entry)))
+            return _decide(book, replace(context, market=find_market(book, entry)))
     except RejectedError as error:
         return _build_rejection(context, error.problems)
     except ValidationError as error:

@@ -6,6 +6,7 @@ from decimal import Decimal
 
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.parts import sum_quantities
 from canonical.contracts.matching.v6.pending import Request, list_sources, list_withdrawn
 from canonical.contracts.matching.v6.repetition import (
@@ -16,7 +17,7 @@ from canonical.contracts.matching.v6.repetition import (
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement, collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import Change
-from canonical.contracts.matching.v6.trade import Trade, read_trade
+from canonical.contracts.matching.v6.trade import Position, Trade, read_trade
 from canonical.message import Cancellation, Confirmation, Kind, Role
 from canonical.source import Source
 
@@ -130,6 +131,20 @@ def follow_funds(before: Trade, changes: Sequence[Change]) -> None:
             continue
         messages = (message for one in changes if one.by is new.side.role for message in one.messages)
         states_block = any(isinstance(one, StatementMessage) and one.block for one in messages)
+        if new is after.broker and _follows_reallocation(after, old, changes):
+            continue
         if not states_block and (new is after.broker or old.parts.keys() != new.parts.keys()):
             difference = sum_quantities(new.parts) - sum_quantities(old.parts)
             before.book.set_quantity(new.side, Decimal(old.block["quantity"]) + difference)
+
+
+def _follows_reallocation(after: Trade, broker_before: Position, changes: Sequence[Change]) -> bool:
+    """Return whether the broker's change crosses an amendment in which the investor keeps the total.
+
+    The quantity has then moved to or from another fund, whose confirmation is still to come.
+    """
+    return (
+        after.book.has(Feature.CROSSING_REALLOCATION)
+        and any(one.by is Role.INVESTOR for one in changes)
+        and after.investor.quantity == broker_before.quantity
+    )
