@@ -16,6 +16,7 @@ from canonical.base import Canonical, Term
 from canonical.problems import Rule, violation
 
 LINKS_MAX = 20
+ORDERS_MAX = 14  # of those links: a node keeps this many of the orders that a message names
 SECURITY_CODES_MAX = 10
 REMARK_CHARACTERS_MAX = 2000
 SHORT_CHARACTERS = 32

@@ -59,8 +59,10 @@ from canonical.contracts.matching.v5.calculating import calculate_sides
 from canonical.contracts.matching.v5.figures import figures_of, stated_in
 from canonical.contracts.matching.v5.sides import read_sides
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, ResponseMessage, is_acceptance
-from canonical.contracts.matching.v6.figures import without_internals
-from canonical.contracts.matching.v6.pairing import contradict
+from canonical.contracts.matching.v6.executions import is_rounding
+from canonical.contracts.matching.v6.features import Feature, has_feature
+from canonical.contracts.matching.v6.figures import format_block, without_internals
+from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.statement import CONSENT_KINDS
 from canonical.contracts.matching.v6.storage import LISTED_MAX, history_key
 
@@ -73,6 +75,7 @@ __all__ = [
     "Alone",
     "Book",
     "Change",
+    "Feature",
     "Figures",
     "Half",
     "Index",
@@ -107,10 +110,13 @@ __all__ = [
     "figures_of",
     "find_cancelled_funds",
     "find_rebooked_funds",
+    "format_block",
     "half_key",
     "half_of",
+    "has_feature",
     "history_key",
     "is_acceptance",
+    "is_rounding",
     "likely_partner",
     "lines_key",
     "lines_of",

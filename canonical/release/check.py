@@ -22,6 +22,7 @@ from canonical.trade import BlockFigures, FundFigures, Side, Terms
 
 _OTHER: Final = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
 _COARSE_AVERAGE: Final = Decimal("0.0005")  # an average price rounded to four digits
+_SUMMED_DECIMALS: Final = 8  # of the average of several execution reports
 
 
 class ReleaseCheck:
@@ -74,7 +75,7 @@ class ReleaseCheck:
     @cached_property
     def _block_finding(self) -> Finding | None:
         stated = (one.block for role in Role for one in self._evidence.list_statements(role))
-        summed = map(self._evidence.sum_single_funds, Role)
+        summed = (*map(self._evidence.sum_single_funds, Role), self._evidence.sum_executions())
         blocks = [one for one in chain(stated, summed) if one is not None] or [self._record.block]
         is_resized = self._rules.follows_amendments and self._evidence.has_agreed_cancellation()
         if self._is_amended_by_fund or is_resized:  # nobody restates the total or the average
@@ -198,6 +199,10 @@ class ReleaseCheck:
         if figures.settlement_amount is not None:
             yield _unstated("settlement_amount", figures.settlement_amount.net.amount)
         prices = [one.block.price for one in statements if one.block is not None]
+        if role is Role.BROKER and (executed := self._evidence.sum_executions()) is not None:
+            prices = [
+                executed.price.model_copy(update={"value": round(executed.price.value, _SUMMED_DECIMALS)})
+            ]
         if prices and not any(self._is_stated_price(one, part, role) for one in prices):
             recorded, stated = (
                 f"{format_number(one.value)} {one.currency}" for one in (figures.price, prices[0])

@@ -5,7 +5,7 @@ from decimal import Decimal
 from typing import NamedTuple, TypeAlias
 
 from canonical.amounts import Price, total
-from canonical.identifiers import FundAccount
+from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import (
     Affirmation,
     AllocationInstruction,
@@ -218,6 +218,22 @@ class Evidence:
         quantity = total(units for units, _ in singles.values())
         average = total(units * stated.value for units, stated in singles.values()) / quantity
         price = next(iter(prices.values())).model_copy(update={"value": average})
+        return BlockFigures(quantity=quantity, price=price)  # the average is not rounded
+
+    def sum_executions(self) -> BlockFigures | None:
+        """Return the block of the broker's execution reports, if several are in force for it."""
+        notices = [one for one in self._block.values() if isinstance(one, ExecutionNotice)]
+        blocks = [
+            one.block
+            for one in notices
+            if any(link.kind is LinkKind.EXECUTION for link in one.links)
+            and (Role.BROKER, Kind.CONFIRMATION, one.reference) not in self._messages
+        ]
+        if len(blocks) <= 1:
+            return None
+        quantity = total(one.quantity for one in blocks)
+        average = total(one.quantity * one.price.value for one in blocks) / quantity
+        price = blocks[0].price.model_copy(update={"value": average})
         return BlockFigures(quantity=quantity, price=price)  # the average is not rounded
 
     def list_stepped_out(self) -> list[Allocation | FundFigures]:

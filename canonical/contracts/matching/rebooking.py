@@ -8,7 +8,8 @@ from decimal import Decimal
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pairing import is_other_order, is_same_deal
+from canonical.contracts.matching.v6.links import is_other_order
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import Request, list_requests
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import collect_accounts

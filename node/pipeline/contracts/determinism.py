@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "d9748960d845eb3f2a443c083924a309cf4094918f8fa1551d0bc28159c2b76d"
+JUDGED = "d5a537ef9ac278545056dcd16addc9308bc12d629e37e55142d594fcc22c7920"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

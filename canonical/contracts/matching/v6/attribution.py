@@ -10,7 +10,8 @@ from typing import NamedTuple
 
 from canonical.contracts.matching.v6.admission import StatementMessage, reject
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pairing import is_other_order, is_same_deal
+from canonical.contracts.matching.v6.links import is_other_order
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import (
     Request,
     is_being_cancelled,

@@ -1,19 +1,24 @@
 """The sides of one relationship while an entry is applied, and the indexes by which they are found."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from decimal import Decimal
+from itertools import chain
+from typing import NamedTuple
 
 from canonical.amounts import plain
 from canonical.contracts.matching.v6.admission import AdmittedMessage, Register, reject
+from canonical.contracts.matching.v6.executions import is_rounding
 from canonical.contracts.matching.v6.features import FIRST_VERSION, Feature
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
+from canonical.contracts.matching.v6.links import contradict, list_shared_kinds
 from canonical.contracts.matching.v6.side import Revision, TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
     Card,
     LastReport,
+    LinksByKind,
     MessageRecord,
     Response,
     SideIndex,
@@ -32,6 +37,7 @@ from canonical.contracts.matching.v6.storage import (
     lines_key,
     link_key,
     messages_key,
+    price_keys,
     report_key,
     revision_key,
     security_key,
@@ -41,7 +47,16 @@ from canonical.contracts.matching.v6.storage import (
 from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.problems import Rule
+from canonical.rules.versions import RulesOn
+from canonical.submission import MESSAGES_MAX
 from canonical.trade import Terms
+
+
+class _Keys(NamedTuple):
+    """The index keys of a side. near: those of its links and economics."""
+
+    near: list[str]
+    by_price: list[str]
 
 
 class Book:
@@ -50,21 +65,35 @@ class Book:
     sides: those read so far; None for one that is gone. touched: those whose trades must be compared again.
     """
 
-    def __init__(self, state: Working, broker: str, investor: str, version: int = 6) -> None:
-        self.state, self.broker, self.investor, self._version = state, broker, investor, version
+    def __init__(
+        self, state: Working, broker: str, investor: str, version: int = 6, rules: RulesOn | None = None
+    ) -> None:
+        self.state, self.broker, self.investor = state, broker, investor
+        self._version, self._rules, self._split = version, rules, 0
         self.relationship = f"{broker}/{investor}"
         self.register = Register(state, self.relationship)
         self.sides: dict[str, TradeSide | None] = {}
         self.touched: dict[str, TradeSide] = {}
         self._unsaved: dict[str, TradeSide] = {}
         self._index = SideIndex(state)
-        self._keys: dict[str, list[str]] = {}  # where each restated side is indexed
+        self._keys: dict[str, _Keys] = {}  # where each restated side is indexed
         self._restated: dict[str, TradeSide] = {}  # those whose keys may be out of date
         self._affected: dict[str, str] = {}  # the cards that share a key with a restated side
 
     def has(self, feature: Feature) -> bool:
         """Return whether the matching version in force has a feature."""
         return self._version >= FIRST_VERSION[feature]
+
+    def get_price_decimals(self, terms: Terms) -> int:
+        """Return the decimals of an average price by the signed rules. A bond's are those of a percentage."""
+        assert self._rules is not None, "prices are compared only while an entry is applied"
+        return self._rules.on(terms.trade_date).average_price.decimals + (2 if terms.bond else 0)
+
+    def fits_average(self, terms: Terms, executed: Values, booked: Values) -> bool:
+        """Return whether a booked price is an executed average, exactly or rounded."""
+        if executed["price"] == booked["price"]:
+            return executed["currency"] == booked["currency"]
+        return is_rounding(executed, booked, self.get_price_decimals(terms))
 
     def find(self, name: str | None) -> TradeSide | None:
         """Return the side with an id; None if it is gone."""
@@ -106,13 +135,38 @@ class Book:
         """Open an empty side for a message."""
         role = incoming.source.author
         name = derive_side_id(self.relationship, role, incoming.position, incoming.number)
+        return self._open(name, role, incoming.position, terms)
+
+    def split_off(self, side: TradeSide, statement: Statement, position: int) -> None:
+        """Move a statement without funds, and the responses to it, to a new side of its own."""
+        self._split += 1  # numbered after the sides that the entry's messages may open
+        name = derive_side_id(self.relationship, side.role, position, MESSAGES_MAX + self._split)
+        new = self._open(name, side.role, side.stored.opened, statement.header.terms)
+        responses = [one for one in side.responses if one.answers == statement.source]
+        sources = (statement.source, *(one.source for one in responses))
+        self.move_mentions(side, new, [f"{one.author}/{one.reference}" for one in sources])
+        self.restate(side, [one for one in side.statements if one is not statement])
+        self.restate(new, (statement,))
+        self.add_responses(new, responses)
+        new.is_orphaned = True
+
+    def move_mentions(self, side: TradeSide, to: TradeSide, mentions: Sequence[str]) -> None:
+        """Register some of the messages about a side under another."""
+        for mention in mentions:
+            for record in self.register.list_records(*_parse_mention(mention)):
+                if record.half == side.id:
+                    self.register.store(record.model_copy(update={"half": to.id}))
+        to.mentions = tuple(dict.fromkeys((*to.mentions, *mentions)))
+        side.mentions = tuple(one for one in side.mentions if one not in mentions)
+
+    def _open(self, name: str, role: Role, opened: int, terms: Terms) -> TradeSide:
         self.state.know_absent(*_list_record_keys(name))
         stored = StoredSide(
             id=name,
             role=role,
             broker=self.broker,
             investor=self.investor,
-            opened=incoming.position,
+            opened=opened,
             terms=terms,
         )
         side = self.sides[name] = TradeSide(self.state, stored)
@@ -198,9 +252,10 @@ class Book:
         keys = [link_key(self.relationship, link) for link in links]
         return keys + economics_keys(self.relationship, terms, block["quantity"]) if block else keys
 
-    def _get_keys(self, side: TradeSide) -> list[str]:
+    def _get_keys(self, side: TradeSide) -> _Keys:
         if side.id not in self._keys:
-            self._keys[side.id] = self.build_keys(side.links, side.terms, side.block)
+            by_price = price_keys(self.relationship, side.terms, side.block["price"]) if side.block else []
+            self._keys[side.id] = _Keys(self.build_keys(side.links, side.terms, side.block), by_price)
         return self._keys[side.id]
 
     def look_up(self, keys: Iterable[str], limit: int | None = None) -> list[Card]:
@@ -211,7 +266,28 @@ class Book:
     def list_neighbours(self, side: TradeSide, limit: int | None = NEAR_MAX) -> list[Card]:
         """List both parties' sides that share a link or the economics with a side."""
         self._update_index()
-        return self.look_up(self._get_keys(side), limit)
+        cards = self.look_up(self._get_keys(side).near, limit)
+        if side.block is None:
+            return cards
+        return self.add_slices(cards, side.terms, side.names, side.block["price"], side.block["quantity"])
+
+    def add_slices(
+        self, cards: list[Card], terms: Terms, names: LinksByKind, price: str, quantity: str | None = None
+    ) -> list[Card]:
+        """Add the sides at a price that have a common link or the quantity, and have left those lists.
+
+        A list keeps only the latest sides, and an order may have many more slices than that.
+        """
+        self._update_index()
+        known, added = {one.half for one in cards}, list[Card]()
+        for name, text in self._index.at_any(price_keys(self.relationship, terms, price)).items():
+            card = decode_card(text) if name not in known and name not in self.sides else None
+            if name in known or (card and not _may_fit(card, names, has_quantity=quantity is not None)):
+                continue
+            side = self.find(name)  # versions before 6 remove a side without this index
+            if side and (_shares_link(side.names, names) or quantity == (side.get_figure("quantity") or "")):
+                added.append(self._build_card(side))
+        return added + cards
 
     def list_affected(self) -> list[Card]:
         """List the sides whose pairing may depend on the entry."""
@@ -234,16 +310,22 @@ class Book:
 
     def _update_index(self) -> None:
         for name, side in self._restated.items():
-            old, new = self._keys.pop(name), dict.fromkeys(self._get_keys(side))
-            for key in dict.fromkeys(old) | new:
-                cards = self._index.at(key)
-                if cards and len(self._affected) < NEAR_MAX:
+            old, new = self._keys.pop(name), self._get_keys(side)
+            for key in dict.fromkeys(old.near + new.near):
+                if (cards := self._index.at(key)) and len(self._affected) < NEAR_MAX:
                     self._affected.update(cards)
-                if key in new and name not in cards:
-                    self._index.enter(key, name, "")  # `close` writes the card
-                elif key not in new and name in cards:
-                    self._index.strike(key, name)
+                self._relist(key, name, is_listed=key in new.near)
+            for key in dict.fromkeys(old.by_price + new.by_price):
+                # A network that has voted its way back enters no side, but still removes them.
+                if key not in new.by_price or self.has(Feature.SLICES_BY_PRICE):
+                    self._relist(key, name, is_listed=key in new.by_price)
         self._restated.clear()
+
+    def _relist(self, key: str, name: str, *, is_listed: bool) -> None:
+        if is_listed and name not in self._index.at(key):
+            self._index.enter(key, name, "")  # `close` writes the card
+        elif not is_listed and name in self._index.at(key):
+            self._index.strike(key, name)
 
     def close(self, now: datetime | None) -> None:
         """Write the changed sides and indexes. now: None if no side can have become open."""
@@ -259,15 +341,30 @@ class Book:
             one.id: one for changed in self.list_touched() for one in self.list_pair(changed)
         }.values():
             card = encode_card(self._build_card(side), side.links)
-            for key in self._get_keys(side):
+            for key in chain(*self._get_keys(side)):
                 self._index.rewrite(key, side.id, card)
         self._index.write()
 
 
+def _may_fit(card: Card, names: LinksByKind, *, has_quantity: bool) -> bool:
+    """Return whether a side is worth reading: it has a common link, or is open and names no other order."""
+    if contradict(names, card.names):
+        return False
+    return _shares_link(card.names, names) or (has_quantity and card.standing != Standing.AGREED)
+
+
+def _shares_link(ours: LinksByKind, theirs: LinksByKind) -> bool:
+    return bool(list_shared_kinds(ours, theirs))
+
+
 def list_mentions(side: TradeSide) -> list[tuple[Role, str]]:
     """List author and reference of each message about a side."""
-    parts = (mention.partition("/") for mention in side.mentions)
-    return [(Role(author), reference) for author, _, reference in parts]
+    return list(map(_parse_mention, side.mentions))
+
+
+def _parse_mention(mention: str) -> tuple[Role, str]:
+    author, _, reference = mention.partition("/")
+    return Role(author), reference
 
 
 def _list_record_keys(side: str) -> list[str]:

@@ -104,7 +104,8 @@ def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
     split = trade.investor if trade.investor.parts else trade.broker
     block, bond, security = stating.block, trade.terms.bond, trade.security
     if is_requested and stating.side is not None:
-        block = stating.side.block or block  # the funds so far, even if the broker has confirmed more
+        own = stating.side.block  # the funds so far, even if the broker has confirmed more
+        block = (own and block and own | {"price": block["price"]}) or own or block
     if (
         stating.side is None
         or block is None
@@ -121,7 +122,7 @@ def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
         currency=block["currency"],
         quantity=sum_quantities(split.parts),
         price=Decimal(block["price"]),
-        venue=terms.market,
+        venue=(trade.terms if stating is trade.broker else terms).market,
         order_format=terms.order_format,
         portions=tuple(
             _build_portion(one, block["price"], is_bond=bond is not None) for one in flatten(split.parts)
@@ -270,6 +271,14 @@ def build_adoption(
     terms = side.terms.model_copy(
         update={"bond": bond, "per_piece": trade.terms.per_piece, "settlement_date": settles}
     )
+    block = side.block
+    if position is trade.broker:  # it adopts the price and the venue on which the calculation rests
+        terms = terms.model_copy(update={"venue": trade.terms.venue})
+        block = (
+            position.block
+            if block and position.block and block["price"] != position.block["price"]
+            else block
+        )
     lines = [_adopt_line(trade, position, fund) for fund in calculation.funds]
     lines += (
         line
@@ -279,7 +288,7 @@ def build_adoption(
         if STEP_OUT in line.figures.names
     )
     return Statement(
-        Header(source=source, terms=terms, block=side.block, funds=len(lines), links=side.links), tuple(lines)
+        Header(source=source, terms=terms, block=block, funds=len(lines), links=side.links), tuple(lines)
     )
 
 

@@ -7,10 +7,12 @@ from decimal import Decimal
 
 from canonical.amounts import Price
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
 from canonical.contracts.matching.v6.figures import format_block, parse_conditions, parse_price
-from canonical.contracts.matching.v6.pairing import ORDER_LINKS, name_securities
+from canonical.contracts.matching.v6.links import ORDER_LINKS
+from canonical.contracts.matching.v6.pairing import name_securities
 from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
 from canonical.contracts.matching.v6.restatement import collect_changed, digest_details, read_funds
@@ -51,13 +53,13 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
         return
     block = theirs.side.block
     if change.by is Role.BROKER:
-        block = follow_amendment(trade, change, consent)
+        block = read_booked_block(book, theirs.side, follow_amendment(trade, change, consent))
     if ours.side is None or (is_calculated and change.by is Role.BROKER):
         _affirm_lines(book, ours.side, theirs.side, consent)
         return
     own = ours.side
     before, details = read_funds(trade, own.role), digest_details(trade, own.role)
-    terms = _accept_terms(own, theirs.side)
+    terms = _accept_terms(book, own, theirs.side)
     parts = flatten(derive_parts(theirs.side.statements))
     parts += (
         other
@@ -103,11 +105,12 @@ def _is_part_of(source: Source, change: Change) -> bool:
     return any((one.reference, one.kind) == (source.reference, source.kind) for one in change.messages)
 
 
-def _accept_terms(own: TradeSide, requester: TradeSide) -> Terms:
+def _accept_terms(book: Book, own: TradeSide, requester: TradeSide) -> Terms:
     """Return the requester's terms, with a quantity type and factor that only the other party states."""
     model = next((one.terms.matching_model for one in own.headers if one.terms.matching_model), None)
     known = next(reversed(list_stated_securities(own)), None)
-    terms = requester.terms.model_copy(update={"matching_model": model, "security_terms": known})
+    terms = read_booked_terms(book, requester, own)
+    terms = terms.model_copy(update={"matching_model": model, "security_terms": known})
     stated = (one.terms for one in (*requester.stored.statements, *requester.headers))
     ours, theirs = name_securities(own.terms.instrument, terms.instrument)
     if ours != theirs or any(one.bond or one.per_piece for one in stated):

@@ -22,6 +22,7 @@ from canonical.contracts.matching.v6.changes import ChangeHandler
 from canonical.contracts.matching.v6.context import Context, find_market
 from canonical.contracts.matching.v6.disclosure import update_disclosure
 from canonical.contracts.matching.v6.lapses import lapse_after_pairing
+from canonical.contracts.matching.v6.orders import merge_by_order
 from canonical.contracts.matching.v6.pairing import pair_sides
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
 from canonical.contracts.matching.v6.references import link_known_references
@@ -95,6 +96,7 @@ def _decide(book: Book, context: Context) -> Decision:
     pair_sides(book)
     merge_by_funds(book)
     merge_by_quantity(book)
+    merge_by_order(book, context.entry.position)
     lapse_after_pairing(book)
     results += reporter.report_late_figures()
     results += reporter.report_changed()

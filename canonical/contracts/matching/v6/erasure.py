@@ -11,11 +11,13 @@ from canonical.contracts.matching.v6.single_funds import prune_waiting
 from canonical.contracts.matching.v6.storage import (
     LastReport,
     Mentions,
+    SideIndex,
     StoredSide,
     change_key,
     discard,
     history_key,
     mentions_key,
+    price_keys,
     report_key,
     requests_key,
     revision_key,
@@ -62,9 +64,23 @@ def extend_erasure(earlier: Erase) -> Erase:
 
     def erase(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
         keys = (key(name) for name in names for key in (history_key, revision_key, requests_key))
-        return earlier(view, names) | {key: None for key in keys if view(key) is not None}
+        own = {key: None for key in keys if view(key) is not None}
+        return earlier(view, names) | own | _unlist_prices(Working(view), names)
 
     return erase
+
+
+def _unlist_prices(state: Working, names: tuple[str, ...]) -> dict[str, Canonical | None]:
+    """Return the changes that take some sides out of the index by price."""
+    index = SideIndex(state)
+    for side in filter(None, (state.get(side_key(name), StoredSide) for name in names)):
+        last = next((one for one in reversed(side.statements) if one.block), None)
+        relationship = f"{side.broker}/{side.investor}"
+        for key in price_keys(relationship, last.terms, last.block["price"]) if last and last.block else ():
+            if side.id in index.at(key):
+                index.strike(key, side.id)
+    index.write()
+    return state.changes
 
 
 def _erase(book: Book, side: TradeSide) -> None:

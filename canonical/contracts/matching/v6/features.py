@@ -11,11 +11,32 @@ from typing import Final
 class Feature(Enum):
     """A decision that matching/6 does not make."""
 
+    ROUNDED_AVERAGE = auto()
+    BOOKED_VENUE = auto()
+    SPLIT_ORDER = auto()
+    COMBINED_ORDERS = auto()
+    SLICES_BY_PRICE = auto()
     CROSSING_REALLOCATION = auto()
 
 
 FIRST_VERSION: Final = {
+    # The booked price stands for an execution report's average, if it is that average rounded.
+    Feature.ROUNDED_AVERAGE: 7,
+    # An execution report's venue, which is that of its last fill, yields to the booked one.
+    Feature.BOOKED_VENUE: 7,
+    # Several allocations of one reported order are one trade, and a confirmation may cite any of them.
+    Feature.SPLIT_ORDER: 7,
+    # The execution reports of the orders that one allocation names are one block.
+    Feature.COMBINED_ORDERS: 7,
+    # The price tells an order's slices apart, however many there are.
+    Feature.SLICES_BY_PRICE: 7,
     # A confirmation that follows the investor's reallocation leaves the block's quantity as it is.
     Feature.CROSSING_REALLOCATION: 7,
 }
 """The first version with each feature."""
+
+
+def has_feature(contract: str | None, feature: Feature) -> bool:
+    """Return whether a matching version, by its name or id, has a feature. None: matching is stopped."""
+    number = (contract or "").partition(":")[0].partition("/")[2]
+    return number.isdecimal() and int(number) >= FIRST_VERSION[feature]

@@ -27,7 +27,8 @@ from canonical.trade import (
 
 PAID_CURRENCY, PAID_AMOUNT, RATE = "settlement_currency", "settlement_amount", "exchange_rate"
 CHAINS, CONDITIONS, STEP_OUT = "_chains", "_conditions", "_step_out"
-_DISCLOSED, _DERIVED, _DECIMALS = "_disclosed", "_derived", "_price_decimals"
+PRICE_DECIMALS = "_price_decimals"
+_DISCLOSED, _DERIVED = "_disclosed", "_derived"
 _BIC_CHARACTERS: Final = 11
 
 # Stored texts were validated in their messages, so parsing fills in copies instead of validating again.
@@ -66,7 +67,7 @@ def format_block(block: BlockFigures) -> Values:
     if block.gross is not None:
         values["gross"] = _format_money(block.gross, currency)
     if block.price.decimals is not None:
-        values[_DECIMALS] = str(block.price.decimals)
+        values[PRICE_DECIMALS] = str(block.price.decimals)
     return values
 
 
@@ -105,7 +106,7 @@ def _add_amounts(values: Values, fund: FundFigures) -> None:
     if fund.derived:
         values[_DERIVED] = " ".join(fund.derived)
     if fund.price.decimals is not None:
-        values[_DECIMALS] = str(fund.price.decimals)
+        values[PRICE_DECIMALS] = str(fund.price.decimals)
 
 
 def _format_money(money: Money, currency: str) -> str:
@@ -150,7 +151,7 @@ def parse_block(values: Values) -> BlockFigures:
 
 def parse_price(values: Values) -> Price:
     """Parse the price of a block or a line."""
-    decimals = int(values[_DECIMALS]) if _DECIMALS in values else None
+    decimals = int(values[PRICE_DECIMALS]) if PRICE_DECIMALS in values else None
     return _PRICE.model_copy(
         update={"value": Decimal(values["price"]), "currency": values["currency"], "decimals": decimals}
     )

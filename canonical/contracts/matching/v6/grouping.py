@@ -6,8 +6,12 @@ from decimal import Decimal
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.executions import list_reports
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import format_line
-from canonical.contracts.matching.v6.pairing import ORDER_LINKS, break_tie, contradict, is_same_deal
+from canonical.contracts.matching.v6.links import contradict, filter_orders, name_orders
+from canonical.contracts.matching.v6.orders import is_only_reported
+from canonical.contracts.matching.v6.pairing import break_tie, is_same_deal
 from canonical.contracts.matching.v6.parts import derive_parts, sum_funds, sum_quantities
 from canonical.contracts.matching.v6.repetition import repeats_singles
 from canonical.contracts.matching.v6.side import TradeSide
@@ -17,10 +21,13 @@ from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
     Card,
     Header,
+    Line,
     LinksByKind,
     Standing,
+    Values,
     account_of,
     encode_link,
+    group_links,
     link_key,
 )
 from canonical.contracts.matching.v6.supersession import select_added
@@ -34,6 +41,7 @@ class SideSearch:
     """The search for one statement. given: the links that it names. messages: those of its whole entry.
 
     continues_block: it names a block whose earlier funds are agreed, and so goes to another trade.
+    allocation: the slice of its order that has its fund and price, if it names no block.
     """
 
     book: Book
@@ -41,11 +49,14 @@ class SideSearch:
     given: LinksByKind
     messages: Sequence[Message]
     continues_block: bool = False
+    allocation: TradeSide | None = None
 
     def find_side(self) -> TradeSide | None:
         """Search by block, then by order, then by economics. Raises RejectedError if several sides fit."""
         header = self.statement.header
         near = self.book.look_up(self.book.build_keys(header.links, header.terms, header.block), NEAR_MAX)
+        near = self._add_slices(near, self.given, header.block)
+        self.allocation = self._find_allocation(near)
         if len(near) < NEAR_MAX and not any(
             card.role == header.source.author or card.has_other for card in near
         ):
@@ -60,6 +71,22 @@ class SideSearch:
             text = "this message fits several of your trades: add the reference of its block"
             raise reject("links", ", ".join(one.id for one in found), Rule.UNKNOWN_REFERENCE, text)
         return found[0] if found else self._find_equal_notice()
+
+    def _find_allocation(self, near: list[Card]) -> TradeSide | None:
+        """Find the only open allocation with a single confirmation's order, fund, quantity and price."""
+        new, names_block = self.statement, any(kind in self.given for kind in OWN_BLOCK.values())
+        if not (self.book.has(Feature.SLICES_BY_PRICE) and new.is_single) or names_block or len(near) <= 1:
+            return None
+        cards = (one for one in near if one.role == Role.INVESTOR and one.standing != Standing.AGREED)
+        sides = (self.book.get(one.half) for one in cards if not contradict(self.given, one.names))
+        parts = _collect_parts(new.stated_lines, None)
+        found = [
+            one
+            for one in sides
+            if is_same_deal(one.terms, new.header.terms)
+            and parts <= _collect_parts(one.lines, one.get_figure("price"))
+        ]
+        return found[0] if len(found) == 1 else None
 
     def _search_by_block(self) -> list[TradeSide]:
         """List the sides that the statement names, or else the counterparts of the sides that it names."""
@@ -79,11 +106,42 @@ class SideSearch:
         return self.book.look_up(link_key(self.book.relationship, link) for link in links)
 
     def _search_by_link(self) -> list[TradeSide]:
-        cards = self._look_up(self.statement.header.links)
+        cards = self._add_slices(self._look_up(self.statement.header.links), self.given)
         found = [
             one for one in self._keep_fitting(self._list_own(cards)) if not self._is_other_block(one, cards)
         ]
-        return break_tie(found, lambda one: not one.is_locked, self._has_room)
+        if self.allocation is not None:  # a side that is paired with another slice is not this one's
+            own = self.book.find(self.allocation.counterpart)
+            found = [own] if own in found else [one for one in found if one.counterpart is None]
+        found = break_tie(found, lambda one: not one.is_locked, self._has_room, self._has_price)
+        return found[:1] if self._combines(found) else found
+
+    def _add_slices(self, cards: list[Card], names: LinksByKind, block: Values | None = None) -> list[Card]:
+        """Add the sides at the statement's price with one of some links, or the quantity of a block."""
+        stated, terms = self._read_price(), self.statement.header.terms
+        quantity = block["quantity"] if block else None
+        return self.book.add_slices(cards, terms, names, stated["price"], quantity) if stated else cards
+
+    def _read_price(self) -> Values | None:
+        """Return the figures with the statement's price: those of its block, else of its first fund."""
+        new = self.statement
+        stated = new.header.block or (new.stated_lines[0].figures.values if new.stated_lines else {})
+        return stated if "price" in stated else None
+
+    def _has_price(self, side: TradeSide) -> bool:
+        stated = self._read_price() if self.book.has(Feature.SLICES_BY_PRICE) else None
+        block = side.block or self.book.list_pair(side)[-1].block if stated else None
+        if block is None or stated is None:
+            return False
+        executed, booked = (stated, block) if list_reports([self.statement.header]) else (block, stated)
+        return self.book.fits_average(side.terms, executed, booked)
+
+    def _combines(self, sides: list[TradeSide]) -> bool:
+        """Return whether some sides report different orders, which all belong to the statement's block."""
+        if len(sides) <= 1 or not self.book.has(Feature.COMBINED_ORDERS) or not self.statement.lines:
+            return False
+        orders = [link for one in sides for link in filter_orders(one.links)]
+        return len(set(orders)) == len(orders) and all(map(is_only_reported, sides))
 
     def _is_other_block(self, side: TradeSide, cards: list[Card]) -> bool:
         """Return whether a message is beyond an agreed side: its price is new, or it is awaited."""
@@ -91,6 +149,8 @@ class SideSearch:
         waiting = (one.half for one in cards if one.role == Role.INVESTOR and one.standing != Standing.AGREED)
         if side.is_locked and side.role is Role.BROKER and side.block is None and new.header.block:
             agreed = self.book.list_pair(side)[-1]
+            if self.book.has(Feature.COMBINED_ORDERS) and self._is_one_of_several(side, agreed):
+                return True  # it waits on a side of its own for the reports of the other orders
             return not self._has_block(agreed) and any(self._has_block(self.book.get(one)) for one in waiting)
         if not (side.is_locked and new.is_single) or select_added(side, new):
             return False
@@ -100,6 +160,14 @@ class SideSearch:
         prices = {line.figures.values.get("price") for line in side.lines}
         return is_awaited or all(line.figures.values.get("price") not in prices for line in new.stated_lines)
 
+    def _is_one_of_several(self, side: TradeSide, agreed: TradeSide) -> bool:
+        """Return whether the statement reports only a part of a block of several orders."""
+        new = self.statement.header
+        is_part = bool(list_reports([new])) and (new.block or {}).get("quantity") != agreed.get_figure(
+            "quantity"
+        )
+        return is_part and len(name_orders(side.links)) > 1
+
     def _has_block(self, side: TradeSide) -> bool:
         block = self.statement.header.block or {}
         return all(side.get_figure(name) == block.get(name) for name in ("quantity", "price"))
@@ -108,6 +176,7 @@ class SideSearch:
         """Find the one side with equal economics, or without a block and with such a counterpart."""
         book, header = self.book, self.statement.header
         cards = book.look_up(book.build_keys((), header.terms, header.block))
+        cards = self._add_slices(cards, {}, header.block) if header.block else cards
         found = break_tie(self._keep_fitting(self._list_own(cards)), lambda one: not one.is_locked)
         if not found:
             theirs = (card for card in cards if card.other_lacks_block and card.role != header.source.author)
@@ -168,17 +237,32 @@ class SideSearch:
         new = self.statement.header
         if new.source.kind is not Kind.EXECUTION_NOTICE:
             return None
-        orders = (link for link in new.links if link.partition("/")[0] in ORDER_LINKS)
+        cards = self._add_slices(self._look_up(orders := filter_orders(new.links)), group_links(orders))
+        sides = [self.book.get(card.half) for card in cards if card.role == Role.BROKER]
+        if self.book.has(Feature.ROUNDED_AVERAGE):  # an allocation report may cite only the allocation
+            paired = (self.book.find(one.counterpart) for one in self._list_named(Role.INVESTOR))
+            sides += (one for one in paired if one and one not in sides and list_reports(one.headers))
         found = [
             side
-            for side in (
-                self.book.get(card.half) for card in self._look_up(orders) if card.role == Role.BROKER
-            )
-            if any(is_equal_notice(new, one) for one in side.headers)
+            for side in sides
+            if (any(is_equal_notice(new, one) for one in side.headers) or self._is_rounded_notice(side))
             and self._complements(side)
             and all(not ids.isdisjoint(self.given.get(kind, ids)) for kind, ids in side.given_names.items())
         ]
         return found[0] if len(found) == 1 else None
+
+    def _is_rounded_notice(self, side: TradeSide) -> bool:
+        """Return whether an execution report and an allocation report differ only by a rounded average."""
+        new, has_funds = self.statement.header, bool(collect_accounts(self.messages))
+        if not (self.book.has(Feature.ROUNDED_AVERAGE) and new.block and side.block):
+            return False
+        if has_funds == (not list_reports(side.headers)) or not (has_funds or list_reports([new])):
+            return False  # both are execution reports, or neither is
+        executed, booked = (side.block, new.block) if has_funds else (new.block, side.block)
+        same = new.model_copy(
+            update={"terms": side.terms, "block": side.block | {"price": new.block["price"]}}
+        )
+        return is_equal_notice(new, same) and self.book.fits_average(new.terms, executed, booked)
 
     def _complements(self, side: TradeSide) -> bool:
         if funds := [fund for one in self.messages for fund in list_funds(one)]:
@@ -186,6 +270,10 @@ class SideSearch:
         has_report = any(one.funds and one.block for one in side.headers)
         has_execution = LinkKind.EXECUTION in self.given or LinkKind.EXECUTION in side.names
         return has_execution or (has_report and not side.is_locked)
+
+
+def _collect_parts(lines: Iterable[Line], average: str | None) -> set[tuple[str, str, str | None]]:
+    return {(one.account, one.figures.quantity, one.figures.values.get("price", average)) for one in lines}
 
 
 def is_equal_notice(notice: Header, other: Header) -> bool:

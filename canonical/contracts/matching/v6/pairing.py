@@ -11,14 +11,16 @@ from typing import Final
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.executions import list_reports
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import Card, LinksByKind, Standing
-from canonical.identifiers import Instrument, LinkKind
+from canonical.identifiers import Instrument
+from canonical.message import Role
 from canonical.trade import Terms
 
 CANDIDATES_MAX: Final = 5
-ORDER_LINKS: Final = (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)  # an order may have several blocks
-_EXECUTION: Final = LinkKind.EXECUTION.value
 _AGREED, _PAIRED, _UNCLEAR = Standing.AGREED.value, Standing.PAIRED.value, Standing.UNCLEAR.value
 
 
@@ -96,17 +98,41 @@ def _switch(book: Book, side: TradeSide, other: TradeSide) -> list[str]:
 
 def _list_best(book: Book, side: TradeSide) -> list[TradeSide]:
     """List the counterparts of the highest rank that improves on both sides' present pairs."""
-    floor, ranked = _rank_current(book, side), dict[Rank, list[TradeSide]]()
+    floor, ranked = _score_current(book, side), dict[Rank, list[TradeSide]]()
     for other in iter_open_counterparts(book, side, book.list_neighbours(side)):
         rank = rank_pair(side, other)
-        if rank > max(floor, _rank_current(book, other)) and not renames_trade(side, other):
+        is_better = _score(book, rank, side, other) > max(floor, _score_current(book, other))
+        if is_better and not renames_trade(side, other):
             ranked.setdefault(rank, []).append(other)
     return break_tie(
         ranked[max(ranked)] if ranked else [],
         lambda one: is_same_deal(side.terms, one.terms),
         lambda one: one.get_figure("quantity") == side.get_figure("quantity"),
         lambda one: one.get_figure("price") == side.get_figure("price"),
+        lambda one: _has_same_price(book, side, one),
         lambda one: bool(side.lines) and collect_quantities(one) == collect_quantities(side),
+    )
+
+
+def _score(book: Book, rank: Rank, side: TradeSide, other: TradeSide | None) -> tuple[Rank, bool]:
+    """Refine a rank by the price, so that slices which have arrived out of turn find their own partners."""
+    return rank, other is not None and Rank.NONE < rank < Rank.BLOCK and _has_same_price(book, side, other)
+
+
+def _score_current(book: Book, side: TradeSide) -> tuple[Rank, bool]:
+    return _score(book, _rank_current(book, side), side, book.find(side.counterpart))
+
+
+def _has_same_price(book: Book, side: TradeSide, other: TradeSide) -> bool:
+    """Return whether two sides have one deal and price. An execution report's may be rounded."""
+    broker, investor = (side, other) if side.role is Role.BROKER else (other, side)
+    if not (book.has(Feature.SLICES_BY_PRICE) and broker.block and investor.block):
+        return False
+    is_comparable = broker.block["price"] == investor.block["price"] or list_reports(broker.headers)
+    return (
+        bool(is_comparable)
+        and is_same_deal(side.terms, other.terms)
+        and book.fits_average(broker.terms, broker.block, investor.block)
     )
 
 
@@ -146,25 +172,6 @@ def rank_pair(side: TradeSide, other: TradeSide) -> Rank:
     if quantity and quantity == other.get_figure("quantity") and is_same_deal(side.terms, other.terms):
         return Rank.ORDER_AND_ECONOMICS if shared else Rank.ECONOMICS
     return Rank.ORDER if shared else Rank.NONE
-
-
-def list_shared_kinds(ours: LinksByKind, theirs: LinksByKind) -> list[str]:
-    """List the kinds of link in which both name the same thing."""
-    return [kind for kind, values in ours.items() if not values.isdisjoint(theirs.get(kind, ()))]
-
-
-def contradict(ours: LinksByKind, theirs: LinksByKind) -> bool:
-    """Return whether both name an order or a block, and not the same. A block has many executions."""
-    for kind, values in ours.items():
-        if kind in theirs and kind != _EXECUTION and values.isdisjoint(theirs[kind]):
-            return True
-    return False
-
-
-def is_other_order(ours: LinksByKind, theirs: LinksByKind) -> bool:
-    """Return whether both name orders of the same kind, and have none in common."""
-    kinds = [kind for kind in ORDER_LINKS if kind in ours and kind in theirs]
-    return bool(kinds) and all(ours[kind].isdisjoint(theirs[kind]) for kind in kinds)
 
 
 def is_same_deal(ours: Terms, theirs: Terms) -> bool:

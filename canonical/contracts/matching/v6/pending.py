@@ -7,7 +7,8 @@ from typing import Final
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage, build_source
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pairing import contradict, is_other_order, is_same_deal
+from canonical.contracts.matching.v6.links import contradict, is_other_order
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import collect_accounts, list_funds, list_given_links
 from canonical.contracts.matching.v6.storage import (

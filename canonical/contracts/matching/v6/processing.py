@@ -148,6 +148,8 @@ class Processor:
             if (side := search.find_side()) is None:
                 check_unconfirmed(book, self._messages)
                 side = book.open_side(incoming, message.terms)
+                if search.allocation is not None and search.allocation.counterpart is None:
+                    book.pair(side, search.allocation)
             if search.continues_block:
                 self._effects.continued.append(side.id)
         self._join(side, message, new)
@@ -409,12 +411,16 @@ class Processor:
 
 
 def _is_bust(side: TradeSide, cancelled: Header) -> bool:
-    """Return whether a side has lost its only execution, and its other messages would hide that."""
+    """Return whether a side has lost an execution, and its other messages would hide that.
+
+    It is the side's only execution, or one of those that are confirmed at their common average.
+    """
     executions = group_links(cancelled.links).get(LinkKind.EXECUTION)
     if cancelled.source.kind is not Kind.EXECUTION_NOTICE or not executions:
         return False
     stated = (link for one in side.headers if one.source.kind not in CONSENT_KINDS for link in one.links)
-    if not all(one in executions for one in group_links(tuple(stated)).get(LinkKind.EXECUTION, ())):
+    is_only = all(one in executions for one in group_links(tuple(stated)).get(LinkKind.EXECUTION, ()))
+    if not (is_only or side.content.is_combined):
         return False
     return side.phase is Phase.AMENDING or bool(side.lines)
 

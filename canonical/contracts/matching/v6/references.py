@@ -8,7 +8,9 @@ from collections.abc import Iterator, Sequence
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, AdmittedMessage, StatementMessage, reject
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pairing import contradict, is_same_deal, list_shared_kinds
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.links import contradict, list_shared_kinds
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import allocates_singly, list_waiting
@@ -57,6 +59,10 @@ def _iter_cited_names(book: Book, role: Role, message: StatementMessage) -> Iter
             yield from (
                 Link(kind=link.kind, value=one) for one in (_list_cited(book, side) or sorted(names))[:1]
             )
+        elif side is not None and role is Role.INVESTOR and book.has(Feature.SPLIT_ORDER):
+            # Its allocations are one block, which the broker's other confirmations may cite by another name.
+            yield from (Link(kind=link.kind, value=one) for one in _list_cited(book, side)[:1])
+            yield from _iter_aliases(book, role, link.value)
         else:
             yield from _iter_aliases(book, role, link.value)
 

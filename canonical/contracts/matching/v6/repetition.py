@@ -9,7 +9,8 @@ from canonical.conditions import merge_conditions
 from canonical.contracts.matching.v6.admission import reject
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.figures import PAID_CURRENCY, parse_conditions, without_internals
-from canonical.contracts.matching.v6.pairing import contradict, is_same_deal
+from canonical.contracts.matching.v6.links import contradict
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Line, LinksByKind, Response, account_of, link_key

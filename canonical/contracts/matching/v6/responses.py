@@ -15,14 +15,15 @@ from canonical.contracts.matching.v6.admission import (
     reject,
 )
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.disclosure import check_disclosed
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
+from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
-    contradict,
     is_inseparable,
     is_same_deal,
     rank_pair,
@@ -226,10 +227,10 @@ def accept_figures(
                 figures.append((number, values))
         terms, block = one.header.terms, one.header.block
         if takes_block:
-            terms = broker.terms.model_copy(
+            terms = read_booked_terms(book, broker, investor).model_copy(
                 update={"matching_model": terms.matching_model, "security_terms": terms.security_terms}
             )
-            block = block and (broker.block or block)
+            block = block and (read_booked_block(book, broker, broker.block) or block)
         adjustment = Adjustment(
             reason=Reason.AFFIRMED,
             by=by,

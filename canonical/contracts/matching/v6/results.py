@@ -14,13 +14,8 @@ from canonical.contracts.matching.v6.details import add_details
 from canonical.contracts.matching.v6.fields import build_note, compare_settlement, derive_status
 from canonical.contracts.matching.v6.figures import parse_block
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
-from canonical.contracts.matching.v6.pairing import (
-    ORDER_LINKS,
-    break_tie,
-    contradict,
-    is_same_deal,
-    list_shared_kinds,
-)
+from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds
+from canonical.contracts.matching.v6.pairing import break_tie, is_same_deal
 from canonical.contracts.matching.v6.parts import derive_parts, flatten
 from canonical.contracts.matching.v6.pending import list_sources
 from canonical.contracts.matching.v6.processing import Effects

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 
 from canonical.agreed.record import AgreedFund
 from canonical.base import Canonical
+from canonical.contracts.matching.v6.executions import combine_headers
 from canonical.contracts.matching.v6.lifecycle import LOCKED, Phase
 from canonical.contracts.matching.v6.statement import CONSENT_KINDS, OWN_BLOCK, Adjustment, Statement
 from canonical.contracts.matching.v6.storage import (
@@ -90,6 +91,7 @@ class History(Canonical):
     contested: tuple[str, ...] | None = None
     declined: tuple[str, ...] | None = None
     was_agreed: bool | None = None
+    is_combined: bool | None = None
 
 
 @dataclass(slots=True)
@@ -99,6 +101,7 @@ class Content:
     contested: the references of the single confirmations that the investor has declined to change.
     declined: the accounts that the investor has asked to add, in amendments that were rejected or withdrawn.
     was_agreed: its trade was agreed and then amended, and has not been cancelled since.
+    is_combined: its execution reports are those of several orders or fills, and add up to its block.
     """
 
     statements: tuple[Statement, ...] = ()
@@ -108,10 +111,13 @@ class Content:
     contested: tuple[str, ...] | None = None
     declined: tuple[str, ...] | None = None
     was_agreed: bool | None = None
+    is_combined: bool | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
         headers, quantity = tuple([one.header for one in self.statements]), self.summed_quantity
+        if self.is_combined:
+            headers = combine_headers(self.statements)
         if quantity is None:
             return headers
         return tuple(
@@ -178,6 +184,7 @@ class TradeSide:
                 loaded.contested,
                 loaded.declined,
                 loaded.was_agreed,
+                loaded.is_combined,
             )
         return self._content
 
@@ -292,7 +299,7 @@ class TradeSide:
         discard(self._state, *before)
         has_notes = content.summed_quantity or content.superseded or content.contested or content.declined
         has_details = any(one.adjustments or one.settlement for one in content.statements)
-        if not (has_notes or has_details or content.was_agreed):
+        if not (has_notes or has_details or content.was_agreed or content.is_combined):
             discard(self._state, history_key(self.id))
             return
         originals = tuple(
@@ -313,6 +320,7 @@ class TradeSide:
                 contested=content.contested,
                 declined=content.declined,
                 was_agreed=content.was_agreed,
+                is_combined=content.is_combined,
             ),
         )
 
@@ -342,6 +350,7 @@ def _load_content(state: Working, stored: StoredSide) -> Content:
             history.contested,
             history.declined,
             history.was_agreed,
+            history.is_combined,
         )
         if content.derive_headers() == stored.statements and all(map(_has_same_lines, statements, current)):
             return replace(content, responses=_renumber(content, to_stored=False))

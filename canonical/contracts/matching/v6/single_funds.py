@@ -10,11 +10,11 @@ from itertools import combinations
 from typing import Final
 
 from canonical.amounts import plain, total
-from canonical.contracts.matching.v6.book import Book, list_mentions
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
-    contradict,
     is_inseparable,
     is_same_deal,
     iter_open_counterparts,
@@ -93,7 +93,7 @@ def merge_by_funds(book: Book) -> None:
         covers = [cover for cover in covers if side in cover]
         # Two single funds find each other. Any other second cover would make it a guess.
         if len(set(map(frozenset, covers))) == 1:
-            _merge(book, *covers[0])
+            merge_sides(book, *covers[0])
             pair_sides(book)
 
 
@@ -200,10 +200,10 @@ def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
     alone = (card for card in book.list_neighbours(broker) if card.role == broker.role and not card.has_other)
     rivals = (book.get(card.half) for card in alone if card.half != broker.id)
     if not any(one.block == broker.block and is_same_deal(one.terms, broker.terms) for one in rivals):
-        _merge(book, broker, *pieces)
+        merge_sides(book, broker, *pieces)
 
 
-def _merge(book: Book, group: TradeSide, *pieces: TradeSide) -> None:
+def merge_sides(book: Book, group: TradeSide, *pieces: TradeSide) -> None:
     """Make one side of the pieces, and pair it with `group`, unless a once agreed trade would be lost."""
     whole = next((one for one in pieces if one.counterpart == group.id), pieces[0])
     is_paired = whole.counterpart == group.id
@@ -218,20 +218,17 @@ def _merge(book: Book, group: TradeSide, *pieces: TradeSide) -> None:
             book.unpair(side)
     for piece in pieces:
         if piece is not whole:
-            _absorb(book, whole, piece)
+            absorb_side(book, whole, piece)
     book.set_quantity(whole, sum_funds(whole))
     if not is_paired:
         book.pair(whole, group)
 
 
-def _absorb(book: Book, whole: TradeSide, piece: TradeSide) -> None:
-    for mention in list_mentions(piece):
-        for record in book.register.list_records(*mention):
-            if record.half == piece.id:
-                book.register.store(record.model_copy(update={"half": whole.id}))
+def absorb_side(book: Book, whole: TradeSide, piece: TradeSide) -> None:
+    """Move all messages of an unpaired side to another side of its party."""
+    book.move_mentions(piece, whole, piece.mentions)
     book.restate(whole, whole.statements + piece.statements)
     book.add_responses(whole, piece.responses)
-    whole.mentions, piece.mentions = tuple(dict.fromkeys(whole.mentions + piece.mentions)), ()
     book.remove(piece)
 
 

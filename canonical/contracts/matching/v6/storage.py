@@ -6,6 +6,7 @@ This is the only module that imports them, and it imports nothing that pairs, co
 
 from collections.abc import Iterable
 from datetime import datetime
+from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
 
 from canonical.base import Canonical
 from canonical.contracts.matching.v1 import cards, lines, lists, messages, open_list, records
@@ -60,6 +61,8 @@ store_message = messages.keep
 keep_mentions = messages.outlive
 iter_open = open_list.listed_after
 
+_INDEXED_STEP, _DIGITS = Decimal("0.0001"), Context(prec=32)
+
 
 def encode_card(card: Card, links: tuple[str, ...]) -> str:
     """Encode a side's entry in an index. With too many links it says only that the side must be read."""
@@ -77,6 +80,15 @@ def economics_keys(relationship: str, terms: Terms, quantity: str) -> list[str]:
         for code in codes
         if code
     ]
+
+
+def price_keys(relationship: str, terms: Terms, price: str) -> list[str]:
+    """Return the keys of the index by side, security, trade date and price.
+
+    A price with more than four decimals has two, so that it is found however it is rounded to four.
+    """
+    rounded = (Decimal(price).quantize(_INDEXED_STEP, mode, _DIGITS) for mode in (ROUND_FLOOR, ROUND_CEILING))
+    return [economics_keys(relationship, terms, f"@{one}")[0] for one in dict.fromkeys(rounded)]
 
 
 def update_open_list(

@@ -7,6 +7,7 @@ from decimal import Decimal
 from canonical.amounts import plain
 from canonical.conditions import overlay_conditions
 from canonical.contracts.matching.v6.book import Book, list_mentions
+from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.figures import (
     CHAINS,
@@ -98,6 +99,16 @@ class Trade:
         self.notice_details = {
             name: value for one in stated for name, value in format_settlement(one).items()
         }
+        # While the calculation confirms for the broker, an execution report is all that binds the broker.
+        if self.broker.side and (self.broker.is_complete or not self.rules.agreeing.confirm_by_calculation):
+            self._read_as_booked(self.broker.side)
+
+    def _read_as_booked(self, side: TradeSide) -> None:
+        """Let the booked price and venue stand for those of the broker's execution reports."""
+        self.broker.block = read_booked_block(self.book, side, self.broker.block, self.investor.block)
+        if (venue := read_booked_terms(self.book, side, self.investor.side).venue) != side.terms.venue:
+            self.terms = self.terms.model_copy(update={"venue": venue})
+            self.read_terms(side)["venue"] = str(venue)
 
     def states(self, name: str) -> bool:
         """Return whether any line or notice of either side has a value."""

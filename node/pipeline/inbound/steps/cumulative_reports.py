@@ -2,43 +2,66 @@
 
 A broker sends a report for every fill, correction and end of an order. The first that ends the order is the
 block's execution notice. A later one that differs, because a fill was cancelled or the order continued,
-replaces that notice; an identical one is dropped.
+replaces that notice; one that adds nothing, such as "done for day" after the last fill, is dropped.
 """
 
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from canonical.contracts.facade import Half, Values, block_values, relationship, without_internals
-from canonical.identifiers import LinkKind
-from canonical.message import Cancellation, ExecutionNotice, Kind, Message, Role
+from canonical.contracts.facade import (
+    Feature,
+    Half,
+    Values,
+    format_block,
+    has_feature,
+    is_rounding,
+    relationship,
+)
+from canonical.identifiers import Link, LinkKind
+from canonical.message import Cancellation, Confirmation, ExecutionNotice, Kind, Message, Role
+from canonical.rules import Rules
 from canonical.source import Source
 from canonical.submission import Submission
 from canonical.trade import Terms
+from node.consortium.network_state.rules_history import RulesUnavailableError
+from node.core.store import decrypted_table
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.history.by_reference import find_pending_submissions
 from node.pipeline.history.sides import find_linked_sides, list_superseded
 
 
 class BlockNotice(NamedTuple):
-    """The reference, terms and figures of the latest execution notice for an order."""
+    """The latest execution notice for an order.
 
-    reference: str
-    terms: Terms
-    block: Values
+    sent: as it came. has_funds: it came with its funds, in an allocation report. booked: the terms and
+    figures of its block, if an allocation report or an agreed amendment states them.
+    """
+
+    sent: ExecutionNotice
+    has_funds: bool
+    booked: tuple[Terms, Values] | None = None
+
+    @property
+    def reference(self) -> str:
+        """The reference by which it is replaced or cancelled."""
+        return self.sent.reference
 
 
-def link_earlier_report(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
+def link_earlier_report(
+    connection: sqlite3.Connection, parser: MessageParser, submission: Submission
+) -> Submission | None:
     """Point a report at the execution notice that it replaces or cancels; None if it adds nothing.
 
     A report that cites an earlier one can only change a submitted notice: the order is still open.
     """
     message = submission.messages[0]
-    before = _notice_in_force(connection, message)
+    before = find_changed_notice(connection, message)
     if isinstance(message, ExecutionNotice):
         if before is None or before.reference == message.reference:
             return submission if before is not None or message.replaces is None else None
-        if (before.terms, before.block) == (message.terms, block_values(message.block)):
+        if _adds_nothing(parser, message, before):
             return None
         update = {"replaces": before.reference}
     elif isinstance(message, Cancellation):
@@ -51,63 +74,118 @@ def link_earlier_report(connection: sqlite3.Connection, submission: Submission) 
     return submission.model_copy(update={"messages": told})
 
 
-def _notice_in_force(connection: sqlite3.Connection, message: Message) -> BlockNotice | None:
-    """Find the notice in force for a message's order."""
+def _adds_nothing(parser: MessageParser, new: ExecutionNotice, before: BlockNotice) -> bool:
+    """Return whether a report repeats its order's block, as last reported or as it is now booked.
+
+    A value that it omits is no change. Nor is another venue, which is only that of a fill, unless the
+    matching version compares it or the calculation confirms from it.
+    """
+    rules = _find_rules(parser, new)
+    stated, block = new.terms.model_dump(exclude_none=True), format_block(new.block)
+    if (
+        has_feature(parser.contract, Feature.BOOKED_VENUE)
+        and rules
+        and not rules.agreeing.confirm_by_calculation
+    ):
+        stated.pop("venue", None)
+    decimals = (rules or Rules()).average_price.decimals + (2 if new.terms.bond else 0)
+    known, sent = [before.sent.terms], format_block(before.sent.block)
+    is_same = all(sent.get(name, value) == value for name, value in block.items())
+    if before.booked is not None:
+        terms, booked = before.booked
+        known.append(terms)
+        is_same = block["quantity"] == booked["quantity"] and is_rounding(block, booked, decimals)
+    return is_same and any(stated.items() <= one.model_dump(exclude_none=True).items() for one in known)
+
+
+def _find_rules(parser: MessageParser, notice: ExecutionNotice) -> Rules | None:
+    try:
+        parties = (notice.broker.lei or "", notice.investor.lei or "")
+        return parser.directory.state.rules_for(*parties, notice.terms.trade_date)
+    except RulesUnavailableError:
+        return None
+
+
+def find_changed_notice(connection: sqlite3.Connection, message: Message) -> BlockNotice | None:
+    """Find the notice that a message changes. One order's report never replaces a block of several orders."""
     order = next((link.value for link in message.links if link.kind is LinkKind.BROKER_ORDER), None)
     if order is None:
         return None
     day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
-    return find_order_notice(connection, (message.broker.lei or "", message.investor.lei or ""), order, day)
+    found = find_order_notice(connection, (message.broker.lei or "", message.investor.lei or ""), order, day)
+    if found is not None and found.has_funds and day is not None and _names_several_orders(found.sent):
+        return None
+    return found
+
+
+def _names_several_orders(notice: ExecutionNotice) -> bool:
+    kinds = [link.kind for link in notice.links]
+    return max(kinds.count(LinkKind.CLIENT_ORDER), kinds.count(LinkKind.BROKER_ORDER)) > 1
 
 
 def find_order_notice(
     connection: sqlite3.Connection, parties: tuple[str, str], order: str, day: date | None
 ) -> BlockNotice | None:
     """Find an order's notice in force: a pending one first, else on the ledger. parties: broker, investor."""
-    for said in _on_the_way(connection, parties, order):
+    link, pending = Link(kind=LinkKind.BROKER_ORDER, value=order), None
+    for said, messages in _on_the_way(connection, parties, link):
         if isinstance(said, Cancellation):
-            return None
+            return pending
         if isinstance(said, ExecutionNotice) and day in (None, said.terms.trade_date):
-            return BlockNotice(said.reference, said.terms, block_values(said.block))
+            if not _has_funds(messages):
+                return BlockNotice(said, has_funds=False)
+            pending = pending or BlockNotice(
+                said, has_funds=True, booked=(said.terms, format_block(said.block))
+            )
+    sides = find_linked_sides(connection, relationship(*parties), link.kind, order)
     found = [
         notice
-        for notice in _notices_on_ledger(connection, relationship(*parties), order)
-        if day in (None, notice.terms.trade_date)
+        for side in sides
+        if side.role is Role.BROKER and (notice := _find_on_side(connection, side, link))
+        if day in (None, (notice.booked[0] if notice.booked else notice.sent.terms).trade_date)
     ]
-    return found[-1] if found else None
+    is_reported = bool(found) and not found[-1].has_funds
+    return found[-1] if is_reported or (found and pending is None) else pending
 
 
-def _on_the_way(connection: sqlite3.Connection, parties: tuple[str, str], order: str) -> Iterator[Message]:
-    """Yield the pending messages about an order, latest first."""
-    for messages in find_pending_submissions(connection, order, parties[0]):
-        if messages[0].investor.lei != parties[1]:
-            continue
-        for said in reversed(messages):
-            if any(link.kind is LinkKind.BROKER_ORDER and link.value == order for link in said.links):
-                yield said
+def _on_the_way(
+    connection: sqlite3.Connection, parties: tuple[str, str], order: Link
+) -> Iterator[tuple[Message, Sequence[Message]]]:
+    """Yield the pending messages about an order, latest first, each with those of its submission."""
+    for messages in find_pending_submissions(connection, order.value, parties[0]):
+        if messages[0].investor.lei == parties[1]:
+            yield from ((said, messages) for said in reversed(messages) if order in said.links)
 
 
-def _notices_on_ledger(connection: sqlite3.Connection, between: str, order: str) -> Iterator[BlockNotice]:
-    """Yield the notices in force about an order, the oldest first.
+def _find_on_side(connection: sqlite3.Connection, side: Half, order: Link) -> BlockNotice | None:
+    """Find an order's own report on a side, else its last other notice. Some may stand for a consent.
 
-    If an allocation report repeats a notice, its figures may be the later ones, but it is never replaced.
+    If an allocation report repeats a report, its figures may be the later ones, but it is never replaced.
     """
-    for half in find_linked_sides(connection, between, LinkKind.BROKER_ORDER, order):
-        yield from _iter_superseded_notices(half, list_superseded(connection, half))
-        reports = {one.source.raw for one in half.statements if one.source.kind is Kind.CONFIRMATION}
-        bare = [one for one in half.statements if one.block and one.source.raw not in reports]
-        for statement in half.statements if half.role is Role.BROKER else ():
-            if statement.source.kind is Kind.EXECUTION_NOTICE and statement.block is not None:
-                own = bare[-1] if bare and statement.source.raw in reports else statement
-                block = own.block or {}
-                is_equal = all(block[name] == statement.block[name] for name in ("quantity", "price"))
-                latest = own if is_equal else statement
-                yield BlockNotice(own.source.reference, latest.terms, without_internals(latest.block or {}))
+    sources = (*list_superseded(connection, side), *(one.source for one in side.statements))
+    loaded = (_load_notice(connection, side, one) for one in sources if one.kind is Kind.EXECUTION_NOTICE)
+    notices = [one for one in loaded if one is not None]
+    bare = [one for one in notices if not one.has_funds]
+    own = [one for one in bare if order in one.sent.links] or bare or notices
+    if not own:
+        return None
+    last = next((one for one in reversed(side.statements) if one.block), None)
+    if last is None or last.block is None or len(bare) > 1:  # the block of several orders is not this one's
+        return own[-1]
+    is_as_sent = bool(bare) and (last.terms, last.block) == (
+        own[-1].sent.terms,
+        format_block(own[-1].sent.block),
+    )
+    return own[-1] if is_as_sent else own[-1]._replace(booked=(last.terms, last.block))
 
 
-def _iter_superseded_notices(side: Half, superseded: list[Source]) -> Iterator[BlockNotice]:
-    """Yield the notices that stand for the broker's consent to an amendment, with the amended figures."""
-    block = next((one.block for one in side.statements if one.block), None)
-    for source in superseded:
-        if source.kind is Kind.EXECUTION_NOTICE:
-            yield BlockNotice(source.reference, side.terms, without_internals(block or {}))
+def _load_notice(connection: sqlite3.Connection, side: Half, source: Source) -> BlockNotice | None:
+    for _, submission in decrypted_table.submissions_by(connection, source.raw, side.broker, accepted=True):
+        for one in submission.messages:
+            if isinstance(one, ExecutionNotice) and one.reference == source.reference:
+                return BlockNotice(one, _has_funds(submission.messages))
+    return None
+
+
+def _has_funds(messages: Sequence[Message]) -> bool:
+    return any(isinstance(one, Confirmation) for one in messages)

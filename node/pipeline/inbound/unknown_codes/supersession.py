@@ -4,16 +4,16 @@ import sqlite3
 from collections.abc import Sequence
 from dataclasses import replace
 
-from canonical.message import Cancellation, ExecutionNotice, Kind, Role
+from canonical.message import Cancellation, Kind, Role
 from canonical.submission import Submission
 from node.core.store.part_table import PartGroup, list_held
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.fingerprints import CONTENT
 from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.message_state import list_rejected
-from node.pipeline.history.references import ResolvedReference, resolve, resolve_sent
+from node.pipeline.history.references import ResolvedReference, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
-from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
+from node.pipeline.inbound.steps.cumulative_reports import find_changed_notice
 from node.pipeline.inbound.unknown_codes.relations import (
     is_later_report,
     is_resend,
@@ -113,13 +113,9 @@ def find_cancelled_notice(connection: sqlite3.Connection, item: object, ended: W
     """Return the submitted notice that a cancellation withdraws with a waiting cumulative report."""
     if not ended.outline.order or not isinstance(item, ParsedSubmission):
         return ""
-    linked = link_earlier_report(connection, item.submission)
-    if linked is None or not isinstance(first := linked.messages[0], Cancellation):
-        return ""
-    for notice, *_ in resolve_sent(connection, ended.institution, first.cancels).iter_submissions(first):
-        if isinstance(notice, ExecutionNotice) and notice.terms.trade_date == ended.outline.trade_date:
-            return first.cancels
-    return ""
+    first = item.submission.messages[0]
+    notice = find_changed_notice(connection, first) if isinstance(first, Cancellation) else None
+    return notice.reference if notice and notice.sent.terms.trade_date == ended.outline.trade_date else ""
 
 
 def list_addressed(

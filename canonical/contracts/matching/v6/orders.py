@@ -1,0 +1,206 @@
+"""Makes one trade of the execution reports and the allocations that name the same orders.
+
+An allocation may combine several orders, and an order may be allocated in several messages. Each report and
+each allocation opens a side of its own at first. Unmerged, they would stay open beside the confirmed trade,
+and a bust or an over-allocation would stop nothing.
+"""
+
+from collections.abc import Iterable, Sequence
+from decimal import Decimal
+
+from canonical.amounts import plain, total
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.executions import list_reports, settle_alike, sum_reports
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.links import filter_orders, name_orders
+from canonical.contracts.matching.v6.pairing import is_same_deal, pair_sides
+from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import absorb_side, merge_sides
+from canonical.contracts.matching.v6.storage import NEAR_MAX, Card, Header, Standing, Values, link_key
+from canonical.identifiers import ORDERS_MAX
+from canonical.message import Role
+
+
+def merge_by_order(book: Book, position: int) -> None:
+    """Merge the reports of one allocation's orders, and the allocations of one report's order."""
+    if book.has(Feature.COMBINED_ORDERS):
+        for side in dict.fromkeys(one for each in book.list_touched() for one in book.list_pair(each)):
+            _separate_reports(book, side, position)
+        for side in book.list_touched():
+            for booking in _list_bookings(book, side) if book.find(side.id) else ():
+                if book.find(booking.id):
+                    _combine_reports(book, booking)
+    for side in book.list_touched() if book.has(Feature.SPLIT_ORDER) else ():
+        if book.find(side.id) and not side.is_locked:
+            _merge_allocations(book, side)
+
+
+def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
+    """Give unconfirmed reports their own sides again, once their allocation no longer names their orders."""
+    if len(side.headers) <= 1 or not is_only_reported(side) or not side.content.is_combined:
+        return
+    other = book.find(side.counterpart)
+    named = set(filter_orders(other.links)) if other else set[str]()
+    staying = [one for one in side.statements if not named.isdisjoint(one.stated.links)] or side.statements[
+        :1
+    ]
+    if leaving := [one for one in side.statements if one not in staying]:
+        for statement in leaving:
+            book.split_off(side, statement, position)
+        pair_sides(book)
+
+
+def _list_bookings(book: Book, side: TradeSide) -> list[TradeSide]:
+    """List the sides with funds whose orders may now be reported. Only a report looks for agreed ones."""
+    if not is_only_reported(side):
+        return [] if side.is_locked else [side]
+    near = (book.get(card.half) for card in _look_up(book, side.links))
+    return [one for one in near if any(each.funds for each in one.headers)]
+
+
+def _combine_reports(book: Book, side: TradeSide) -> None:
+    """Give the broker's side of a trade the reports of all the orders that the trade names."""
+    broker, investor = (book.find_by_role(side, role) for role in (Role.BROKER, Role.INVESTOR))
+    booking = investor if investor and filter_orders(investor.links) else broker
+    if booking is None or _is_covered(book, investor):
+        return
+    orders = name_orders(link for one in booking.headers if one.funds for link in one.links)
+    near = [one for one in _list_open(book, booking, orders, Role.BROKER) if one is not broker]
+    if not (near := list(filter(is_only_reported, near))):
+        return
+    allocations = _list_equal_allocations(book, investor, orders) if investor else []
+    loose = [one for one in near if one.counterpart is None or book.get(one.counterpart) in allocations]
+    sides = [broker, *loose] if broker else loose
+    reports = [each for one in sides for each in list_reports([each.stated for each in one.statements])]
+    booked = _read_booked(booking, allocations)
+    if not loose or len(reports) <= 1 or booked is None or not settle_alike(*reports):
+        return
+    if booking.terms.settlement_date != reports[0].terms.settlement_date and booking.is_locked:
+        return
+    if _belong_together(book, booking, orders, reports, booked):
+        sides[0].content.is_combined = True
+        for one in sides[1:]:
+            book.unpair(one)
+            absorb_side(book, sides[0], one)
+        pair_sides(book)
+
+
+def _belong_together(
+    book: Book, booking: TradeSide, orders: Sequence[str], reports: Sequence[Header], booked: Values
+) -> bool:
+    """Return whether some reports are those of a booked block. Each order that it names must have one.
+
+    | the reports                                           | are its block                                 |
+    |-------------------------------------------------------|-----------------------------------------------|
+    | give its quantity and price                           | yes                                           |
+    | differ, and it is agreed or an order has several      | no: they may be other slices                  |
+    | give its price, and only single funds are confirmed   | yes                                           |
+    | give less, or as much at another price                | yes, so that the difference is a break        |
+    | give more, and it has the average of their prices     | yes: further allocations must take the rest   |
+    | give more otherwise                                   | no: an order may be booked in part            |
+    """
+    counts = {sum(order in one.links for one in reports) for order in orders}
+    executed = sum_reports(reports)
+    has_price = book.fits_average(booking.terms, executed, booked)
+    if 0 in counts:
+        return False
+    if has_price and executed["quantity"] == booked.get("quantity"):
+        return True
+    if counts != {1} or booking.is_locked or booking.was_agreed:
+        return False
+    if "quantity" not in booked:
+        return has_price
+    if Decimal(executed["quantity"]) > Decimal(booked["quantity"]):
+        return has_price and len({one.block["price"] for one in reports if one.block}) > 1
+    return len(orders) < ORDERS_MAX  # otherwise the message may have named further orders
+
+
+def _read_booked(booking: TradeSide, allocations: Sequence[TradeSide]) -> Values | None:
+    """Return the block that is booked; only a price if single confirmations are all there is."""
+    if blocks := [one.block for one in allocations if one.block]:
+        return blocks[0] | {"quantity": plain(total(Decimal(one["quantity"]) for one in blocks))}
+    if block := next((one.block for one in reversed(booking.headers) if one.block and one.funds), None):
+        return block
+    line = booking.lines[0].figures.values if booking.lines else {}
+    return {name: one for name, one in line.items() if name != "quantity"} if "price" in line else None
+
+
+def _list_equal_allocations(book: Book, investor: TradeSide, orders: Sequence[str]) -> list[TradeSide]:
+    """List an investor's side, and its other open ones that book the same orders alike, for other funds."""
+    others = [
+        one
+        for one in (_list_open(book, investor, orders, Role.INVESTOR) if not investor.is_locked else ())
+        if one is not investor
+        and one.get_figure("price") == investor.get_figure("price")
+        and name_orders(one.links) == orders
+        and not _is_covered(book, one)
+    ]
+    return [investor, *others] if others and _make_one_block([investor, *others]) else [investor]
+
+
+def _is_covered(book: Book, investor: TradeSide | None) -> bool:
+    """Return whether an allocation is paired with reports of all its orders and its quantity."""
+    broker = book.find(investor.counterpart) if investor else None
+    if investor is None or broker is None or not list_reports(broker.headers):
+        return False
+    has_orders = set(name_orders(investor.links)) <= set(broker.links) or not filter_orders(broker.links)
+    return has_orders and broker.get_figure("quantity") == investor.get_figure("quantity")
+
+
+def _merge_allocations(book: Book, side: TradeSide) -> None:
+    """Merge the allocations that each book a part of the only open report of their order at their price.
+
+    They merge even if together they exceed the report, so that none of them is agreed.
+    """
+    orders = filter_orders(side.links)
+    if side.block is None or len(allocations := _list_open(book, side, orders, Role.INVESTOR)) <= 1:
+        return
+    reported = (one for one in _list_open(book, side, orders, Role.BROKER) if list_reports(one.headers))
+    brokers = [one for one in reported if _has_price(book, one, side) and not _is_spoken_for(book, one)]
+    if len(brokers) != 1:
+        return
+    [broker] = brokers
+    pieces = [
+        one
+        for one in allocations
+        if one.counterpart in (None, broker.id)
+        and not set(filter_orders(one.links)).isdisjoint(broker.links)
+        and _has_price(book, broker, one)
+    ]
+    quantity = Decimal(broker.get_figure("quantity") or 0)
+    if len(pieces) > 1 and all(sum_funds(one) < quantity for one in pieces) and _make_one_block(pieces):
+        merge_sides(book, broker, *pieces)
+
+
+def _is_spoken_for(book: Book, broker: TradeSide) -> bool:
+    return broker.counterpart is not None and _is_covered(book, book.get(broker.counterpart))
+
+
+def _has_price(book: Book, broker: TradeSide, side: TradeSide) -> bool:
+    return bool(broker.block and side.block and book.fits_average(broker.terms, broker.block, side.block))
+
+
+def _make_one_block(allocations: Sequence[TradeSide]) -> bool:
+    """Return whether some allocations have one price, equal terms and different funds."""
+    if len({(one.get_figure("price"), one.terms) for one in allocations}) > 1:
+        return False
+    accounts = [account for one in allocations for account in sorted(one.accounts)]
+    return len(set(accounts)) == len(accounts)
+
+
+def is_only_reported(side: TradeSide) -> bool:
+    """Return whether a side has nothing but execution reports, and was never agreed."""
+    return len(list_reports(side.headers)) == len(side.headers) and not (side.is_locked or side.was_agreed)
+
+
+def _look_up(book: Book, links: Iterable[str]) -> list[Card]:
+    return book.look_up((link_key(book.relationship, one) for one in filter_orders(links)), NEAR_MAX)
+
+
+def _list_open(book: Book, side: TradeSide, orders: Iterable[str], role: Role) -> list[TradeSide]:
+    """List a party's open sides with the deal of `side` and one of some orders, oldest first."""
+    cards = (one for one in _look_up(book, orders) if one.role == role and one.standing != Standing.AGREED)
+    found = (book.get(one.half) for one in cards)
+    same = (one for one in found if is_same_deal(one.terms, side.terms))
+    return sorted(same, key=lambda one: (one.stored.opened, one.id))
