@@ -6,6 +6,7 @@ import pytest
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.result import TradeStatus
 from canonical.rules import Rules
 from canonical.settlement.agreed import AgreedFund, add_settlement_details, agreed_funds
@@ -97,7 +98,7 @@ def test_the_quantities_that_hold_are_added_over_a_funds_parts():
 def count_calls_for_each_fund(size: int, *, is_singly: bool) -> float:
     """Count the calls that add a block's settlement details and check its release."""
     funds = [f"G{number} 100 tax=0 commission=0" for number in range(size)]
-    trade, replica = {**TRADE, "quantity": str(100 * size)}, Replica(contract="matching/6")
+    trade, replica = {**TRADE, "quantity": str(100 * size)}, Replica(contract=NEWEST)
     if is_singly:
         stated = [{"notice": "N1", **trade}]
         stated += (

@@ -10,6 +10,7 @@ from amended_trades import Step, answer, cancel, figures, mt515, notice, report,
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.contracts.facade import find_cancelled_funds
 from canonical.result import Result
 
@@ -48,7 +49,7 @@ class Script:
 
     def __init__(self, style: str, correction: str, cites: str = "") -> None:
         self.style, self.correction, self.cites = style.split(), correction, cites
-        self.replica, self.accepted = Replica(stored=True, contract="matching/6"), []
+        self.replica, self.accepted = Replica(stored=True, contract=NEWEST), []
         self.sent: dict[str, tuple[str, Funds]] = {}
         self.funds = {"A": Fund(600), "B": Fund(500), "C": Fund(400), "D": Fund(700)}
         self.nets, self.status, self.log = {}, None, []

@@ -5,6 +5,7 @@ from amended_trades import AUTOMATIC, FUNDS, Step, answer, cancel, figures, mt51
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.rules import Rules
 
 
@@ -106,7 +107,7 @@ RENAMED |= {
 def play(steps: list[Step], **rules: object) -> list:
     """Return the outcomes. Each agreement must pass the release check."""
     replica, accepted, outcomes = (
-        Replica(stored=True, contract="matching/6", rules=Rules.model_validate(rules)),
+        Replica(stored=True, contract=NEWEST, rules=Rules.model_validate(rules)),
         [],
         [],
     )

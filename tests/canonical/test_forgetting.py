@@ -146,7 +146,7 @@ def test_every_scenario_can_be_forgotten():
 
 
 def test_a_list_of_single_funds_is_forgotten():
-    assert play_and_forget(SINGLE_FUNDS, "matching/6") == {}
+    assert play_and_forget(SINGLE_FUNDS, NEWEST) == {}
 
 
 def play_and_forget(path: Path, contract: str) -> dict[str, Any]:

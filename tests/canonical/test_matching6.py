@@ -10,6 +10,7 @@ from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.conditions import Conditions
+from canonical.contracts import NEWEST
 from canonical.contracts.matching.v6.lifecycle import TRANSITIONS
 from canonical.difference_words import difference_text, explained
 from canonical.encoding import canonical_bytes, from_canonical_bytes
@@ -37,7 +38,7 @@ class Desk:
     """Both parties of 1,000 shares at 1,000 yen, with a commission of 0.1 % and a tenth of that as tax."""
 
     def __init__(self, **rules: object) -> None:
-        self.replica = Replica(stored=True, contract="matching/6", rules=Rules.model_validate(rules))
+        self.replica = Replica(stored=True, contract=NEWEST, rules=Rules.model_validate(rules))
         self.accepted: list[Submission] = []
 
     def send(self, sender: str, *messages: Message):

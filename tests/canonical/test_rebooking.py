@@ -17,7 +17,7 @@ def play(replica: Replica, *steps: Step) -> Result:
     return [one for each in sent for one in replica.apply(each) if isinstance(one, Result)][-1]
 
 
-@pytest.mark.parametrize("version", ["matching/5", "matching/6"])
+@pytest.mark.parametrize("version", ["matching/5", "matching/6", "matching/7"])
 @pytest.mark.parametrize(
     ("between", "changes", "rebooked"),
     [

@@ -12,7 +12,7 @@ from scenarios import FOLDER, replica_of, steps
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.agreed import builder
-from canonical.contracts import CONTRACTS, WITH_AGREED_TRADE
+from canonical.contracts import CONTRACTS, NEWEST, WITH_AGREED_TRADE
 from canonical.identifiers import Instrument
 from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
@@ -140,7 +140,7 @@ NEEDS_RULES = {
 def test_matching_6_agrees_nothing_that_would_be_held(text: str):
     rules, *entries = HELD[text]
     replica, accepted = (
-        Replica(contract="matching/6", rules=Rules.model_validate(tomllib.loads(rules, parse_float=Decimal))),
+        Replica(contract=NEWEST, rules=Rules.model_validate(tomllib.loads(rules, parse_float=Decimal))),
         [],
     )
     agreed = (each for one in entries for each in iter_agreements(replica, accepted, one, replica.apply(one)))
@@ -208,7 +208,7 @@ def test_equal_figures_need_no_signed_rules():
 @pytest.mark.heavy
 def test_the_matching_scenarios_are_released_unless_the_sides_differ_in_a_date():
     held, count = set(), 0
-    for path, version in product(FOLDER.glob("*.toml"), (None, "matching/6")):
+    for path, version in product(FOLDER.glob("*.toml"), (None, NEWEST)):
         replica, accepted = replica_of(path, contract=version), []
         for step in steps(path):
             for agreed in iter_agreements(replica, accepted, step.submission, step.apply(replica)):

@@ -7,6 +7,7 @@ import pytest
 from amended_trades import AUTOMATIC, Step, answer, cancel, figures, report, state
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.state import Working
 from canonical.result import Result
@@ -32,7 +33,7 @@ class Instructions:
     """
 
     def __init__(self, rules: Rules) -> None:
-        self.replica = Replica(contract="matching/6", rules=rules)
+        self.replica = Replica(contract=NEWEST, rules=rules)
         self.live: set[str] = set()
         self.booked: dict[str, set[str]] = {}
         self.originals: dict[str, str] = {}

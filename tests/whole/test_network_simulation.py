@@ -22,6 +22,8 @@ from simulation_plan import LONE, SimulationPlan, draw_plan
 from simulation_story import LINES_MAX
 from store_invariants import KEEPING_ROWS
 
+from canonical.contracts import NEWEST
+
 SCRIPT = Path(__file__).parents[2] / "scripts" / "simulate"
 EVERY_FAULT = (
     ("crash-on-send", "doubt", "clock-step", "reload", "backup"),
@@ -31,9 +33,7 @@ EVERY_FAULT = (
 
 
 def test_every_fault_in_one_run():
-    story = simulate(
-        SimulationPlan(2, EVERY_FAULT, "matching/6", topology=1, standby="sp2", unmarked="agent")
-    )
+    story = simulate(SimulationPlan(2, EVERY_FAULT, NEWEST, topology=1, standby="sp2", unmarked="agent"))
     assert story.finding is None, story.format()
     assert set(story.faults) == set(FAULTS)
     assert story.traffic["instructions"] >= 10

@@ -18,6 +18,7 @@ from store_reader import seen
 from typer.testing import CliRunner
 from versions import restarted, traded, vote
 
+from canonical.contracts import NEWEST
 from canonical.encoding import digest
 from node.cli.verify import verify
 from node.consortium.network.act import AdmitInstitution
@@ -49,7 +50,7 @@ def run_verify(node: Node, proof: dict) -> tuple[int, str]:
 
 
 async def test_only_the_attested_terms_are_valid(tmp_path: Path):
-    async with running(in_folder(tmp_path, MemoryLedger(), contract="matching/6")) as scene:
+    async with running(in_folder(tmp_path, MemoryLedger(), contract=NEWEST)) as scene:
         await scene.sp1.arrives("broker", report("ONE"))
         await scene.sp1.arrives("broker", report("OTHER", isin="JP3435000009"))
         await scene.settled()
@@ -85,7 +86,7 @@ async def test_only_the_attested_terms_are_valid(tmp_path: Path):
 async def test_the_revision_in_force_is_proven(tmp_path: Path):
     scene = build_members(tmp_path, 7)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/6")
+        node.network = founded(SERVED, NEWEST)
     async with running(scene):
         await send(scene, "AS J", 100, 200)
         await send(scene, "AS", 100, action=REPLACE, commission=7)
@@ -100,7 +101,7 @@ async def test_the_revision_in_force_is_proven(tmp_path: Path):
 async def test_a_firm_that_joined_later_is_known_by_the_votes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    scene, new = in_folder(tmp_path, MemoryLedger(), contract="matching/6"), lei("TESTNEW")
+    scene, new = in_folder(tmp_path, MemoryLedger(), contract=NEWEST), lei("TESTNEW")
     monkeypatch.setattr(forged_blocks, "network", lambda: scene.sp1.network)
     key = identity_of(new).public_text
     firm = Institution(

@@ -20,6 +20,7 @@ from store_reader import seen
 from typer.testing import CliRunner
 
 from adapters.mapping.mapping import read_native
+from canonical.contracts import NEWEST
 from node.cli import put_together
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import (
@@ -60,7 +61,7 @@ def network(contract: str):
     return founded(SERVED, contract)
 
 
-def state_of(folder: Path, contract: str = "matching/6") -> NetworkState:
+def state_of(folder: Path, contract: str = NEWEST) -> NetworkState:
     state = NetworkState(network(contract))
     state.cross_reference = open_cross_reference(folder)
     return state
@@ -347,7 +348,7 @@ async def test_the_standby_gets_each_import(tmp_path):
 def build_scene(folder: Path):
     scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"], "sp3": []})
     for node in scene.nodes.values():
-        node.network = network("matching/6")
+        node.network = network(NEWEST)
     scene.sp2.clients = (*scene.sp2.clients, custodian_settings("mt", {}, institution=INVESTOR))
     return scene
 

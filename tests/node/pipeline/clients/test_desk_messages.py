@@ -14,6 +14,7 @@ from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.write import write_native
 from canonical.charges import list_charges
+from canonical.contracts import NEWEST
 from canonical.identifiers import Instrument, Link, LinkKind, Party
 from canonical.message import Confirmation
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -23,7 +24,7 @@ from node.pipeline.clients.trade_rules import select_trade_rules
 
 APPLE, BAE, TOYOTA, BOND = "US0378331005", "GB0002634946", "JP3633400001", "US037833AK68"
 SHARE, DEBT = f"48={APPLE}|22=4|80=1000|6=50", f"48={BOND}|22=4|80=1000000"
-OLD, NEW = "matching/5", "matching/6"
+OLD, NEW = "matching/5", NEWEST
 TERMS = "453=1|448=ASMGJPJT|447=B|452=9|54=1|75=20261113|64=20261117|15=USD"
 
 

@@ -59,7 +59,7 @@ async def test_an_older_network_rejects_a_second_currency(tmp_path: Path):
 
 async def test_an_execution_and_its_report_are_corrected_separately(tmp_path: Path):
     talks = [ScriptedConversation(one, n) for n, one in enumerate(sorted(FOLDER.glob("matching6/*.talk")))]
-    async with running(scene_of(tmp_path, "matching/6")) as scene:
+    async with running(scene_of(tmp_path, NEWEST)) as scene:
         assert await failures_of(scene, talks, CLIENTS) == {}
 
 

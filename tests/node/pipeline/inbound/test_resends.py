@@ -15,6 +15,7 @@ from new_codes import declare_fund
 from resent_conversations import FORMS, Conversation, Script, Step
 from scene import Scene, running, two_nodes, until
 
+from canonical.contracts import NEWEST
 from canonical.contracts.facade import account_of
 from node.operations.recovery.restore import restore_store
 from node.pipeline.history.sides import iter_fund_lines, iter_open_sides
@@ -28,7 +29,7 @@ KNOWN, LATE = ("F1", "F2"), ("F9", "F2")
 def scene(tmp_path: Path, monkeypatch) -> Scene:
     monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
     monkeypatch.setattr(intake, "LOOK_SECONDS", 0.05)  # within each `settled`
-    made = two_nodes(tmp_path, MemoryLedger(), contract="matching/6")
+    made = two_nodes(tmp_path, MemoryLedger(), contract=NEWEST)
     managers = (client(name, unknown_code_wait_seconds=3600, copies={}) for name in sorted({*FORMS.values()}))
     made.sp2.clients, made.has_ssis = (*managers, custodian_settings("mt", {})), False
     return made

@@ -9,6 +9,7 @@ from network_setup import BROKER, INVESTOR
 from scene import Scene, running
 from trades import message, submission
 
+from canonical.contracts import NEWEST
 from canonical.message import Role
 from node.pipeline.history.versions import find_versions
 from node.pipeline.inbound.steps.reuploads import rewrite_reupload
@@ -27,7 +28,7 @@ def upload_again(scene: Scene) -> set[tuple[str, str | None]]:
 
 async def test_an_upload_after_a_consent_opens_no_second_trade(tmp_path: Path):
     declined = [figures("J-2", FUNDS, replaces="J"), answer("broker", "J-2", agreed=False)]
-    async with running(build_scene(tmp_path, "AB", "matching/6")) as scene:
+    async with running(build_scene(tmp_path, "AB", NEWEST)) as scene:
         for steps, version in ((CONSENTED, "J-2"), (declined, "J-3")):
             for step in steps:
                 await send(scene, step.party, *step.messages)

@@ -7,6 +7,7 @@ from network_setup import SERVED, client, founded
 from scene import running, two_nodes
 from scripted_conversations import ScriptedConversation, failures_of
 
+from canonical.contracts import NEWEST
 from node.consortium.network_state.state import NetworkState
 from node.operations.securities.importer import ImportOptions, import_securities
 
@@ -24,7 +25,7 @@ async def test_units_break_against_a_bond_in_the_counterpartys_list(tmp_path: Pa
     scene = two_nodes(tmp_path, MemoryLedger())
     scene.sp2.clients = (client("fix"),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/6")
+        node.network = founded(SERVED, NEWEST)
     (listed := tmp_path / "list.csv").write_text(f"isin,kind\n{ISIN},bond\n")
     (talk := tmp_path / "units.talk").write_text(TALK)
     scene.sp2.folder.mkdir(parents=True, exist_ok=True)

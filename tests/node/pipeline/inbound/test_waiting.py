@@ -19,6 +19,7 @@ from store_reader import seen
 from waiting_views import add_fund, in_new_fund, queue_of, rejected, submitted, until_waiting
 
 from adapters.clock import current_time, epoch_microseconds
+from canonical.contracts import NEWEST
 from node.cli.why import explain_unknown_reference
 from node.core.store.store import StoreError
 from node.operations.recovery.downgrade import downgrade
@@ -35,7 +36,7 @@ WAITS = {"unknown_code_wait_seconds": 3600}
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    made = two_nodes(tmp_path, MemoryLedger(), contract="matching/6")
+    made = two_nodes(tmp_path, MemoryLedger(), contract=NEWEST)
     made.sp1.clients = (client("broker", reads={"AS": "AS", "8": "8"}, **WAITS),)
     made.sp2.clients = (*(client(name, **WAITS) for name in ("investor", "iso", "fix")), client("rival"))
     return made

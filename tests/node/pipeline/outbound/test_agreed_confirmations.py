@@ -208,7 +208,7 @@ async def test_an_amendment_is_affirmed_once_the_broker_confirms_it(tmp_path: Pa
 
 @pytest.mark.heavy
 async def test_a_revision_is_affirmed_after_the_brokers_bare_consent(tmp_path: Path):
-    async with running(scene_of(tmp_path, "matching/6", agreeing=AFFIRMING)) as scene:
+    async with running(scene_of(tmp_path, NEWEST, agreeing=AFFIRMING)) as scene:
         await send(scene, "broker", F1, F2, confirmation="C1")
         await send(scene, "investor", F1, F2, calculation="K1")
         await affirm_book(scene)
@@ -228,7 +228,7 @@ async def test_a_revision_is_affirmed_after_the_brokers_bare_consent(tmp_path: P
 
 @pytest.mark.heavy
 async def test_an_inconsistent_trade_reaches_no_bank_and_the_page_says_why(tmp_path: Path):
-    async with running(scene_of(tmp_path, "matching/6")) as scene:
+    async with running(scene_of(tmp_path, NEWEST)) as scene:
         for side, kind in (("broker", "confirmation"), ("investor", "calculation")):
             await send(scene, side, fund("F1", 100, 10, price=1300), F2, **{kind: "M1"})
         assert book_of(scene, "fix") == {}

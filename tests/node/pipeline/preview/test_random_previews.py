@@ -18,6 +18,7 @@ from page_users import person
 from scene import in_folder, running
 from trades import message
 
+from canonical.contracts import NEWEST
 from node.core.store.replicated_rows import ChangeRecorder
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.preview import previewer
@@ -43,7 +44,7 @@ class Firms:
         self.nodes = {BROKER: scene.sp1, INVESTOR: scene.sp1 if seed % 2 else scene.sp2}
         plan = {"replicas": 1} if seed % 2 else None
         for node in scene.nodes.values():
-            node.network = founded(served, "matching/6", FUNDS, plan, agreeing={"own_figures_first": False})
+            node.network = founded(served, NEWEST, FUNDS, plan, agreeing={"own_figures_first": False})
             node.clients = tuple(
                 custodian_settings("mt", {"MT548": "MT548"}, name=lei.lower(), institution=lei)
                 for lei, own in self.nodes.items()

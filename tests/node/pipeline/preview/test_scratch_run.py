@@ -8,6 +8,7 @@ from custodians import custodian_settings
 from messages import block, file, fix, report
 from network_setup import BROKER, INVESTOR, RIVAL, client, founded
 
+from canonical.contracts import NEWEST
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.clients.canonical_client import build_client
@@ -17,7 +18,7 @@ from node.pipeline.preview.models import ActionPreview
 
 @pytest.fixture
 def run():
-    network = founded({"sp1": (BROKER, INVESTOR, RIVAL)}, "matching/6", (), {"replicas": 1})
+    network = founded({"sp1": (BROKER, INVESTOR, RIVAL)}, NEWEST, (), {"replicas": 1})
     investor = client("investor").model_copy(update={"unknown_code_wait_seconds": 60})
     settings = (client("broker"), investor, custodian_settings("mt", {}, institution=INVESTOR))
     clients = {one.name: build_client(one, network, "YKJOJPJT") for one in settings}

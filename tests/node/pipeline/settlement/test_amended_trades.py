@@ -20,6 +20,8 @@ from messages import fix
 from network_setup import client
 from scene import Scene, running, until
 
+from canonical.contracts import NEWEST
+
 
 @pytest.mark.parametrize(
     "name",
@@ -33,7 +35,7 @@ from scene import Scene, running, until
 )
 async def test_instructions_follow_the_changes(tmp_path: Path, name: str):
     rules, steps = CONVERSATIONS.get(name) or ({}, CORRECTIONS[name])
-    scene = build_scene(tmp_path, "AB", "matching/6", **rules)
+    scene = build_scene(tmp_path, "AB", NEWEST, **rules)
     scene.sp1.clients += (
         client("fix", reads={"AU": "AU"}, drop_copy="agreed", copies={"confirmation": "AK"}).model_copy(
             update={"name": "bank"}

@@ -18,6 +18,7 @@ from scene import PACE, Node, Scene, in_folder, running, until
 from standby_hosts import enabled, take_over, two_hosts
 
 from adapters.clock import epoch_microseconds
+from canonical.contracts import NEWEST
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.host_state import RESTORING
 
@@ -27,7 +28,7 @@ TOYOTA = ("JP3633400001", "6900643")
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["iso", "fix"]}, contract="matching/6")
+    made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["iso", "fix"]}, contract=NEWEST)
     made.sp1.clients = (
         client("broker", reads={"AS": "AS", "8": "8"}, unknown_code_wait_seconds=3600),
         custodian_settings("mt", {"MT548": "MT548"}, institution=BROKER),

@@ -32,7 +32,8 @@ CONFIRMED = {
 
 
 @pytest.mark.parametrize(
-    ("contract", "tolerance"), [("matching/6", 0), ("matching/6", 2), ("matching/5", 2), ("matching/3", 2)]
+    ("contract", "tolerance"),
+    [("matching/7", 0), ("matching/7", 2), ("matching/6", 2), ("matching/5", 2), ("matching/3", 2)],
 )
 async def test_every_output_has_the_last_stated_figures(tmp_path: Path, contract: str, tolerance: int):
     talks = [

@@ -20,6 +20,7 @@ from page_users import person
 from scene import PACE, Node, Scene, in_folder, running, until
 from standby_hosts import enabled, take_over, two_hosts, waiting
 
+from canonical.contracts import NEWEST
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.recovery.restore import restore_store
 from node.web.action_handlers.dispatcher import ActionDispatcher
@@ -36,7 +37,7 @@ def build_scene(folder: Path) -> Scene:
     scene = in_folder(folder, MemoryLedger(), {"sp1": ["iso"], "sp2": ["broker"]}, SERVED)
     scene.sp1.clients += (custodian_settings("mt", {}, institution=INVESTOR).model_copy(update=ONE_FUND),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/6")
+        node.network = founded(SERVED, NEWEST)
     return scene
 
 

@@ -10,6 +10,7 @@ from ssi_proposals import SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 from store_reader import seen
 
 from adapters.clock import current_time
+from canonical.contracts import NEWEST
 from node.pipeline.history.references import resolve_sent
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.dispatcher import ActionDispatcher
@@ -47,7 +48,7 @@ async def test_the_market_chooses_the_ssi(tmp_path: Path):
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"], "sp3": []}, WITH_BACKUP)
     scene.has_ssis = False
     for node in scene.nodes.values():
-        node.network = founded(WITH_BACKUP, "matching/6")
+        node.network = founded(WITH_BACKUP, NEWEST)
         node.desk = ActionDispatcher(node.settings, node.network)
     async with running(scene):
         await scene.settled()

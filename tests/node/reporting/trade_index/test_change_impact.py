@@ -9,6 +9,7 @@ from network_setup import BROKER, INVESTOR
 from scene import running
 from store_reader import seen
 
+from canonical.contracts import NEWEST
 from canonical.identifiers import FundAccount
 from node.operations.governance.preview import format_preview, preview_change
 from node.reporting.trade_index.change_impact import ChangeScope, find_impact
@@ -18,7 +19,7 @@ OPEN = {"links": {"common": "U"}, "quantity": "400", "price": "1000", "funds": [
 
 
 async def test_the_scope_selects_open_trades_and_live_instructions(tmp_path: Path):
-    async with running(build_scene(tmp_path, "AB", "matching/6")) as scene:
+    async with running(build_scene(tmp_path, "AB", NEWEST)) as scene:
         await send(scene, "manager", {**AGREED, "instruction": "J"}, {**AGREED, "calculation": "J"})
         await send(scene, "broker", {**AGREED, "confirmation": "S"})
         await send(scene, "broker", {**OPEN, "confirmation": "S2"})

@@ -17,6 +17,7 @@ from page_users import person
 from scene import Scene, running, two_nodes, until
 
 from adapters.links.http.call import HttpError
+from canonical.contracts import NEWEST
 from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
@@ -31,7 +32,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory):
     for name, fund in (("first", "F1"), ("second", "F2")):
         found.sp2.clients += (custodian_settings("mt", {}, institution=INVESTOR, name=name, funds=(fund,)),)
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/6")
+        node.network = founded(SERVED, NEWEST)
         node.clients = tuple(
             one.model_copy(update={"unknown_code_wait_seconds": 86_400}) for one in node.clients
         )

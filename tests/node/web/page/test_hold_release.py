@@ -18,6 +18,7 @@ from network_setup import BROKER, INVESTOR, SERVED, founded
 from scene import Scene, running
 from settlement_views import with_custodian
 
+from canonical.contracts import NEWEST
 from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
@@ -32,7 +33,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     found = with_custodian(tmp_path_factory.mktemp("holds"))
     found.sp1.clients = (*found.sp1.clients, custodian_settings("mt", {}, institution=BROKER))
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/6")
+        node.network = founded(SERVED, NEWEST)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     async with running(found):

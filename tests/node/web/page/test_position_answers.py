@@ -28,6 +28,7 @@ from settlement_views import confirmation
 from trades import message
 
 from adapters.links.http.call import HttpError
+from canonical.contracts import NEWEST
 from canonical.trade import Settlement, SettlementSide
 from node.core.store.store import STORE_FILE
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
@@ -52,7 +53,7 @@ REVERSED = "The custodian has reversed the settlement · {:,} yen"
 async def scene(tmp_path_factory):
     found = in_folder(tmp_path_factory.mktemp("positions"), MemoryLedger(), {})
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/6", FUNDS, agreeing={"own_figures_first": False})
+        node.network = founded(SERVED, NEWEST, FUNDS, agreeing={"own_figures_first": False})
     for node, lei in ((found.sp1, BROKER), (found.sp2, INVESTOR)):
         node.clients = (custodian_settings("mt", {"MT548": "MT548", "MT545": "MT545"}, institution=lei),)
         node.desk = ActionDispatcher(node.settings, node.network)

@@ -25,6 +25,7 @@ from scene import in_folder, running, until
 from settlement_views import confirmation
 
 from adapters.links.http.call import HttpError
+from canonical.contracts import NEWEST
 from node.pipeline.preview import dry_run, previewer
 from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers import approvals
@@ -40,7 +41,7 @@ TARIFF = {"commission": {"tariffs": [{"bands": [{"rate": "0.001"}]}]}}
 async def firm(tmp_path, request):
     scene = in_folder(tmp_path, MemoryLedger(), {}, SERVED)
     node, rules = scene.sp1, {"agreeing": {"own_figures_first": False}} | getattr(request, "param", {})
-    node.network = founded(SERVED, "matching/6", (), {"replicas": 1}, **rules)
+    node.network = founded(SERVED, NEWEST, (), {"replicas": 1}, **rules)
     node.clients = (
         *(
             client(one).model_copy(update={"unknown_code_wait_seconds": 86_400})

@@ -20,6 +20,7 @@ from page_users import person
 from scene import Scene, in_folder, running
 
 from adapters.links.http.call import HttpError
+from canonical.contracts import NEWEST
 from node.core.base.list_files import ListRow
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.ssi_input import parse_ssi
@@ -40,7 +41,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     for node, lei in ((found.sp1, BROKER), (found.sp2, INVESTOR)):
         node.clients = (*node.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=lei))
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/6")
+        node.network = founded(SERVED, NEWEST)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     async with running(found):

@@ -16,6 +16,7 @@ from scene import Scene
 from unmatched_trades import trade
 
 from adapters.links.http.call import HttpError
+from canonical.contracts import NEWEST
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.history.agreed_trades import find_agreed
 from node.pipeline.trade_view.trade_ids import filter_dropped
@@ -24,7 +25,7 @@ pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["desks", "firms", "scene"]
 
 TARIFF = {"tariffs": [{"bands": [{"rate": "0.001"}]}]}
-NETWORK = {"contract": "matching/6", "agreeing": OPEN_FIGURES, "commission": TARIFF}
+NETWORK = {"contract": NEWEST, "agreeing": OPEN_FIGURES, "commission": TARIFF}
 DATE = "amend/block/settlement_date"
 
 

@@ -10,6 +10,7 @@ from messages import block, file
 from network_setup import INVESTOR, SERVED, client, founded
 from uploading import empty_view, errors
 
+from canonical.contracts import NEWEST
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.securities.resolver import StatedFacts, find_market
@@ -55,7 +56,7 @@ KYG875721634,share,,,HKD,0700.HK
 
 @pytest.fixture(scope="module")
 def state(tmp_path_factory) -> NetworkState:
-    folder, found = tmp_path_factory.mktemp("listings"), NetworkState(founded(SERVED, "matching/6"))
+    folder, found = tmp_path_factory.mktemp("listings"), NetworkState(founded(SERVED, NEWEST))
     found.cross_reference = open_cross_reference(folder)
     (folder / "list").write_text(LISTINGS)
     import_securities(folder / "list", folder, found.securities, ImportOptions(since=date(2026, 1, 1)))
