@@ -105,6 +105,15 @@ def test_a_rounded_order_agrees_in_any_sequence(order, style):
     check_through(desks, (BOTH, BOOKED))
 
 
+@pytest.mark.parametrize("executed", [1000, 900])
+def test_confirmations_that_overtake_their_allocation_still_meet_the_report(executed):
+    desks = Desks()
+    desks.fill(quantity=executed, price=EXACT)
+    desks.confirm(price=BOOKED)
+    assert desks.allocate(price=BOOKED) == ("MAGR" if executed == 1000 else "MISM")
+    assert desks.bust() == ("CREQ" if executed == 1000 else "CANC")
+
+
 def test_an_allocation_report_may_cite_only_the_allocation():
     desks = Desks()
     desks.fill(price=EXACT)

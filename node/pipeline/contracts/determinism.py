@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "d42dfb8deff15c4a7e2a2822e28cfb27fddb70b2fa18d894a033b8d054328ab1"
+JUDGED = "855487bdf555ed864fcc539e4607b094accb9230b544d4bfca9e42fcd925c86f"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -12,14 +12,23 @@ from canonical.amounts import plain, total
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports, settle_alike, sum_reports
 from canonical.contracts.matching.v6.features import Feature
-from canonical.contracts.matching.v6.links import filter_orders, name_orders
+from canonical.contracts.matching.v6.links import contradict, filter_orders, name_orders
 from canonical.contracts.matching.v6.pairing import is_same_deal, pair_sides
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import absorb_side, merge_sides
-from canonical.contracts.matching.v6.storage import NEAR_MAX, Card, Header, Standing, Values, link_key
+from canonical.contracts.matching.v6.storage import (
+    NEAR_MAX,
+    Card,
+    Header,
+    Standing,
+    Values,
+    group_links,
+    link_key,
+)
 from canonical.identifiers import ORDERS_MAX
 from canonical.message import Role
+from canonical.trade import Terms
 
 
 def merge_by_order(book: Book, position: int) -> None:
@@ -74,11 +83,16 @@ def _combine_reports(book: Book, side: TradeSide) -> None:
     sides = [broker, *loose] if broker else loose
     reports = [each for one in sides for each in list_reports([each.stated for each in one.statements])]
     booked = _read_booked(booking, allocations)
-    if not loose or len(reports) <= 1 or booked is None or not settle_alike(*reports):
+    if not loose or booked is None or (broker is None and len(reports) == 1) or not settle_alike(*reports):
         return
-    if booking.terms.settlement_date != reports[0].terms.settlement_date and booking.is_locked:
+    if booking.is_locked and booking.terms.settlement_date != reports[0].terms.settlement_date:
         return
-    if _belong_together(book, booking, orders, reports, booked):
+    reported = group_links(link for one in reports for link in filter_orders(one.links))
+    if any(contradict(reported, one.names) for one in (broker, investor) if one):
+        return
+    # An allocation report beside one execution report may be a further block of the order.
+    is_firm = booking.is_locked or booking.was_agreed or bool(len(reports) == 1 and broker and broker.block)
+    if _belong_together(book, booking.terms, orders, reports, booked, needs_equal=is_firm):
         sides[0].content.is_combined = True
         for one in sides[1:]:
             book.unpair(one)
@@ -87,14 +101,20 @@ def _combine_reports(book: Book, side: TradeSide) -> None:
 
 
 def _belong_together(
-    book: Book, booking: TradeSide, orders: Sequence[str], reports: Sequence[Header], booked: Values
+    book: Book,
+    terms: Terms,
+    orders: Sequence[str],
+    reports: Sequence[Header],
+    booked: Values,
+    *,
+    needs_equal: bool,
 ) -> bool:
     """Return whether some reports are those of a booked block. Each order that it names must have one.
 
     | the reports                                           | are its block                                 |
     |-------------------------------------------------------|-----------------------------------------------|
     | give its quantity and price                           | yes                                           |
-    | differ, and it is agreed or an order has several      | no: they may be other slices                  |
+    | differ, with `needs_equal` or several for an order    | no: they may be other slices                  |
     | give its price, and only single funds are confirmed   | yes                                           |
     | give less, or as much at another price                | yes, so that the difference is a break        |
     | give more, and it has the average of their prices     | yes: further allocations must take the rest   |
@@ -102,12 +122,12 @@ def _belong_together(
     """
     counts = {sum(order in one.links for one in reports) for order in orders}
     executed = sum_reports(reports)
-    has_price = book.fits_average(booking.terms, executed, booked)
+    has_price = book.fits_average(terms, executed, booked)
     if 0 in counts:
         return False
     if has_price and executed["quantity"] == booked.get("quantity"):
         return True
-    if counts != {1} or booking.is_locked or booking.was_agreed:
+    if counts != {1} or needs_equal:
         return False
     if "quantity" not in booked:
         return has_price
