@@ -1,7 +1,7 @@
 """Markets: each has a clock, business days, deadlines, settlement cycles and required trade details.
 
     market_of(markets, terms) -> Market | None             the market that a trade belongs to
-    market_for(markets, isin, trade_date)                  the same from ISIN and trade date alone
+    market_for(markets, isin, trade_date, country)         the same without its other terms
 
 A market is master data that a network's members vote on. Contracts use the UTC offsets stored in it, because
 the time zone data installed on machines differs.
@@ -191,14 +191,16 @@ class Market(Canonical):
 def market_of(markets: Iterable[Market], terms: Terms) -> Market | None:
     """Find the market that a trade belongs to; None if there is none."""
     isin = terms.instrument.isin
-    return market_for(markets, isin, terms.trade_date) if isin is not None else None
+    return market_for(markets, isin, terms.trade_date, terms.market_country) if isin is not None else None
 
 
-def market_for(markets: Iterable[Market], isin: str, day: date) -> Market | None:
+def market_for(markets: Iterable[Market], isin: str, day: date, country: str | None = None) -> Market | None:
     """Find the market with the longest prefix of an ISIN; None if none matches.
 
-    Of a market's versions in force on the trade date, the last one applies.
+    Of a market's versions in force on the trade date, the last one applies. country: of the trade's market,
+    which stands in for an ISIN of another country.
     """
+    isin = country if country and not isin.startswith(country) else isin
     holding = {market.name: market for market in markets if market.from_trade_date <= day}
     fitting = [
         (max(len(each) for each in market.securities if isin.startswith(each)), market)

@@ -90,6 +90,8 @@ class Terms(Canonical):
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
     listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
     security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
+    market_country: the country of the trade's market, if that is not the ISIN's. The sender's node sets it
+    from venue, listing and currency; always None before matching/7.
     """
 
     side: Side
@@ -104,6 +106,7 @@ class Terms(Canonical):
     listing_market: Mic | None = None
     per_piece: Literal[True] | None = None
     security_terms: SecurityTerms | None = None
+    market_country: Annotated[str, Field(pattern=r"^[A-Z]{2}$")] | None = None
 
     @property
     def market(self) -> str | None:

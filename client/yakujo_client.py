@@ -204,6 +204,7 @@ Act = Literal[
     "replace_earlier",
     "custodian_cancelled",
     "approve_details",
+    "confirm_date",
 ]
 Acts = Literal["you", "they", "both"]
 AnswerStatus = Literal[
@@ -2634,11 +2635,14 @@ class SentTerms(TypedDict):
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
     listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
     security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
+    market_country: the country of the trade's market, if that is not the ISIN's. The sender's node sets it
+    from venue, listing and currency; always None before matching/7.
     """
 
     bond: NotRequired[SentBondTerms | None]
     instrument: SentInstrument
     listing_market: NotRequired[str | None]
+    market_country: NotRequired[str | None]
     matching_model: NotRequired[MatchingModel | None]
     order_format: NotRequired[OrderFormat | None]
     per_piece: NotRequired[Literal[True] | None]
@@ -2929,11 +2933,14 @@ class Terms(TypedDict):
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
     listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
     security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
+    market_country: the country of the trade's market, if that is not the ISIN's. The sender's node sets it
+    from venue, listing and currency; always None before matching/7.
     """
 
     bond: NotRequired[BondTerms]
     instrument: Instrument
     listing_market: NotRequired[str]
+    market_country: NotRequired[str]
     matching_model: NotRequired[MatchingModel]
     order_format: NotRequired[OrderFormat]
     per_piece: NotRequired[Literal[True]]

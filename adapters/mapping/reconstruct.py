@@ -24,7 +24,15 @@ _RENAMED, _RENAMED_TERM = ("broker", "investor"), "instrument"
 _PARTS = ("allocations", "funds")
 # Fields that the node completes after the mapping, so that they need not read back.
 _COMPLETED = {
-    "terms": (_RENAMED_TERM, "bond", "venue", "listing_market", "per_piece", "security_terms"),
+    "terms": (
+        _RENAMED_TERM,
+        "bond",
+        "venue",
+        "listing_market",
+        "per_piece",
+        "security_terms",
+        "market_country",
+    ),
     "block": ("settlement_currency",),
 }
 

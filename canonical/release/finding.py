@@ -18,6 +18,7 @@ CHANGING: Final = "rebooked"  # so has another trade in its position, or that is
 UNCANCELLED: Final = "merged"  # the custodian has not cancelled another instruction in its position
 DUPLICATE: Final = "possible_duplicate"
 UNAPPROVED: Final = "unapproved_details"  # a message contradicts its sender's SSI
+CLOSED_DAY: Final = "closed_day"  # the market is closed on the settlement date
 
 
 class Supplier(Term):
@@ -60,12 +61,12 @@ class Finding(Canonical):
     @property
     def needs_clearance(self) -> bool:
         """Whether an answer of its supplier ends it, for both sides."""
-        return self.code in (DUPLICATE, UNAPPROVED)
+        return self.code in (DUPLICATE, UNAPPROVED, CLOSED_DAY)
 
     @property
     def is_wait(self) -> bool:
         """Whether it is part of the firms' daily work, and so needs no alarm."""
-        return self.is_of_position or self.code in (OWN_REQUEST, UNAPPROVED)
+        return self.is_of_position or self.code in (OWN_REQUEST, UNAPPROVED, CLOSED_DAY)
 
 
 def build_finding(code: str, supplier: Supplier, /, **values: str) -> Finding:

@@ -23,7 +23,7 @@ calendar = typer.Typer(
 
 @calendar.command()
 def make(
-    name: Annotated[str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2, LONDON or US.")],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2, LONDON, US or ZURICH.")],
     *,
     first: Annotated[int, typer.Option("--from", metavar="YEAR", help="The first year.")],
     last: Annotated[int, typer.Option("--to", metavar="YEAR", help="The last year.")],
@@ -48,7 +48,7 @@ def make(
 
 @calendar.command()
 def extend(
-    name: Annotated[str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2, LONDON or US.")],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2, LONDON, US or ZURICH.")],
     folder: Folder = HERE,
     *,
     last: Annotated[

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Annotated
 
@@ -10,6 +11,7 @@ from pydantic import ValidationError
 from rich.table import Table
 
 from adapters.secret_files import read_secret
+from canonical.calculation.deal import Deal
 from canonical.rules.spread import Remainder
 from node.cli.options import (
     AsJson,
@@ -21,6 +23,9 @@ from node.cli.options import (
 )
 from node.cli.rules_tables import COLOURS, build_amounts_table, build_rules_table, build_steps_table
 from node.consortium.network_state.market_rules import has_tokyo_time, reads_by_currency
+from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.resolver import StatedFacts
+from node.consortium.securities.trade_market import NO_COUNTRY, choose_countries
 from node.consortium.setup.cards import SetupError
 from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import write_private
@@ -201,9 +206,23 @@ def _calculate(
         return calculate_sample_trade(document.rules, trade, remainder)
     with open_reader(load_node_settings(folder)) as view:
         now, is_by_currency = view.register.now, reads_by_currency(view.register)
-    master_data = now.calendars, now.markets, list(now.security_terms.values())
-    is_in_tokyo = has_tokyo_time(now, document.from_trade_date) if is_by_currency else None
-    return calculate_sample_trade(document.rules, trade, remainder, *master_data, is_in_tokyo=is_in_tokyo)
+        master_data = now.calendars, now.markets, list(now.security_terms.values())
+        return calculate_sample_trade(
+            document.rules,
+            trade,
+            remainder,
+            *master_data,
+            is_in_tokyo=has_tokyo_time(now, document.from_trade_date) if is_by_currency else None,
+            find_country=partial(_find_country, view.register.securities),
+        )
+
+
+def _find_country(securities: SecurityDirectory, deal: Deal) -> str:
+    """Return the country of a sample's market. If that is in doubt, no market dates the trade."""
+    product = "a bond" if deal.face_amount else ""
+    facts = StatedFacts(deal.trade_date, venue=deal.venue or "", currency=deal.currency, product=product)
+    country, *others = choose_countries(securities, deal.isin or "", facts)
+    return NO_COUNTRY if others else country
 
 
 def _print_trial(found: SampleTradeResult) -> None:

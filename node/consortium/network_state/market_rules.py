@@ -34,9 +34,9 @@ class TradingClock:
         return datetime.combine(day, at, self.zone) if self.market is None else self.market.moment_of(day, at)
 
 
-def clock_for_security(network: Network, isin: str | None, day: date) -> TradingClock:
-    """Return the clock of the market in which a security trades on a day, or else the network's."""
-    market = market_for(network.markets, isin, day) if isin is not None and network.markets else None
+def clock_for_security(network: Network, isin: str | None, day: date, country: str | None) -> TradingClock:
+    """Return the clock of a trade's market, or else the network's. country: its `Terms.market_country`."""
+    market = market_for(network.markets, isin, day, country) if isin is not None and network.markets else None
     return TradingClock(ZoneInfo(network.time_zone), market)
 
 

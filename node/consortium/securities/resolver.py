@@ -140,21 +140,6 @@ def find_currency(directory: SecurityDirectory, found: Resolution, facts: Stated
     return currencies.pop() if own and len(currencies) == 1 and (areas or not found.listings) else ""
 
 
-def find_market(directory: SecurityDirectory, isin: str, facts: StatedFacts) -> str:
-    """Return the country of a share's stated or only listing in the trade's currency; else the ISIN's.
-
-    A bond settles where it was issued, and so does a share that is traded in its home currency.
-    """
-    home = isin[:2]
-    if HOME_CURRENCIES.get(home) == facts.currency or may_be_debt(directory, isin, facts):
-        return home
-    listed = {get_country(one.market) for one in directory.list_codes(isin) if one.covers(facts.day)}
-    found = [
-        one for one in list_countries(facts.place) or listed if HOME_CURRENCIES.get(one) == facts.currency
-    ]
-    return found[0] if len(found) == 1 else home
-
-
 def _find_unique(directory: SecurityDirectory, stated: StatedCode, day: date) -> str:
     """Return the ISIN for a code that is unique in all markets."""
     if stated.scheme == ISIN or directory.accepts(stated.code):

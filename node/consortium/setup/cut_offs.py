@@ -30,6 +30,7 @@ CutOffs = dict[Annotated[str, _ISIN_PREFIX], CutOff]
 """The table [cut_offs] of a custodian's file."""
 
 
-def select_cut_off(cut_offs: Mapping[str, CutOff], isin: str) -> CutOff | None:
-    """Return the cut-off with the longest prefix of an ISIN; None if there is none."""
-    return cut_offs.get(max(filter(isin.startswith, cut_offs), key=len, default=""))
+def select_cut_off(cut_offs: Mapping[str, CutOff], isin: str, country: str | None) -> CutOff | None:
+    """Return the cut-off with the longest prefix of an ISIN, if any. country: stands in for the ISIN's."""
+    prefixes = (one for one in cut_offs if one == country or isin.startswith(one))
+    return cut_offs.get(max(prefixes, key=lambda one: (len(one), one == country), default=""))

@@ -65,6 +65,7 @@ class Act(StrEnum):
     REPLACE_EARLIER = "replace_earlier"  # it is not: withdraw the earlier trade
     CUSTODIAN_CANCELLED = "custodian_cancelled"  # the custodian has cancelled or reversed instructions
     APPROVE_DETAILS = "approve_details"  # instruct settlement details that contradict the firm's SSI
+    CONFIRM_DATE = "confirm_date"  # instruct a settlement date on which the market is closed
 
 
 class ApprovalSettings(BaseModel):

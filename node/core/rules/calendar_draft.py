@@ -58,6 +58,12 @@ def _english(library: Any, years: range) -> ClosedDays:
     return dict(library.country_holidays("GB", subdiv="ENG", years=years))
 
 
+def _swiss(library: Any, years: range) -> ClosedDays:
+    """List Zurich's public holidays and 2 January. On 24 and 31 December only trading stops."""
+    banks = {date(year, 1, 2): "Saint Berchtold's Day" for year in years}
+    return banks | dict(library.country_holidays("CH", subdiv="ZH", years=years, language="en_US"))
+
+
 def _american(library: Any, years: range) -> ClosedDays:
     """List the exchange's holidays and two of the banks', which are not moved from Saturday to Friday."""
     federal = library.country_holidays(
@@ -92,6 +98,11 @@ _DRAFTS = {
         _american,
         "the holidays of the New York Stock Exchange and the Federal Reserve, by {library}.\n"
         "# Shares trade on Columbus Day and Veterans Day, but nothing settles. Compare it with DTC's days.",
+    ),
+    "ZURICH": _Draft(
+        "holidays",
+        _swiss,
+        "the public holidays of Zurich, by {library}, and 2 January.\n# Compare it with the days of SIX SIS.",
     ),
 }
 

@@ -4,7 +4,7 @@ The trade is a TOML file (conf/trade.toml), or a canonical message in JSON that 
 """
 
 import datetime
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any, NamedTuple
@@ -125,19 +125,20 @@ def calculate_sample_trade(
     securities: Sequence[SecurityTerms] = (),
     *,
     is_in_tokyo: bool | None = None,
+    find_country: Callable[[Deal], str | None] = lambda _: None,
 ) -> SampleTradeResult:
     """Calculate the trade in `path` under `rules`. Raises RulesDocumentError if the file is invalid.
 
     remainder: who gets a spread's remainder if the rules do not say. calendars: for the settlement date of a
     trade without its own calendar. markets: the trade settles by the conventions of its market.
     securities: the network's master data. is_in_tokyo: of a network on matching/6, else None. Rules with a
-    `currency` need that version, and so are always read as it does.
+    `currency` need that version, and so are always read as it does. find_country: of its market.
     """
     known = {security.isin: security for security in securities}
     deal, calendar = _of_message(path, known) if path.suffix == ".json" else _of_file(rules, path, known)
     if isinstance(deal, Problem):
         return SampleTradeResult(problems=(deal,))
-    market = market_for(markets, deal.isin, deal.trade_date) if deal.isin is not None else None
+    market = market_for(markets, deal.isin, deal.trade_date, find_country(deal)) if deal.isin else None
     rules = market.rules_on(deal.trade_date, rules, calendars) if market is not None else rules
     if is_in_tokyo is not None or rules.currency is not None:
         rules = read_rules(rules, deal.currency, is_in_tokyo=bool(is_in_tokyo))

@@ -337,13 +337,14 @@ def positions_before(connection: sqlite3.Connection, before: int, limit: int) ->
 
 def last_of_day(
     connection: sqlite3.Connection, position: int, sender: str, limit: int
-) -> tuple[int, str | None] | None:
-    """Return position and ISIN of a sender's last submission under the day secret of a position.
+) -> tuple[int, str | None, str | None] | None:
+    """Return position, ISIN and market country of a sender's last submission under a position's day secret.
 
     Reminders do not count. limit: how many of the day's last submissions are searched.
     """
     query = """SELECT latest.position,
-            json_extract(expand(said.submission), '$.messages[0].terms.instrument.isin')
+            json_extract(expand(said.submission), '$.messages[0].terms.instrument.isin'),
+            json_extract(expand(said.submission), '$.messages[0].terms.market_country')
         FROM (SELECT position, sender FROM said WHERE key_id = (SELECT key_id FROM said WHERE position = ?)
             ORDER BY position DESC LIMIT ?) AS latest
         JOIN said USING (position)

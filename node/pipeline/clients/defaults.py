@@ -56,14 +56,13 @@ from node.pipeline.clients.stated_charges import (
     move_vat_to_tax,
     restate_gross,
 )
-from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
+from node.pipeline.clients.trade_rules import SETTLES_AFTER, TradeRules, select_trade_rules
 
 _RATE, _PERCENT_RATE = "rate", "percent"
 # The parties that the message names on the investor's side and on the opposite side.
 OWN_SIDE, OTHER_SIDE = "@own_side", "@other_side"
 SECOND_ACCOUNT = "@account"  # a second code for a fund's account
-SETTLES_AFTER = "@settles_after"  # business days from trade to settlement, or REGULAR or AGREED
-REGULAR = "regular"  # the cycle in the matching rules
+REGULAR = "regular"  # a code in SETTLES_AFTER: the cycle in the matching rules
 AGREED = "agreed"  # negotiated for this trade
 SIDE = "@side"  # the side implied by a quantity's sign
 _SPLITS = ("allocations", "funds")
@@ -198,7 +197,8 @@ class DefaultsFiller:
         elif after == "0" and not covering.has_cycle:
             terms["settlement_date"] = traded
         elif covering.unusable or not covering.has_cycle:
-            yield _problem(place, path, covering.unusable or CodedText("derive_no_cycle"), Rule.REQUIRED)
+            cause = covering.unusable or covering.doubt or CodedText("derive_no_cycle")
+            yield _problem(place, path, cause, Rule.REQUIRED)
         else:
             days = cycle.days if after is None or after == REGULAR else int(after)
             found = calendar.business_day_after(traded, days) if calendar is not None else None

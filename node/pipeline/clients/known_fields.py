@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
-from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS
+from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKET_COUNTRY, WITH_MARKETS
 from canonical.contracts.facade import Stating, no_trade, says_more
 from canonical.message import (
     AllocationInstruction,
@@ -20,7 +20,7 @@ from canonical.message import (
     TrustBankAffirmation,
 )
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
-from canonical.trade import Settlement
+from canonical.trade import Settlement, Terms
 from node.pipeline.clients.known_charges import find_later_figures, has_later_figures, without_later_figures
 from node.pipeline.clients.known_settlement import fit_settlement, has_unknown_settlement, number_agents
 
@@ -36,7 +36,7 @@ class FittedMessages(NamedTuple):
 
 def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
     """Fit one submission's messages to a matching version. contract: its name or id; None if stopped."""
-    messages = tuple(fit_settlement(number_agents(one), contract) for one in messages)
+    messages = tuple(fit_settlement(number_agents(_fit_market(one, contract)), contract) for one in messages)
     if (later := _fit_figures(messages, contract)).problems or supports_bonds(contract):
         return later
     messages, found = later.messages, list[Problem]()
@@ -46,6 +46,19 @@ def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> Fitte
             found += no_trade((message,))  # a repo or loan would lose its type, and settle as a trade
     problems = tuple(dict.fromkeys(found))[:PROBLEMS_PER_MESSAGE_MAX]
     return FittedMessages(tuple(with_known_fields(one, contract) for one in messages), problems)
+
+
+def _fit_market(message: Message, contract: str | None) -> Message:
+    if not _has_unknown_market(message, contract):
+        return message
+    terms: Terms = getattr(message, "terms")  # noqa: B009 - only some kinds have them
+    return message.model_copy(update={"terms": terms.model_copy(update={"market_country": None})})
+
+
+def _has_unknown_market(message: Message, contract: str | None) -> bool:
+    terms: Terms | None = getattr(message, "terms", None)
+    is_recorded = terms is not None and terms.market_country is not None
+    return is_recorded and (contract or "").partition(":")[0] not in WITH_MARKET_COUNTRY
 
 
 def _fit_figures(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
@@ -86,7 +99,7 @@ def has_unsupported_fields(message: Message, contract: str | None) -> bool:
     """Return whether a message has fields that some nodes on this matching version do not know."""
     if isinstance(message, TrustBankAffirmation) and message.parts is not None:
         return (contract or "").partition(":")[0] not in WITH_AGREED_TRADE
-    if has_unknown_settlement(message, contract):
+    if has_unknown_settlement(message, contract) or _has_unknown_market(message, contract):
         return True
     if isinstance(message, Stating) and message.terms.instrument.codes is not None:
         return True  # the sender's node resolves them
@@ -99,6 +112,7 @@ def has_unsupported_fields(message: Message, contract: str | None) -> bool:
 
 def with_known_fields(message: Message, contract: str | None) -> Message:
     """Return `message` without the fields that some nodes on this matching version do not know."""
+    message = _fit_market(message, contract)
     if not supports_bonds(contract) and _has_bond_fields(message):
         message = _without_bond_fields(message)
     if _has_unknown_details(message, contract):

@@ -1,4 +1,4 @@
-"""Date a trade by the clock of its security's market, where the message states only a timestamp.
+"""Date a trade by the clock of its market, where the message states only a timestamp.
 
 Mappings use the network's clock. If that is Tokyo's and a foreign security has no market in master data, the
 date is accepted only if it is the same in the region of the trade's currency.
@@ -14,11 +14,12 @@ from adapters.mapping.mapping import ZONE
 from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
 from adapters.messages import CodedText
-from canonical.market import market_for
+from canonical.market import Market
 from canonical.problems import Problem, Rule
 from canonical.security import YEARS
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.trade_rules import is_japanese_trade
+from node.pipeline.clients.security_lookup import get_currency
+from node.pipeline.clients.trade_rules import is_japanese_trade, list_markets
 
 _TOKYO: Final = "Asia/Tokyo"
 _REGIONS: Final = {
@@ -38,11 +39,10 @@ def apply_market_clock(
     terms, network = document.get("terms", {}), directory.network
     if network.time_zone == _TOKYO and is_japanese_trade(directory, terms):
         return
-    isin = directory.find_isin(terms)
     for name, moment in _find_timestamps(mapping, native):
         if not isinstance(terms.get(name), date):
             continue
-        market = market_for(network.markets, isin, moment.date())
+        market = _find_clock(directory, document, moment)
         if market is None and network.time_zone != _TOKYO:
             continue
         if name != "trade_date":  # midnight in any zone stands for the day as it is written
@@ -51,7 +51,7 @@ def apply_market_clock(
             terms[name] = market.on_its_clock(moment).date()
             continue
         else:
-            local = _to_region(moment, _currency(document))
+            local = _to_region(moment, get_currency(document))
         if moment.utcoffset() and moment.date() == local.date():
             terms[name] = local.date()
         elif terms[name] != local.date():
@@ -59,10 +59,17 @@ def apply_market_clock(
             yield build_problem(field=f"terms/{name}", path=f"terms.{name}", rule=Rule.NOT_ALLOWED, text=text)
 
 
-def find_market_date(directory: MasterDataIndex, isin: str, currency: str, moment: datetime) -> date:
-    """Return a moment's date in a security's market, or else in the region of the trade's currency."""
-    market = market_for(directory.network.markets, isin, moment.date())
-    return (market.on_its_clock(moment) if market else _to_region(moment, currency)).date()
+def find_market_date(directory: MasterDataIndex, document: Tree, moment: datetime) -> date:
+    """Return a moment's date in a trade's market, or else in the region of the trade's currency."""
+    market = _find_clock(directory, document, moment)
+    return (market.on_its_clock(moment) if market else _to_region(moment, get_currency(document))).date()
+
+
+def _find_clock(directory: MasterDataIndex, document: Tree, moment: datetime) -> Market | None:
+    """Return the trade's market. If that is in doubt, return one only if the day is the same in all."""
+    markets = list_markets(directory, document, moment.date())
+    days = {one and one.on_its_clock(moment).date() for one in markets}
+    return markets[0] if len(days) == 1 else None
 
 
 def _to_region(moment: datetime, currency: str) -> datetime:
@@ -80,8 +87,3 @@ def _find_timestamps(mapping: MappingFile, native: Tree) -> Iterator[tuple[str, 
                 continue
             if moment.tzinfo is not None and moment.year in YEARS:
                 yield rule.to[0].removeprefix("terms/"), moment
-
-
-def _currency(document: Tree) -> str:
-    parts = (document.get("block", {}), *document.get("funds", ()))
-    return next((str(part["price"].get("currency")) for part in parts if "price" in part), "")

@@ -14,6 +14,7 @@ from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.markets import JAPAN
 from node.consortium.securities.record import LOCAL
 from node.consortium.securities.resolver import ISIN, StatedCode, StatedFacts, resolve_security
+from node.consortium.securities.trade_market import choose_countries, describe_terms, locate_place
 
 _UNKNOWN: Final = "not a security of this network: check the code, or have the security added"
 
@@ -21,17 +22,22 @@ _UNKNOWN: Final = "not a security of this network: check the code, or have the s
 def resolve_terms(
     securities: SecurityDirectory, message: Message, terms: Terms, problems: list[Problem]
 ) -> Terms:
-    """Return terms with the ISIN, the Japanese code and the imported kind and coupon, or add a problem."""
+    """Return terms with the ISIN, the Japanese code, the imported kind and the market, or add a problem."""
     parts = (getattr(message, "block", None), *getattr(message, "funds", ())[:1])
     currency = next((one.price.currency for one in parts if one is not None), "")
-    facts = StatedFacts(terms.trade_date, terms.listing_market or "", terms.venue or "", currency)
-    facts = facts._replace(product="a bond") if terms.bond else facts
-    found = resolve_instrument(securities, terms.instrument, facts)
+    facts = describe_terms(terms, currency)
+    found = resolve_instrument(securities, terms.instrument, facts._replace(country=""))
     if isinstance(found, Problem):
         problems.append(found)
         return terms
-    imported = securities.find_imported_terms(found.isin or "")
-    return terms.model_copy(update={"instrument": found, "security_terms": imported})
+    isin = found.isin or ""
+    country, *others = choose_countries(securities, isin, facts)
+    known = {
+        "instrument": found,
+        "security_terms": securities.find_imported_terms(isin),
+        "market_country": None if others or isin.startswith(country) else country,
+    }
+    return terms.model_copy(update=known)
 
 
 def resolve_instrument(
@@ -72,6 +78,18 @@ def list_codes(instrument: Tree, market: str = "") -> list[StatedCode]:
 def read_facts(terms: Tree) -> StatedFacts:
     """Return the date and markets of mapped terms."""
     return StatedFacts(get_trade_date(terms), terms.get("listing_market") or "", terms.get("venue") or "")
+
+
+def note_listing(terms: Tree, isin: str, place: str, currency: str) -> None:
+    """Give mapped terms the country of a foreign listing that is stated in any way, such as "NYSE" or "N"."""
+    if (country := locate_place(place, currency)) and not isin.startswith(country):
+        terms["market_country"] = country
+
+
+def get_currency(document: Tree) -> str:
+    """Return the currency of a mapped trade; empty if it has no price."""
+    parts = (document.get("block", {}), *document.get("funds", ()))
+    return next((part["price"].get("currency", "") for part in parts if "price" in part), "")
 
 
 def get_trade_date(terms: Tree) -> date:

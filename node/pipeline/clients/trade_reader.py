@@ -25,9 +25,9 @@ from node.pipeline.clients.defaults import ConsistencyChecker
 from node.pipeline.clients.known_fields import supports_itemised
 from node.pipeline.clients.market_dates import apply_market_clock
 from node.pipeline.clients.security_kind import gather_price_evidence
-from node.pipeline.clients.security_lookup import get_trade_date
+from node.pipeline.clients.security_lookup import get_currency, get_trade_date, note_listing
 from node.pipeline.clients.stated_codes import SecurityReading
-from node.pipeline.clients.trade_rules import is_japanese_trade
+from node.pipeline.clients.trade_rules import is_japanese_trade, list_markets
 
 _TYPE_BY_SIDE: Final = ("fix",)  # formats with no field for the transaction type of a purchase or sale
 _STANDARDS: Final = ("fix", "swift_mt", "iso20022")
@@ -52,15 +52,17 @@ def read_trade(
     flags = AmountFlags(parts) if mapping.format in _STANDARDS else NO_FLAGS
 
     def complete(document: Tree) -> Sequence[Problem]:
-        problems = [
-            *security.complete(document, context),
-            *apply_market_clock(mapping, parts[0].fields, document, directory),
-            *checker(document, evidence, flags),
-        ]
-        if mapping.format in _TYPE_BY_SIDE and _needs_transaction_type(document.get("terms", {}), directory):
+        problems = [*security.complete(document, context)]
+        if "terms" in document:
+            terms, (listing, venue) = document["terms"], security.markets
+            place = listing or ("" if terms.get("venue") else venue)
+            note_listing(terms, directory.find_isin(terms), place, get_currency(document))
+            if is_itemised:
+                _separate_markets(terms, listing, venue)
+        problems += apply_market_clock(mapping, parts[0].fields, document, directory)
+        problems += checker(document, evidence, flags)
+        if mapping.format in _TYPE_BY_SIDE and _needs_transaction_type(document, directory):
             document["terms"].setdefault("transaction_type", TransactionType.TRADE.value)
-        if is_itemised and "terms" in document:
-            _separate_markets(document["terms"], *security.markets)
         return problems
 
     result = read({**given, **context}, complete)
@@ -80,12 +82,15 @@ def read_trade(
     return replace(result, messages=(), problems=problems[:PROBLEMS_PER_MESSAGE_MAX]) if problems else result
 
 
-def _needs_transaction_type(terms: Tree, directory: MasterDataIndex) -> bool:
+def _needs_transaction_type(document: Tree, directory: MasterDataIndex) -> bool:
     """Return whether the market asks for the type. FIX states it by the side: other kinds are rejected."""
-    markets = [one for one in directory.network.markets if "transaction_type" in one.needs]
-    if not (markets and terms):
+    if not (directory.network.markets and (terms := document.get("terms"))):
         return False
-    return market_for(directory.network.markets, directory.find_isin(terms), get_trade_date(terms)) in markets
+    day = get_trade_date(terms)
+    by_isin = market_for(directory.network.markets, directory.find_isin(terms), day)  # before matching/7
+    return any(
+        one and "transaction_type" in one.needs for one in (by_isin, *list_markets(directory, document, day))
+    )
 
 
 def _separate_markets(terms: Tree, listing: str, venue: str) -> None:

@@ -12,19 +12,26 @@ from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
 from canonical.calculation.arithmetic import tax_rate_on
 from canonical.calculation.selection import select_tax_rate
+from canonical.calendar import calendar_named
 from canonical.currencies import MINOR_UNITS
-from canonical.market import market_for
+from canonical.market import Market, market_for
 from canonical.rules import Rules
 from canonical.rules.charges import ConsumptionTax
 from canonical.rules.reading import has_default_tax
 from canonical.rules.rounding import Mode
 from canonical.rules.scope import MissingFact, TradeFacts
+from canonical.rules.timetable import NEXT_DAY, Settlement
+from canonical.security import SecurityKind, SecurityTerms
 from node.consortium.network_state.market_rules import read_for_currency, reads_by_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
+from node.consortium.securities.trade_market import choose_countries
 from node.consortium.securities.venues import YEN, is_abroad, is_in_japan
-from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
+from node.pipeline.clients.security_lookup import get_currency, read_facts
 
+SETTLES_AFTER: Final = "@settles_after"  # business days from trade to settlement, or a code
+_JGB: Final = "JP1"  # only government bonds have such ISINs
 _DEFAULT: Final = Rules()
 _ZERO: Final = Decimal(0)
 
@@ -35,6 +42,7 @@ class TradeRules:
 
     rules: with the settlement cycle of its market and kind. tax_rate, charge_rounding: None if the rules
     leave it open. has_cycle: whether that cycle covers the trade. unusable: why nothing follows from them.
+    doubt: why no cycle covers it, if several might.
     """
 
     rules: Rules = _DEFAULT
@@ -42,6 +50,7 @@ class TradeRules:
     charge_rounding: Mode | None = Mode.DOWN
     has_cycle: bool = True
     unusable: str = ""
+    doubt: str = ""
 
 
 def select_trade_rules(directory: MasterDataIndex, document: Tree) -> TradeRules:
@@ -69,9 +78,65 @@ def is_japanese_trade(directory: MasterDataIndex, terms: Tree) -> bool:
     return is_in_japan(venue) or (directory.securities.is_japanese(isin) and not is_abroad(venue))
 
 
+def list_markets(directory: MasterDataIndex, document: Tree, day: date) -> list[Market | None]:
+    """List the market of a mapped trade, or each that it may be. None stands for one that the network lacks.
+
+    A market that names a security by more than its country decides a doubt.
+    """
+    terms, markets = document.get("terms", {}), directory.network.markets
+    if not markets:
+        return [None]
+    isin, facts = directory.find_isin(terms), read_facts(terms)
+    facts = facts._replace(
+        currency=get_currency(document),
+        country=terms.get("market_country") or "",
+        product="a bond" if "bond" in terms else "",
+    )
+    countries = choose_countries(directory.securities, isin, facts)
+    own = market_for(markets, isin, day) if len(countries) > 1 else None
+    if own is not None and any(one[2:] and isin.startswith(one) for one in own.securities):
+        return [own]
+    found = (market_for(markets, isin, day, one) for one in countries)
+    return list({one and one.name: one for one in found}.values())
+
+
 def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date) -> TradeRules:
-    facts, is_japanese = _collect_facts(directory, document), is_japanese_trade(directory, document["terms"])
-    market = market_for(directory.network.markets, facts.isin or "", day)
+    """Narrow rules to a trade. If its market or kind is in doubt, all candidates must give the same date."""
+    terms, facts = document["terms"], _collect_facts(directory, document)
+    is_japanese, markets = is_japanese_trade(directory, terms), list_markets(directory, document, day)
+    found = [
+        _narrow_to_market(rules, directory, replace(facts, security=kind), market, is_japanese=is_japanese)
+        for market in markets
+        for kind in _list_kinds(facts)
+    ]
+    if len(found) == 1 or not any(one.has_cycle for one in found):
+        return found[0]
+    days = {one.has_cycle and _count_days(directory, one.rules.settlement, terms) for one in found}
+    doubt = CodedText("derive_market_in_doubt" if len(markets) > 1 else "derive_kind_in_doubt")
+    return found[0] if len(days) == 1 else replace(found[0], has_cycle=False, doubt=doubt)
+
+
+def _list_kinds(facts: TradeFacts) -> list[SecurityTerms | None]:
+    """List what a security may be. A bond of unknown kind may be a government's, and settle earlier."""
+    isin = facts.isin or ""
+    if not (facts.face_amount and isin.startswith(NEXT_DAY)) or (facts.security and facts.security.kind):
+        return [facts.security]
+    government = try_validate(SecurityTerms, {"isin": isin, "kind": SecurityKind.GOVERNMENT_BOND})
+    return [government] if isin.startswith(_JGB) else [facts.security, government]
+
+
+def _count_days(directory: MasterDataIndex, cycle: Settlement, terms: Tree) -> date | None:
+    after, calendar = terms.get(SETTLES_AFTER, ""), calendar_named(directory.calendars, cycle.calendar)
+    days = int(after) if after.isdecimal() else cycle.days
+    found = calendar.business_day_after(terms["trade_date"], days) if calendar is not None else None
+    return found if isinstance(found, date) else None
+
+
+def _narrow_to_market(
+    rules: Rules, directory: MasterDataIndex, facts: TradeFacts, market: Market | None, *, is_japanese: bool
+) -> TradeRules:
+    day = facts.trade_date
+    assert day is not None, "rules are selected by it"
     if market is not None:
         rules = market.rules_on(day, rules, directory.calendars)
     tax_rate = _find_tax_rate(rules.consumption_tax, facts, day, is_japanese=is_japanese)
@@ -85,9 +150,10 @@ def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date)
         rules.model_copy(update={"settlement": cycle}),
         tax_rate,
         (tariffs.rounding if tariffs else Mode.DOWN) if rounds else None,
-        has_cycle=is_japanese
+        has_cycle=market is not None
+        or is_japanese
         or cycle.calendar != _DEFAULT.settlement.calendar
-        or ((market is not None or facts.currency == YEN) and not is_abroad(facts.venue)),
+        or (facts.currency == YEN and not is_abroad(facts.venue)),
     )
 
 

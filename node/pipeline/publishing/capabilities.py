@@ -24,6 +24,7 @@ class Capability(StrEnum):
 
     GENERATION_SALT = "generation-salt"  # node.pipeline.history.generations
     CLEARANCES = "clearances"  # node.pipeline.trade_notes.clearance, and the findings that need one
+    CLOSED_DAYS = "closed-days"  # node.pipeline.settlement.closed_days: its hold, question and answer
 
 
 class Announcement(NamedTuple):

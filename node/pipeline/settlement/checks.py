@@ -19,6 +19,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.store.instruction_table import read_version
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.settlement.closed_days import check_closed_day
 from node.pipeline.settlement.correction_check import check_corrections, list_correction_findings
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.guest_details import check_guest_details
@@ -40,6 +41,7 @@ class InstructionChecks:
 
     def __init__(self, register: NetworkState, deliveries: DeliveryRouter, facts: FactLoader) -> None:
         self._facts = facts
+        self._register = register
         self.positions = PositionCheck(register, deliveries, facts)
 
     def run(
@@ -59,6 +61,7 @@ class InstructionChecks:
             *check_stamp_status(connection, instruction, fund.annotations if fund else ()),
             *filter(None, [check_quarantine(connection, instruction, [one.name for one in custodians])]),
             *_check_approval(connection, result, fund, instruction),
+            *check_closed_day(connection, self._register, result, instruction),
             *(
                 check_corrections(connection, result)
                 or self.positions.check(connection, result, instruction, asks_always=asks_always)

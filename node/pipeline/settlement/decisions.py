@@ -25,7 +25,7 @@ from node.pipeline.settlement.records import (
 from node.pipeline.trade_notes.clearance import give_clearance
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 
-CLEARING: Final = (Act.FURTHER_TRADE, Act.APPROVE_DETAILS)
+CLEARING: Final = (Act.FURTHER_TRADE, Act.APPROVE_DETAILS, Act.CONFIRM_DATE)
 DECISIONS: Final = (*CLEARING, Act.CUSTODIAN_CANCELLED, Act.RELEASE)
 
 

@@ -17,7 +17,7 @@ from canonical.submission import Submission
 from canonical.trade import Terms
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.markets import HOME_CURRENCIES
-from node.consortium.securities.resolver import StatedFacts, find_market
+from node.consortium.securities.trade_market import find_settlement_country, list_trade_countries
 from node.core.store.store import read_setting, save_setting
 from node.pipeline.settlement.ssi import find_ssis
 
@@ -78,9 +78,8 @@ def list_uncovered_markets(connection: sqlite3.Connection, lei: str) -> Iterator
 
 
 def _find_country(securities: SecurityDirectory, terms: Terms, traded: Traded) -> str:
-    markets, product = (terms.listing_market or "", terms.venue or ""), "a bond" if terms.bond else ""
-    facts = StatedFacts(terms.trade_date, *markets, traded.currency, product=product)
-    return find_market(securities, traded.isin or "", facts)
+    countries = list_trade_countries(securities, terms, traded.currency)
+    return find_settlement_country(countries, traded.isin or "", traded.currency)
 
 
 def _is_foreign_place(place: str, traded: Traded) -> bool:

@@ -18,6 +18,7 @@ from canonical.base import Canonical
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Lei
 from canonical.message import Role
+from canonical.release.finding import CLOSED_DAY
 from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
@@ -38,8 +39,8 @@ _Position = Annotated[int, Field(ge=0, lt=2**63)]
 class Clearance(Canonical):
     """A question about a trade, or its answer. institution: its author. role: the party that must answer.
 
-    question: the code of the finding that it ends. subject: the trade's revision, or the digest of the
-    details. position: of the trade's last result; a later one ends the question, but not the answer.
+    question: the code of the finding that it ends. subject: the trade's revision, its settlement date, or the
+    digest of details. position: of the trade's last result; a later one ends the question, not the answer.
     earlier, earlier_position: the same of the trade that it may duplicate. upto: the answer sets the trade
     apart from all revisions agreed up to this position. kept: the firm's instruction for the earlier trade
     that its custodian has not cancelled; the question ends with it.
@@ -68,14 +69,16 @@ class Clearance(Canonical):
     @property
     def topic(self) -> str:
         """A name that a question shares with its answers."""
-        asked = "either" if self.kept else self.role  # each firm asks itself, and one answer is enough
+        is_shared = self.kept or self.question == CLOSED_DAY  # each firm asks itself: one answer is enough
+        asked = "either" if is_shared else self.role
         names = (self.broker, self.investor, asked, self.question, self.trade, self.subject)
         return hashlib.sha256("\n".join(names).encode()).hexdigest()[:32]
 
     @property
     def name(self) -> str:
         """The same for a question of either party's node, and for its answer."""
-        names = (self.topic, self.position, self.earlier, self.earlier_position, self.upto, self.kept)
+        own = self.role.value if self.question == CLOSED_DAY else self.kept
+        names = (self.topic, self.position, self.earlier, self.earlier_position, self.upto, own)
         return hashlib.sha256(repr(names).encode()).hexdigest()[:16]
 
 

@@ -146,7 +146,7 @@ def calculate_trade(connection: sqlite3.Connection, register: NetworkState, trad
         Working(open_state(connection)), calendars=network.calendars, securities=network.security_terms
     )
     day = half.terms.trade_date
-    clock = clock_for_security(network, half.terms.instrument.isin, day)
+    clock = clock_for_security(network, half.terms.instrument.isin, day, half.terms.market_country)
     rules = find_trade_rules(register, (half.broker, half.investor), day, position, clock)
     found = calculate_sides(read_sides(book, half, book.other(half)), rules)
     return found if isinstance(found, Calculation) else None

@@ -56,6 +56,7 @@ class OutlineTerms:
     trade_date: date
     settlement_date: date
     bond: BondTerms | None = None
+    market_country: str | None = None
 
 
 @dataclass(slots=True)

@@ -66,6 +66,7 @@ class TradeSummary:
     broker_references: tuple[str, ...]  # the firm's own, also where an action on the page replaced them
     investor_references: tuple[str, ...]
     bond: BondTerms | None = field(default=None, kw_only=True)  # of the first side that states a bond
+    market_country: str | None = field(default=None, kw_only=True)  # as the side that sent first has it
     rejected_by: Role | None = field(default=None, kw_only=True)  # the side that says "not our trade"
 
     @property
@@ -223,6 +224,7 @@ def _summarize(
         price=Decimal(block["price"]) if "price" in block else None,
         currency=block.get("currency"),
         bond=terms.bond,
+        market_country=terms.market_country,
         status=progress.status,
         spoke=frozenset([author for author, _, _ in said]),
         opened=opened,

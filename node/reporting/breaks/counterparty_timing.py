@@ -66,16 +66,18 @@ def _last(view: StoreReader, index: TradeIndex, institution: str, other: str, da
     found = _last_message_of_day(view, position, other) if position is not None else None
     if found is None:
         return None
-    at, isin = found
-    clock = clock_for_security(view.register.now, isin, day)
+    at, isin, country = found
+    clock = clock_for_security(view.register.now, isin, day, country)
     shown = clock.at(at)
     return _Word(clock, shown.time()) if shown.date() == day else None
 
 
-def _last_message_of_day(view: StoreReader, position: int, sender: str) -> tuple[datetime, str | None] | None:
-    """Return the time and ISIN, if any, of a sender's last message of a position's day."""
+def _last_message_of_day(
+    view: StoreReader, position: int, sender: str
+) -> tuple[datetime, str | None, str | None] | None:
+    """Return time, ISIN and market country of a sender's last message of a position's day."""
     row = decrypted_table.last_of_day(view.connection, position, sender, LOOKED_AT_MAX)
-    return (read_entry_time(view.connection, row[0]), row[1]) if row is not None else None
+    return (read_entry_time(view.connection, row[0]), row[1], row[2]) if row is not None else None
 
 
 def describe_timing(silence: CounterpartyTiming) -> Words | None:

@@ -46,7 +46,8 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
 
-Place = tuple[str, str, str | None]
+Security = tuple[str | None, str | None]  # the ISIN and the country of its market
+Place = tuple[str, str, Security]
 """A trade's broker, investor and ISIN."""
 
 EARLIER_MAX = 1_000
@@ -134,7 +135,7 @@ def _read_clocks(
 ) -> tuple[datetime | None, bool]:
     """Return a day's next deadline, and whether it is still that day in the network or in any market."""
     today, at = now
-    clocks = {isin: clock_for_security(view.register.now, isin, day) for _, _, isin in places}
+    clocks = {one: clock_for_security(view.register.now, one[0], day, one[1]) for _, _, one in places}
     goes_on = day in {today, *(clock.at(at).date() for clock in clocks.values())}
     return _deadline(view, places, clocks, day, at), goes_on
 
@@ -321,22 +322,22 @@ def build_viewer(view: StoreReader, institution: str) -> BreakViewer:
 
 
 def _places(trades: Iterable[IndexedTrade]) -> frozenset[Place]:
-    return frozenset((one.broker, one.investor, one.isin) for one in trades)
+    return frozenset((one.broker, one.investor, (one.isin, one.market_country)) for one in trades)
 
 
 def _deadline(
     view: StoreReader,
     places: Iterable[Place],
-    clocks: Mapping[str | None, TradingClock],
+    clocks: Mapping[Security, TradingClock],
     day: date,
     at: datetime,
 ) -> datetime | None:
-    """Return the next deadline of a day's open trades. clocks: market clocks by ISIN."""
+    """Return the next deadline of a day's open trades."""
     position, register = count_entries(view.connection), view.register
     named = {clock.name: clock for clock in clocks.values()}
     times = {
         time
-        for broker, investor, name in {(*sides, clocks[isin].name) for *sides, isin in places}
+        for broker, investor, name in {(*sides, clocks[one].name) for *sides, one in places}
         if not register.agreed.missing(broker, investor)
         for time in list_trade_deadlines(register, (broker, investor), day, position, named[name])
     }

@@ -36,7 +36,7 @@ def list_question_items(builder: QueueItemBuilder, only: str = "") -> Iterator[Q
             due_by_cut_off=True,
             key=f"{one.question}-{one.topic}",
             group=f"settlement-{one.question}",
-            title=words(f"question_{one.question}", reference=next(iter(names), earlier)),
+            title=words(f"question_{one.question}", reference=next(iter(names), earlier), day=one.subject),
             step=words(f"question_{one.question}_step"),
             compared=compared or None,
         )

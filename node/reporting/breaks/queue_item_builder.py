@@ -3,7 +3,7 @@
 from calendar import SATURDAY
 from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
-from functools import cache
+from functools import cache, partial
 from typing import Any, Final
 
 from canonical.amounts import plain
@@ -43,14 +43,14 @@ class QueueItemBuilder:
         self.view, self.institution, self.at = view, institution, at
         self._securities = SecurityNames(view.register)
         self._position = count_entries(view.connection)
-        self._clock = cache(lambda isin, day: clock_for_security(view.register.now, isin, day))
+        self._clock = cache(partial(clock_for_security, view.register.now))
         self._deadlines: dict[tuple[str, str, date, str], datetime] = {}
 
     def for_trade(
         self, trade: IndexedTrade, cause: QueueCause, *, due_by_cut_off: bool = False, **fields: Any
     ) -> QueueItem:
         """Build an item about a trade. due_by_cut_off: as in `find_deadline`."""
-        clock = self._clock(trade.isin, trade.trade_date)
+        clock = self._clock(trade.isin, trade.trade_date, trade.market_country)
         deadline = self.find_deadline(trade, cause, due_by_cut_off=due_by_cut_off)
         references = (trade.broker_references, trade.investor_references)
         own, theirs = references if trade.broker == self.institution else references[::-1]
@@ -73,7 +73,10 @@ class QueueItemBuilder:
 
         The cut-off applies if a custodian may have to accept another message. due_by_cut_off: in any case.
         """
-        clock, connection = self._clock(trade.isin, trade.trade_date), self.view.connection
+        clock, connection = (
+            self._clock(trade.isin, trade.trade_date, trade.market_country),
+            self.view.connection,
+        )
         is_settlement = cause is QueueCause.SETTLEMENT
         if trade.is_open and trade.status is not TradeStatus.CHANGE_REQUESTED and not is_settlement:
             return self._matching_deadline(trade, clock)
@@ -90,7 +93,7 @@ class QueueItemBuilder:
 
     def without_trade(self, arose: datetime, cause: QueueCause, **fields: Any) -> QueueItem:
         """Build an item that is due by the end of the day on which it arose, or else at `deadline`."""
-        clock = self._clock(None, arose.date())
+        clock = self._clock(None, arose.date(), None)
         day = clock.at(arose).date()
         deadline = fields.pop("deadline", clock.moment(day, END_OF_DAY)).astimezone(UTC)
         found: dict[str, Any] = {"group": cause.value, "day": day} | fields
@@ -98,7 +101,7 @@ class QueueItemBuilder:
 
     def has_day_ended(self, trade: IndexedTrade, day: date) -> bool:
         """Return whether a day has ended in a trade's market."""
-        return self._clock(trade.isin, trade.trade_date).at(self.at).date() > day
+        return self._clock(trade.isin, trade.trade_date, trade.market_country).at(self.at).date() > day
 
     def _find_cut_off(self, trade: IndexedTrade, clock: TradingClock) -> datetime:
         """Return the earliest cut-off of the institution's custodians.
@@ -106,7 +109,9 @@ class QueueItemBuilder:
         Without any it is the end of the business day before settlement, as some markets settle overnight.
         """
         own = (one.cut_offs for one in self.view.settings.clients if one.institution == self.institution)
-        stated = list(filter(None, (select_cut_off(one, trade.isin or "") for one in own)))
+        stated = list(
+            filter(None, (select_cut_off(one, trade.isin or "", trade.market_country) for one in own))
+        )
         return min(
             clock.moment(self._count_back(trade, clock, one.days_before), one.at)
             for one in stated or [CutOff(at=END_OF_DAY, days_before=1)]

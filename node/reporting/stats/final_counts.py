@@ -45,13 +45,13 @@ class MatchCutoffs:
     def __init__(self, network: Network, by: datetime.time) -> None:
         self._network = network
         self._by = by
-        self._known: dict[tuple[datetime.date, str | None], int] = {}
+        self._known: dict[tuple[datetime.date, str | None, str | None], int] = {}
 
-    def wait_for_progress(self, day: datetime.date, isin: str | None) -> int:
+    def wait_for_progress(self, day: datetime.date, isin: str | None, country: str | None) -> int:
         """Return the cut-off for a security traded on a day, in microseconds since 1970."""
-        key = (day, isin if self._network.markets else None)
+        key = (day, isin if self._network.markets else None, country)
         if key not in self._known:
-            moment = clock_for_security(self._network, isin, day).moment(day, self._by)
+            moment = clock_for_security(self._network, isin, day, country).moment(day, self._by)
             self._known[key] = to_microseconds(moment)
         return self._known[key]
 

@@ -201,7 +201,9 @@ class _Results:
             for one in sorted(fields):
                 self._halves.record_mismatch(name, number, fund, one)
         counted = (0, 0) if trade.status.name.startswith("CANCEL") else (told.funds_total, told.funds_matched)
-        until = self._on_time.wait_for_progress(told.terms.trade_date, told.terms.instrument.isin)
+        until = self._on_time.wait_for_progress(
+            told.terms.trade_date, told.terms.instrument.isin, told.terms.market_country
+        )
         agreed = (trade.how, trade.agreed_at)
         standing = TradeEndState(number, trade.status, *agreed, *counted, None, None, finality, until)
         self._halves.record_state(name, trade.last, partner, standing)

@@ -68,6 +68,7 @@ class Terms(_Part):
 
     trade_date: datetime.date
     instrument: Instrument
+    market_country: str | None = None
 
 
 class CalculationMarker(_Part):

@@ -166,7 +166,9 @@ def _classify(
             continue
         if count.agreed is None:
             standing = TradeOutcome.CANCELLED if count.is_cancelled else TradeOutcome.OPEN
-        elif count.agreed <= cutoffs.wait_for_progress(date.fromordinal(row.trade_date), row.isin):
+        elif count.agreed <= cutoffs.wait_for_progress(
+            date.fromordinal(row.trade_date), row.isin, row.market_country
+        ):
             standing = TradeOutcome.ON_TIME
         else:
             standing = TradeOutcome.LATE

@@ -18,7 +18,7 @@ _COUNTS = f"""
 """  # noqa: S608 - constants
 _ROWS = f"""
     SELECT number, id, seen, trade_date, {{settlement_date}}, {_OTHER}, {{isin}}, would_fail,
-        {{facts}} ->> 3, {{facts}} ->> 4
+        {{facts}} ->> 3, {{facts}} ->> 4, {{facts}} ->> 12
     FROM trade INDEXED BY trade_day CROSS JOIN relationship USING (relationship)
     CROSS JOIN shown USING (number) WHERE {_OF_PERIOD} AND ?4 IN ('', {_OTHER}) ORDER BY +number DESC
 """  # noqa: S608 - constants
@@ -37,6 +37,7 @@ class PeriodRow(NamedTuple):
     would_fail: int
     currency: str | None
     amount: str | None
+    market_country: str | None
 
 
 def count_period(data_folder: Path, institution: str, days: DateRange) -> dict[str, int]:

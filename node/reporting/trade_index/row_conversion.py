@@ -64,7 +64,7 @@ def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
     side, quantity, price, currency, amount, spoke, since, matched, funds, ours, theirs, *rest = from_json(
         facts
     )
-    rejected_by, *bond = rest
+    rejected_by, country, *bond = rest
     return IndexedTrade(
         id=name,
         broker=broker,
@@ -88,5 +88,6 @@ def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
         broker_references=tuple(ours),
         investor_references=tuple(theirs),
         rejected_by=Role(rejected_by) if rejected_by else None,
+        market_country=country,
         bond=BondTerms.model_validate_json(to_json(bond[0])) if bond else None,
     )

@@ -243,7 +243,7 @@ def _facts(view: SideView, since: int) -> list[Any]:
     return [
         *(trade.side, quantity, price, trade.currency, view.amount, sorted(trade.spoke), since),
         *(trade.funds_matched, trade.funds_total, trade.broker_references, trade.investor_references),
-        trade.rejected_by,
+        *(trade.rejected_by, trade.market_country),
         *([trade.bond.model_dump(mode="json", exclude_none=True)] if trade.bond is not None else []),
     ]
 

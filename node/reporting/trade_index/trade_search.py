@@ -63,11 +63,11 @@ _HAS_STATED = """
 _HAS_ANY_PART = "EXISTS (SELECT 1 FROM json_each(?) WHERE instr(shown.words, value) > 0)"
 _IS_PRICE = """trade.number IN (
     SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? UNION ALL
-    SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? AND json_array_length(facts) > 12 UNION ALL
+    SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? AND json_array_length(facts) > 13 UNION ALL
     SELECT number FROM shown WHERE investor_facts IS NOT NULL AND json_extract(investor_facts, '$[2]') = ?
     UNION ALL
     SELECT number FROM shown WHERE investor_facts IS NOT NULL AND json_extract(investor_facts, '$[2]') = ?
-    AND json_array_length(investor_facts) > 12
+    AND json_array_length(investor_facts) > 13
 )"""  # of either side; of one unit, or a bond's in percent
 _IS_ONE_OF = "trade.number IN (SELECT trade FROM half WHERE id IN (SELECT value FROM json_each(?)))"
 _IS_REJECTED = """

@@ -36,7 +36,7 @@ def find_amendment_warnings(
     for day in sorted(days - {terms.settlement_date}):
         other = next(one.lei or "" for one in state.parties if one.lei != lei)
         known = MasterDataLookup(view.register, lei)
-        calendar = known.find_calendar(other, terms.trade_date, terms.instrument.isin or "")
+        calendar = known.find_calendar(other, terms, state.agreed.block.price.currency)
         if not (calendar.is_open(day) if calendar and calendar.covers(day) else day.weekday() < SATURDAY):
             return AmendmentWarnings(reopens, day)
     return AmendmentWarnings(reopens)

@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from canonical.agreed.record import AgreedTrade
-from canonical.release.finding import DUPLICATE, UNAPPROVED
+from canonical.release.finding import CLOSED_DAY, DUPLICATE, UNAPPROVED
 from canonical.result import Result
 from canonical.settlement.annotations import read_annotations
 from canonical.settlement.approved_details import UnapprovedDetail
@@ -22,7 +22,7 @@ from node.reporting.breaks.position_items import find_earlier_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.offers import REFERENCE_CHARACTERS, TradeAction
 
-_ANSWERS = {DUPLICATE: Act.FURTHER_TRADE, UNAPPROVED: Act.APPROVE_DETAILS}
+_ANSWERS = {DUPLICATE: Act.FURTHER_TRADE, UNAPPROVED: Act.APPROVE_DETAILS, CLOSED_DAY: Act.CONFIRM_DATE}
 
 
 def list_decisions(

@@ -55,9 +55,7 @@ def find_warnings(
     quantities = (trade.quantity, *(fund.quantity for fund in trade.funds))
     if fraction := next((one for one in quantities if one % 1), None):
         yield Finding("fraction", values={"quantity": fraction})
-    calendar = known.find_calendar(
-        trade.counterparty, trade.terms.trade_date, trade.terms.instrument.isin or ""
-    )
+    calendar = known.find_calendar(trade.counterparty, trade.terms, trade.price.currency)
     for name in ("trade_date", "settlement_date"):
         day: date = getattr(trade.terms, name)
         is_known = calendar is not None and calendar.covers(day)

@@ -14,7 +14,13 @@ from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.core.store.store import STORE_FILE, close_store, open_store
 
 SHIPPED = shared_folder("conf") / "markets"
-MARKETS = {"Tokyo": "JPX", "United States": "US", "London": "LONDON", "Euro area": "T2"}
+MARKETS = {
+    "Tokyo": "JPX",
+    "United States": "US",
+    "London": "LONDON",
+    "Euro area": "T2",
+    "Switzerland": "ZURICH",
+}
 ALONE = ("--alone", "--bic", "SPBBJPJT", "--name", "first", "--time-zone", "Asia/Tokyo")
 
 
@@ -55,7 +61,7 @@ def test_a_plan_keeps_its_own_markets_calendars_and_deadlines():
     plan = {"markets": [london], "calendars": [jpx], "deadlines": [{"remind_at": [time(17)]}]}
     whole = with_shipped_markets(plan)
     times = {one["name"]: one["remind_at"] for one in whole["markets"]}
-    assert times.keys() == {"CREST", "Tokyo", "United States", "Euro area"}
+    assert times.keys() == {"CREST", "Tokyo", "United States", "Euro area", "Switzerland"}
     assert (times["Tokyo"], times["United States"]) == ([time(17)], [time(19), time(21)])
     assert [one for one in whole["calendars"] if one["name"] == "JPX"] == [jpx]
 

@@ -43,13 +43,12 @@ from node.pipeline.clients.tables.meanings import (
     SIDE,
     TAX,
     TRADE_DATE,
-    VENUE,
     label_of,
 )
 from node.pipeline.clients.tables.questions import Question, Scope, options_of
 from node.pipeline.clients.tables.rates import apply_rates
 from node.pipeline.clients.tables.row_groups import iter_versions
-from node.pipeline.clients.tables.rows import NEW, Row
+from node.pipeline.clients.tables.rows import NEW, Row, describe_place
 from node.pipeline.clients.tables.units import OF_BLOCK
 from node.pipeline.clients.tables.unread import AMEND, CANCEL
 from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
@@ -282,14 +281,14 @@ def _block_quantity(layout: Layout, draft: Draft) -> Decimal | None:
 
 def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
     terms, known = draft.terms, layout.known
-    optional = {"settlement_date": terms.get(SETTLEMENT_DATE), "venue": terms.get(VENUE)}
+    optional = {"settlement_date": terms.get(SETTLEMENT_DATE)}
     bond = bond_terms(layout, terms, draft.rows[0].price_unit)
     document: Tree = {
         known.own.role.value: {"lei": known.own.lei},
         known.other.value: {"lei": terms[COUNTERPARTY]},
         "terms": {
             "side": terms[SIDE],
-            "instrument": {"isin": terms[SECURITY]},
+            **describe_place(layout, draft.rows[0], terms),
             "trade_date": terms[TRADE_DATE],
             **{name: value for name, value in optional.items() if value},
             **({"bond": bond} if bond is not None else {}),

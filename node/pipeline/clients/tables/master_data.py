@@ -11,12 +11,14 @@ from typing import Final
 
 from adapters.formats.delimited.column_names import normalize_name
 from adapters.mapping.human_input import restore_code
+from adapters.mapping.paths import Tree
 from adapters.mapping.security_codes import detect_scheme
 from canonical.calendar import Calendar, calendar_named
 from canonical.identifiers import FundAccount, is_japan_code
 from canonical.market import market_for
 from canonical.message import Role
 from canonical.security import SecurityKind
+from canonical.trade import Terms
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.markets import JAPAN
@@ -91,14 +93,20 @@ class MasterDataLookup:
             market_for(network.markets, one.isin, date.max) for one in network.securities
         )
         self.finds_settlement = bool(in_markets) or all(
-            self.find_calendar(one.lei, date.max) is not None for one in self.partners
+            self._find_calendar(one.lei, {"terms": {"trade_date": date.max}}) is not None
+            for one in self.partners
         )
 
-    def find_calendar(self, counterparty: str, day: date, isin: str = "") -> Calendar | None:
+    def find_calendar(self, counterparty: str, terms: Terms, currency: str) -> Calendar | None:
         """Return the calendar by which a trade settles; None if no market or signed rules give one."""
+        block = {"price": {"currency": currency}}
+        return self._find_calendar(
+            counterparty, {"terms": terms.model_dump(exclude_none=True), "block": block}
+        )
+
+    def _find_calendar(self, counterparty: str, document: Tree) -> Calendar | None:
         parties = {self.own.role.value: {"lei": self.own.lei}, self.other.value: {"lei": counterparty}}
-        terms = {"trade_date": day, "instrument": {"isin": isin}}
-        covering = select_trade_rules(self.directory, {**parties, "terms": terms})
+        covering = select_trade_rules(self.directory, {**parties, **document})
         name = covering.rules.settlement.calendar
         return calendar_named(self.directory.calendars, name) if covering.has_cycle else None
 

@@ -1,6 +1,7 @@
 """Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import date
 from decimal import Decimal
@@ -14,6 +15,7 @@ from adapters.formats.delimited.hints import find_cancel_word, find_format_hints
 from adapters.layout import SampleColumn
 from adapters.mapping.human_input import normalize_code, parse_market_code
 from adapters.mapping.market_names import find_mic
+from adapters.mapping.paths import Tree
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Role
 from canonical.problems import shortened
@@ -26,6 +28,7 @@ from node.consortium.securities.resolver import (
     resolve_security,
 )
 from node.pipeline.clients.market_dates import find_market_date
+from node.pipeline.clients.security_lookup import note_listing
 from node.pipeline.clients.tables.action_codes import infer_action_codes, infer_side_codes
 from node.pipeline.clients.tables.bonds import ask_price_unit
 from node.pipeline.clients.tables.column_guess import (
@@ -117,6 +120,15 @@ class Row:
         return self.source.line
 
 
+def describe_place(layout: Layout, row: Row, values: Mapping[str, Any]) -> Tree:
+    """Return the mapped terms that decide a row's market. values: of the row, or of its whole trade."""
+    isin, index = values.get(SECURITY, ""), layout.column(MARKET)
+    terms: Tree = {"instrument": {"isin": isin}, **({"venue": values[VENUE]} if values.get(VENUE) else {})}
+    if index is not None:
+        note_listing(terms, isin, (row.block or row).source.cells[index].text, values.get(CURRENCY, ""))
+    return terms
+
+
 class RowReader:
     """Reads rows by one layout."""
 
@@ -174,8 +186,9 @@ class RowReader:
             index = self._layout.column(meaning)
             if index is None or not (moment := read_timestamp(row.source.cells[index].text)):
                 continue
-            isin, currency = row.values.get(SECURITY, ""), row.values.get(CURRENCY, "")
-            row.values[meaning] = day = find_market_date(self._known.directory, isin, currency, moment)
+            price = {"currency": row.values.get(CURRENCY, "")}
+            document = {"terms": describe_place(self._layout, row, row.values), "block": {"price": price}}
+            row.values[meaning] = day = find_market_date(self._known.directory, document, moment)
             if day != moment.date() and (meaning == SETTLEMENT_DATE or moment.utcoffset()):
                 row.errors.append(Finding("other_day", row.line, index))
 

@@ -174,6 +174,6 @@ def test_calendars_that_are_shipped_are_the_drafts():
     pytest.importorskip("holidays")
     for calendar in calendars():
         assert draft_calendar(calendar.name, 2026, 2028).calendar == calendar
-    assert {one.calendar for one in (*markets(), market("united-states"))} == {
+    assert {one.calendar for one in (*markets(), market("united-states"), market("switzerland"))} == {
         one.name for one in calendars()
     }

@@ -13,7 +13,8 @@ from uploading import empty_view, errors
 from canonical.contracts import NEWEST
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
-from node.consortium.securities.resolver import StatedFacts, find_market
+from node.consortium.securities.resolver import StatedFacts
+from node.consortium.securities.trade_market import choose_countries, find_settlement_country
 from node.consortium.setup.package_data import shared_folder
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.clients.canonical_client import build_client
@@ -227,4 +228,5 @@ def test_a_mapped_file_without_market_or_currency(state, tmp_path, is_japan_code
     ],
 )
 def test_the_market_of_settlement(state, isin, currency, venue, country):
-    assert find_market(state.securities, isin, StatedFacts(venue=venue, currency=currency)) == country
+    countries = choose_countries(state.securities, isin, StatedFacts(venue=venue, currency=currency))
+    assert find_settlement_country(countries, isin, currency) == country

@@ -1,0 +1,83 @@
+"""Hold an instruction that would settle on a day on which its market is closed, until a person confirms it.
+
+Such a date is usually a mistake that both sides' systems share, and the custodian would reject or move it.
+It may also be right, as on a holiday that was lifted. So each instructing firm is asked, and one answer
+releases both sides. A day counts as closed only if that is certain: nothing is held without a calendar.
+"""
+
+import sqlite3
+from collections.abc import Iterator
+from datetime import date
+from typing import Final
+
+from canonical.calendar import calendar_named
+from canonical.market import market_for
+from canonical.release.finding import CLOSED_DAY, Finding, Supplier, build_finding
+from canonical.result import Result
+from canonical.rules.timetable import Settlement
+from canonical.settlement.instruction import SettlementInstruction
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.markets import JAPAN
+from node.consortium.securities.resolver import may_be_debt
+from node.consortium.securities.trade_market import (
+    describe_terms,
+    list_currency_countries,
+    list_trade_countries,
+)
+from node.pipeline.publishing.capabilities import Capability, list_lacking
+from node.pipeline.trade_notes.clearance import find_cleared_position, request_clearance, start_request
+
+_FRIDAY: Final = 4
+_INTERNATIONAL: Final = ("MGTCBEBE", "CEDELULL")  # Euroclear Bank, Clearstream Luxembourg
+_FIXED_US_HOLIDAYS: Final = ((1, 1), (6, 19), (7, 4), (11, 11), (12, 25))
+
+
+def check_closed_day(
+    connection: sqlite3.Connection, state: NetworkState, result: Result, new: SettlementInstruction
+) -> Iterator[Finding]:
+    """Yield a finding, and ask the instruction's owner, unless a party has confirmed the date."""
+    if not state.now.calendars or not _is_closed(state, new):
+        return
+    providers = {one.sp for one in state.now.by_lei[new.owner.lei or ""].delegations}
+    if list_lacking(connection, Capability.CLOSED_DAYS, providers):
+        return  # an earlier release could read neither the hold nor the question
+    day = new.terms.settlement_date.isoformat()
+    request = start_request(connection, result, new, new.role, CLOSED_DAY, day)
+    if find_cleared_position(connection, request) < 0:
+        request_clearance(connection, request)
+        yield build_finding(CLOSED_DAY, Supplier(new.role.value), day=day)
+
+
+def _is_closed(state: NetworkState, new: SettlementInstruction) -> bool:
+    """Return whether the settlement date is closed in each market in which the instruction may settle.
+
+    A depository outside the market ignores its holidays: at an international one, or in the country of the
+    currency, only the payment needs an open day. So does an international bond, which has no market.
+    """
+    terms, isin, place = new.terms, new.terms.instrument.isin or "", new.place or ""
+    countries = list_trade_countries(state.securities, terms, new.trade_net.currency)
+    paying = list_currency_countries(new.net.currency)
+    if isin.startswith("XS"):
+        countries = paying
+    elif place.startswith(_INTERNATIONAL) or place[4:6] in paying:
+        countries += paying[:1] or ("",)
+    is_debt = may_be_debt(state.securities, isin, describe_terms(terms, new.trade_net.currency))
+    return bool(countries) and all(
+        _is_closed_in(state.now, one, new) and not (is_debt and _is_fedwire_open(one, terms.settlement_date))
+        for one in countries
+    )
+
+
+def _is_closed_in(network: Network, country: str, new: SettlementInstruction) -> bool:
+    """Return whether a country's calendar closes the settlement date. Beyond its range, weekends do."""
+    terms, day = new.terms, new.terms.settlement_date
+    market = market_for(network.markets, terms.instrument.isin or "", terms.trade_date, country)
+    name = market.calendar if market is not None else Settlement().calendar if country == JAPAN else ""
+    calendar = calendar_named(network.calendars, name) if country else None
+    return calendar is not None and not calendar.is_open(day)
+
+
+def _is_fedwire_open(country: str, day: date) -> bool:
+    """Return whether only the US exchanges close: on Good Friday, and before a holiday on a Saturday."""
+    return country == "US" and day.weekday() == _FRIDAY and (day.month, day.day) not in _FIXED_US_HOLIDAYS
