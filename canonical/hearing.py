@@ -145,7 +145,7 @@ def _as_news(before: View, message: Message) -> Message:
 
 def _at_once(message: WithMoney) -> Message:
     """Build the message without amounts that is disclosed while the amounts are withheld."""
-    names = ("reference", "broker", "investor", "replaces", "links", "terms", "block")
+    names = ("reference", "broker", "investor", "replaces", "links", "terms", "block", "as_stated")
     said = {name: getattr(message, name) for name in names}
     if isinstance(message, Confirmation):
         return ExecutionNotice(**said)

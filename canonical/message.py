@@ -10,6 +10,7 @@ from typing import Annotated, ClassVar, Literal, LiteralString
 from pydantic import Field, TypeAdapter, model_validator
 
 from canonical.amounts import Money, Quantity, plain
+from canonical.as_stated import AsStated
 from canonical.base import Canonical, Term
 from canonical.identifiers import Code, FundAccount, Links, Party, Reference, Remarks
 from canonical.problems import Rule, violation
@@ -99,6 +100,7 @@ class ExecutionNotice(Said):
     terms: Terms
     block: BlockFigures
     settlement: Settlement | None = None
+    as_stated: AsStated | None = None
 
 
 class BlockResponse(Said):
@@ -118,6 +120,7 @@ class AllocationInstruction(Said):
     terms: Terms
     block: BlockFigures
     allocations: Allocations
+    as_stated: AsStated | None = None
 
     @model_validator(mode="after")
     def _whole(self) -> "AllocationInstruction":
@@ -151,6 +154,7 @@ class _Figures(Said):
     terms: Terms
     block: BlockFigures | None = None
     funds: Funds
+    as_stated: AsStated | None = None
 
     @model_validator(mode="after")
     def _whole(self) -> "_Figures":

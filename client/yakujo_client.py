@@ -238,6 +238,7 @@ Capacity = Literal[
 ]
 ChainRole = Literal["agent", "intermediary", "custodian", "owner"]
 Code = Literal["EXCT", "PTOL", "PTMX", "MNMX", "NUFM", "CPOP", "TELL"]
+CommissionBasis = Literal["per_unit", "rate", "amount"]
 DatedBy = Literal["trade_date", "settlement_date"]
 Discounted = Literal["last", "first"]
 Exclusion = Literal[
@@ -510,6 +511,7 @@ class AllocationInstruction(TypedDict):
     """Step 3: the investor allocates the block to funds."""
 
     allocations: list[TradeAllocation]
+    as_stated: NotRequired[AsStated]
     block: BlockFigures
     broker: Party
     investor: Party
@@ -589,6 +591,19 @@ class AnswerHead(TypedDict):
     kind: str
     status: str
     taken: bool
+
+
+class AsStated(TypedDict):
+    """The sender's names for the security, and the commissions of an allocation without figures.
+
+    The sender's node sets it from matching/7 on, and replaces a client's value.
+    code: a CUSIP or SEDOL that this node has resolved to the message's ISIN.
+    """
+
+    code: NotRequired[SecurityCode]
+    commissions: NotRequired[list[PreliminaryCommission]]
+    symbol: NotRequired[str]
+    symbol_suffix: NotRequired[str]
 
 
 class AuditChange(TypedDict):
@@ -1012,6 +1027,7 @@ class Confirmation(TypedDict):
     older nodes do not know the field.
     """
 
+    as_stated: NotRequired[AsStated]
     block: NotRequired[BlockFigures]
     broker: Party
     capacities: NotRequired[list[CapacityShare]]
@@ -1133,6 +1149,7 @@ class ExecutionNotice(TypedDict):
     settlement: the broker's details and conditions for all funds; always None before matching/6.
     """
 
+    as_stated: NotRequired[AsStated]
     block: BlockFigures
     broker: Party
     investor: Party
@@ -1592,6 +1609,7 @@ class Instrument(TypedDict):
 class InvestorCalculation(TypedDict):
     """Step 6: the investor's own figures per fund."""
 
+    as_stated: NotRequired[AsStated]
     block: NotRequired[BlockFigures]
     broker: Party
     funds: list[TradeFundFigures]
@@ -1850,6 +1868,17 @@ class PersonWanted(TypedDict):
     name: str
     full_name: NotRequired[str]
     roles: NotRequired[list[PageRole]]
+
+
+class PreliminaryCommission(TypedDict):
+    """The commission of one allocation, which account, quantity and price identify."""
+
+    account: FundAccount
+    basis: NotRequired[CommissionBasis]
+    currency: NotRequired[str]
+    price: NotRequired[Price]
+    quantity: str
+    value: str
 
 
 class PreviewedAgreement(TypedDict):
@@ -2232,6 +2261,7 @@ class SentAllocationInstruction(TypedDict):
     """Step 3: the investor allocates the block to funds."""
 
     allocations: list[SentAllocation]
+    as_stated: NotRequired[SentAsStated | None]
     block: SentBlockFigures
     broker: NotRequired[SentParty]
     investor: NotRequired[SentParty]
@@ -2256,6 +2286,19 @@ class SentAllocationResponse(TypedDict):
     refused_accounts: NotRequired[list[SentFundAccount]]
     remarks: NotRequired[str | None]
     replaces: NotRequired[str | None]
+
+
+class SentAsStated(TypedDict):
+    """The sender's names for the security, and the commissions of an allocation without figures.
+
+    The sender's node sets it from matching/7 on, and replaces a client's value.
+    code: a CUSIP or SEDOL that this node has resolved to the message's ISIN.
+    """
+
+    code: NotRequired[SentSecurityCode | None]
+    commissions: NotRequired[list[SentPreliminaryCommission] | None]
+    symbol: NotRequired[str | None]
+    symbol_suffix: NotRequired[str | None]
 
 
 class SentBlockFigures(TypedDict):
@@ -2394,6 +2437,7 @@ class SentConfirmation(TypedDict):
     older nodes do not know the field.
     """
 
+    as_stated: NotRequired[SentAsStated | None]
     block: NotRequired[SentBlockFigures | None]
     broker: NotRequired[SentParty]
     capacities: NotRequired[list[CapacityShare] | None]
@@ -2429,6 +2473,7 @@ class SentExecutionNotice(TypedDict):
     settlement: the broker's details and conditions for all funds; always None before matching/6.
     """
 
+    as_stated: NotRequired[SentAsStated | None]
     block: SentBlockFigures
     broker: NotRequired[SentParty]
     investor: NotRequired[SentParty]
@@ -2489,6 +2534,7 @@ class SentInstrument(TypedDict):
 class SentInvestorCalculation(TypedDict):
     """Step 6: the investor's own figures per fund."""
 
+    as_stated: NotRequired[SentAsStated | None]
     block: NotRequired[SentBlockFigures | None]
     broker: NotRequired[SentParty]
     funds: list[SentFundFigures]
@@ -2507,6 +2553,17 @@ class SentParty(TypedDict):
     bic: NotRequired[str | None]
     lei: NotRequired[str | None]
     local: NotRequired[LocalCode | None]
+
+
+class SentPreliminaryCommission(TypedDict):
+    """The commission of one allocation, which account, quantity and price identify."""
+
+    account: SentFundAccount
+    basis: NotRequired[CommissionBasis | None]
+    currency: NotRequired[str | None]
+    price: NotRequired[SentPrice | None]
+    quantity: str
+    value: str
 
 
 class SentPrice(TypedDict):

@@ -159,7 +159,7 @@ def _reads(mapping: MappingFile, native: Tree, said: dict[Kind, Tree], given: Re
 
 
 def _counts(name: str, in_groups: set[str]) -> bool:
-    return name not in ("kind", "settlement", *_RENAMED, *in_groups)
+    return name not in ("kind", "settlement", "as_stated", *_RENAMED, *in_groups)
 
 
 def _matters(path: str, wanted: frozenset[str]) -> bool:

@@ -12,6 +12,7 @@ trade_rules, market_dates         the signed rules, tax, cycle and clock that co
 derived_amounts, derived_interest derives a missing net amount, unless amount_flags forbid it
 native_fields                     finds the native field behind a canonical one
 instruction_writer                writes and checks a message for a custodian
+as_stated                         the sender's symbol, code and preliminary commissions, for copies
 known_fields                      strips fields that older releases do not know
 permissions                       who may read which data of an institution
 trust_bank                        what a trust bank may send

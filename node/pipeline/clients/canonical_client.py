@@ -30,6 +30,7 @@ from canonical.trade import Terms
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.known_fields import without_as_stated
 from node.pipeline.clients.tables.table_client import TableClient
 
 
@@ -167,7 +168,8 @@ class CanonicalClient(Client):
         earlier: Message | None = None,
     ) -> list[bytes]:
         """Encode the message as canonical JSON, if the client wants copies of its kind."""
-        return [self._encode(without_annotations(message))] if message.kind in self.settings.copies else []
+        plain = without_as_stated(without_annotations(message))
+        return [self._encode(plain)] if message.kind in self.settings.copies else []
 
     @override
     def can_copy_cancellation(self, earlier: Message) -> bool:

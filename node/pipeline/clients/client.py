@@ -49,6 +49,7 @@ from node.consortium.network_state.guests import GuestDirectory
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
+from node.pipeline.clients.as_stated import with_stated_values
 from node.pipeline.clients.counterparty_codes import get_addressee, with_counterparty_codes
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.instruction_address import address_instruction, describe_recipient, select_mappings
@@ -449,7 +450,7 @@ class Client:
         messages: list[NativeMessage] = []
         value = self.guests.reveal(value, self.institution.lei)
         shown = prepare_copy(self.format.kind, value) if isinstance(value, Said) else value
-        tree = shown.model_dump(mode="python", exclude_none=True)
+        tree = with_stated_values(self.format.kind, shown.model_dump(mode="python", exclude_none=True))
         tree = with_client_prices(tree, extra, self.settings.price_units)
         for number, name in enumerate(names):
             if COPY in extra:

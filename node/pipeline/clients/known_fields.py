@@ -25,6 +25,7 @@ from node.pipeline.clients.known_charges import find_later_figures, has_later_fi
 from node.pipeline.clients.known_settlement import fit_settlement, has_unknown_settlement, number_agents
 
 WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
+_BEFORE_AS_STATED = frozenset(f"matching/{number}" for number in range(1, 7))
 
 
 class FittedMessages(NamedTuple):
@@ -37,6 +38,8 @@ class FittedMessages(NamedTuple):
 def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
     """Fit one submission's messages to a matching version. contract: its name or id; None if stopped."""
     messages = tuple(fit_settlement(number_agents(_fit_market(one, contract)), contract) for one in messages)
+    if not supports_as_stated(contract):
+        messages = tuple(map(without_as_stated, messages))
     if (later := _fit_figures(messages, contract)).problems or supports_bonds(contract):
         return later
     messages, found = later.messages, list[Problem]()
@@ -75,6 +78,17 @@ def supports_itemised(contract: str | None) -> bool:
     return (contract or "").partition(":")[0] in WITH_AGREED_TRADE
 
 
+def supports_as_stated(contract: str | None) -> bool:
+    """Return whether this matching version holds a sender's symbol, code and preliminary commissions."""
+    return contract is not None and contract.partition(":")[0] not in _BEFORE_AS_STATED
+
+
+def without_as_stated(message: Message) -> Message:
+    """Return a message without the values that are only for copies."""
+    is_set = isinstance(message, Stating) and message.as_stated is not None
+    return message.model_copy(update={"as_stated": None}) if is_set else message
+
+
 def supports_bonds(contract: str | None) -> bool:
     """Return whether this matching version holds bond terms, negative accrued and a second currency."""
     return (contract or "").partition(":")[0] in WITH_BONDS
@@ -103,6 +117,8 @@ def has_unsupported_fields(message: Message, contract: str | None) -> bool:
         return True
     if isinstance(message, Stating) and message.terms.instrument.codes is not None:
         return True  # the sender's node resolves them
+    if isinstance(message, Stating) and message.as_stated is not None and not supports_as_stated(contract):
+        return True
     if not supports_itemised(contract) and has_later_figures(message):
         return True
     if supports_bonds(contract):

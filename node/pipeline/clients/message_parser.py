@@ -30,6 +30,7 @@ from node.consortium.network_state.rules_history import RulesHistory
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.directory import SecurityDirectory
 from node.core.base.lockstep import Steps, run_in_lockstep
+from node.pipeline.clients.as_stated import note_as_stated
 from node.pipeline.clients.bonds import WAS_PERCENT
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -323,7 +324,10 @@ class MessageParser:
         if not problems:
             mapping, keeps = find_mapping(client, name), self.all_fields_known
             messages = annotate_settlement(mapping, parts, messages, self._is_firm, keeps_details=keeps)
-            messages = tuple(read_capacities(client.settings.format.kind, parts, one) for one in messages)
+            kind = client.settings.format.kind
+            messages = tuple(read_capacities(kind, parts, one) for one in messages)
+            index = self._directory.for_firm(client.institution.lei, said.trade_date)
+            messages = note_as_stated(index, kind, parts, said, messages)
         if not problems:
             messages, problems = apply_sender_role(client, messages, is_known=self.all_fields_known)
             if not self.all_fields_known and any(map(cancels_one_fund, messages)):

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "855487bdf555ed864fcc539e4607b094accb9230b544d4bfca9e42fcd925c86f"
+JUDGED = "327df926039d09bdc73ff9280b2daa2f8bb1bac5c4980f36d5bf274de366d319"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from adapters.mapping.replaced_allocations import match_replaced_allocations
 from canonical.agreed.record import AgreedPart, AgreedTrade
+from canonical.as_stated import AsStated
 from canonical.capacities import narrow_to_fund, select_capacities
 from canonical.conditions import Conditions, merge_conditions
 from canonical.contracts.facade import figures_of
@@ -217,12 +218,19 @@ def _generate(
         investor=like.investor,
         links=like.links,
         terms=drafts[0].terms,
+        as_stated=_find_names(like, drafts[0].terms),
         funds=(funds[0].model_copy(update={"gross": None}),),  # the release check judges the arithmetic
     ).model_copy(update={"funds": funds, "block": agreed.block if len(funds) == len(agreed.parts) else None})
     return [
         one._replace(figures=funds[number], stated=ConfirmedPart(message, number))
         for number, one in enumerate(drafts)
     ]
+
+
+def _find_names(message: Message, terms: Terms) -> AsStated | None:
+    """Return a confirmation's symbol and code, unless an amendment has changed the security."""
+    is_same = isinstance(message, Confirmation) and message.terms.instrument == terms.instrument
+    return getattr(message, "as_stated", None) if is_same else None
 
 
 def _with_brokers_details(figures: FundFigures, earlier: ConfirmedPart | None) -> FundFigures:

@@ -9,6 +9,7 @@ from mapping_scene import GIVEN, SAMPLES, codec, mapping, said, sample
 from adapters.format import NativeMessage
 from adapters.mapping.paths import get_first, parse_path
 from adapters.mapping.reconstruct import reconstruct_native
+from canonical.as_stated import AsStated
 from canonical.identifiers import Instrument, Link, LinkKind
 from canonical.message import Kind, Message
 from canonical.security import SecurityKind, SecurityTerms
@@ -99,6 +100,12 @@ def test_terms_that_the_node_completes_do_not_matter(completed) -> None:
     [messages] = messages_of("fix44/AS/two-funds")
     terms = messages[0].terms.model_copy(update=completed)
     assert reconstruct_native(mapping("fix44/AS"), changed(messages, terms=terms), GIVEN) is not None
+
+
+def test_the_symbol_that_is_kept_for_copies_does_not_matter() -> None:
+    [messages] = messages_of("fix44/AS/two-funds")
+    stated = changed(messages, as_stated=AsStated(symbol="TM"))
+    assert reconstruct_native(mapping("fix44/AS"), stated, GIVEN) is not None
 
 
 def test_names_of_the_ledger_do_not_matter() -> None:

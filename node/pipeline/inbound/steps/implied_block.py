@@ -38,6 +38,7 @@ def with_implied_block(
         replaces=said.replaces if _had_notice(connection, said) else None,
         terms=said.terms,
         block=BlockFigures(quantity=fund.quantity, price=fund.price, gross=fund.gross),
+        as_stated=said.as_stated,
     )
     if not said.links and (names := _names_in_notice(connection, notice)):
         named = said.model_copy(update={"links": names})
