@@ -310,6 +310,17 @@ def test_slices_that_arrive_out_of_turn_find_their_partners():
     check_through(desks, (BOTH, "10"), (BOTH, "11"))
 
 
+def test_a_price_does_not_separate_an_affirmed_pair():
+    """Otherwise the affirmation alone would agree the first report, beside the second."""
+    desks = Desks()
+    desks.report(name="S1")
+    desks.send(INVESTOR, "affirmation", "U", answers="S1", affirmed=True, account="F1")
+    desks.allocate(price="11")
+    desks.report(price="11", name="S2")
+    desks.send(INVESTOR, "affirmation", "U2", answers="S1", affirmed=True, account="F2")
+    assert len(desks.records) <= 1
+
+
 def test_a_confirmation_that_fits_two_slices_is_rejected():
     desks = Desks()
     for name in "12":

@@ -139,13 +139,16 @@ def test_what_is_agreed_is_not_read_for_a_new_trade():
     assert {key for key in asked if key.startswith("half/")} <= {half_key(half)}
 
 
-def test_a_new_message_is_told_what_it_probably_corrects():
+@pytest.mark.parametrize(
+    ("contract", "wrong"), [("matching/6", {"price": "2846"}), (NEWEST, {"settlement_date": "2026-11-26"})]
+)
+def test_a_new_message_is_told_what_it_probably_corrects(contract: str, wrong: dict):
     """Its side's own trade of the same order that is paired and open, among others that are agreed."""
-    replica = Replica()
-    for number, price in (("1", "2845"), ("2", "2845"), ("3", "2846")):
+    replica = Replica(contract=contract)
+    for number, words in (("1", {"price": "2845"}), ("2", {"price": "2845"}), ("3", wrong)):
         links = {"client_order": f"O-{number}"}
         said(replica, BROKER, notice=f"N{number}", links=links)
-        said(replica, INVESTOR, **OWN | {"calculation": f"A{number}", "links": links, "price": price})
+        said(replica, INVESTOR, **OWN | {"calculation": f"A{number}", "links": links} | words)
     half = said(replica, INVESTOR, **OWN | {"calculation": "A4", "links": {"client_order": "O-3"}})
     working = Working(replica.view)
     assert corrected(working, working.must(half_key(half), Half)) == ("A3",)

@@ -130,8 +130,7 @@ class SideSearch:
 
     def _has_price(self, side: TradeSide) -> bool:
         stated = self._read_price() if self.book.has(Feature.SLICES_BY_PRICE) else None
-        block = side.block or self.book.list_pair(side)[-1].block if stated else None
-        if block is None or stated is None:
+        if stated is None or (block := side.block or self.book.list_pair(side)[-1].block) is None:
             return False
         executed, booked = (stated, block) if list_reports([self.statement.header]) else (block, stated)
         return self.book.fits_average(side.terms, executed, booked)
@@ -163,10 +162,8 @@ class SideSearch:
     def _is_one_of_several(self, side: TradeSide, agreed: TradeSide) -> bool:
         """Return whether the statement reports only a part of a block of several orders."""
         new = self.statement.header
-        is_part = bool(list_reports([new])) and (new.block or {}).get("quantity") != agreed.get_figure(
-            "quantity"
-        )
-        return is_part and len(name_orders(side.links)) > 1
+        is_part = (new.block or {}).get("quantity") != agreed.get_figure("quantity")
+        return is_part and bool(list_reports([new])) and len(name_orders(side.links)) > 1
 
     def _has_block(self, side: TradeSide) -> bool:
         block = self.statement.header.block or {}
@@ -259,9 +256,8 @@ class SideSearch:
         if has_funds == (not list_reports(side.headers)) or not (has_funds or list_reports([new])):
             return False  # both are execution reports, or neither is
         executed, booked = (side.block, new.block) if has_funds else (new.block, side.block)
-        same = new.model_copy(
-            update={"terms": side.terms, "block": side.block | {"price": new.block["price"]}}
-        )
+        block = side.block | {"price": new.block["price"]}
+        same = new.model_copy(update={"terms": side.terms, "block": block})
         return is_equal_notice(new, same) and self.book.fits_average(new.terms, executed, booked)
 
     def _complements(self, side: TradeSide) -> bool:

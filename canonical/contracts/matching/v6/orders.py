@@ -51,11 +51,9 @@ def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
         return
     other = book.find(side.counterpart)
     named = set(filter_orders(other.links)) if other else set[str]()
-    staying = [one for one in side.statements if not named.isdisjoint(one.stated.links)] or side.statements[
-        :1
-    ]
-    if leaving := [one for one in side.statements if one not in staying]:
-        for statement in leaving:
+    leaving = [one for one in side.statements if named.isdisjoint(one.stated.links)]
+    if leaving:
+        for statement in leaving[1:] if len(leaving) == len(side.statements) else leaving:
             book.split_off(side, statement, position)
         pair_sides(book)
 

@@ -120,7 +120,11 @@ def _score(book: Book, rank: Rank, side: TradeSide, other: TradeSide | None) -> 
 
 
 def _score_current(book: Book, side: TradeSide) -> tuple[Rank, bool]:
-    return _score(book, _rank_current(book, side), side, book.find(side.counterpart))
+    """Score a side's present pair. A price separates none in which a party has accepted the other's side."""
+    rank, has_price = _score(book, _rank_current(book, side), side, book.find(side.counterpart))
+    if has_price or rank is Rank.NONE or not book.has(Feature.SLICES_BY_PRICE):
+        return rank, has_price
+    return rank, any(each.agreed for one in book.list_pair(side) for each in one.responses)
 
 
 def _has_same_price(book: Book, side: TradeSide, other: TradeSide) -> bool:
