@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "327df926039d09bdc73ff9280b2daa2f8bb1bac5c4980f36d5bf274de366d319"
+JUDGED = "e01ce2b0c65c02a88432041c0e0081371d88a6b7b3e614749b7114591c025774"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
