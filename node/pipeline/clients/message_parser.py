@@ -16,7 +16,6 @@ from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.sections import unpack_section
 from canonical.contracts import NEWEST
-from canonical.identifiers import Party
 from canonical.message import Message, Role
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.settlement.answer import CustodianAnswer
@@ -47,6 +46,7 @@ from node.pipeline.clients.minor_units import with_minor_unit_advice
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
 from node.pipeline.clients.orders import reject_order
+from node.pipeline.clients.own_parties import check_own_parties
 from node.pipeline.clients.security_kind import KIND, detect_security_kind, mark_units
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.clients.stored_upload import digest_upload_source
@@ -333,7 +333,7 @@ class MessageParser:
             if not self.all_fields_known and any(map(cancels_one_fund, messages)):
                 problems = (*problems, _WHOLE_ALONE)
         problems = problems or fit_to_version(messages, self._contract()).problems
-        problems = problems or tuple(_unknown_parties(messages, client.institution))
+        problems = problems or tuple(check_own_parties(messages, client.institution))
         problems = problems or check_counterparty(self._directory.state, messages, client.institution.role)
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
 
@@ -435,21 +435,6 @@ def reject_custodian_response(client: Client, item: ParsedCustodianResponse, pro
     """Build the rejection of a valid custodian response that matches no instruction."""
     said = MappingResult((), (problem,), item.answer.reference, None, ())
     return build_rejection(client, item.name, said, item.source, item.echo, (problem,))
-
-
-def _unknown_parties(messages: Sequence[Message], own: Institution) -> Iterator[Problem]:
-    """Yield problems for messages sent for another institution, or spanning several relationships."""
-    for message in messages:
-        party: Party = getattr(message, own.role.value)
-        if party.lei != own.lei:
-            field, text = (
-                own.role.value,
-                "this is not your own firm: you can send messages only for yourself",
-            )
-            yield Problem(field=field, value=party.lei or "", rule=Rule.NOT_ALLOWED, text=text, path=field)
-        if (message.broker.lei, message.investor.lei) != (messages[0].broker.lei, messages[0].investor.lei):
-            text = "messages that are sent together must be about one relationship: send this one separately"
-            yield Problem(field="message", rule=Rule.NOT_ALLOWED, text=text)
 
 
 def get_reference(item: ParsedSubmission | DirectReply) -> str:
