@@ -47,7 +47,7 @@ FILES: dict[str, tuple[str, Callable[[], bytes], tuple[str, ...]]] = {
 FIX = {
     "no-reference": (b"35=AS\x0171=0\x01794=4\x0187=3\x01", ("755",)),
     "not-agreed": (
-        b"35=D\x0111=O1\x0155=X\x0154=1\x0160=20261120-06:00:00\x0140=1\x01",
+        b"35=6\x0123=I1\x0128=N\x0155=X\x0154=1\x0127=L\x01",
         ("does not accept this message type",),
     ),
 }

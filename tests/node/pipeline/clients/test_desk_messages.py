@@ -195,7 +195,7 @@ def test_an_earlier_version_gets_the_same_money_or_a_rejection(fields, is_carrie
     assert has_unsupported_fields(stated, OLD)
     assert fit_to_version((stated,), NEW) == ((stated,), ())
     [fitted], problems = fit_to_version((stated,), OLD)
-    assert [NEW in one.text for one in problems] == ([] if is_carried else [True])
+    assert ["matching/6" in one.text for one in problems] == ([] if is_carried else [True])
     assert has_unsupported_fields(fitted, OLD) != is_carried
     assert fitted.funds[0].net == stated.funds[0].net
 
