@@ -4,7 +4,8 @@
 def report(reference: str, **said: str) -> bytes:
     """A broker's allocation report (FIX AS): 30,000 shares at 2845.5 for F1 and F2.
 
-    said: `order`, `investor` (a BIC), `commission` (of F1), `isin`, `remark`, `investor_agent` (a BIC).
+    said: `order`, `investor` (a BIC),
+    `commission` (of F1), `isin`, `venue`, `remark`, `investor_agent` (a BIC).
     """
     commission = int(said.get("commission", "56910"))
     funds = [
@@ -16,7 +17,7 @@ def report(reference: str, **said: str) -> bytes:
         ("755", reference), ("71", "0"), ("794", "3"), ("87", "3"), ("857", "0"),
         ("73", "1"), ("11", said.get("order", reference)),
         ("54", "1"), ("55", "[N/A]"), ("48", said.get("isin", "JP3633400001")), ("22", "4"),
-        ("53", "30000"), ("30", "XTKS"), ("6", "2845.5"), ("15", "JPY"),
+        ("53", "30000"), ("30", said.get("venue", "XTKS")), ("6", "2845.5"), ("15", "JPY"),
         ("453", "1"), ("448", said.get("investor", "ASMGJPJT")), ("447", "B"), ("452", "9"),
         ("75", "20261120"), ("60", "20261120-06:31:00.000"), ("64", "20261125"),
     ]  # fmt: skip

@@ -20,11 +20,11 @@ from node.reporting.trade_index.index import TradeIndex
 SIX = datetime(2026, 11, 20, 18, tzinfo=UTC)
 """The first deadline in London, at three in the morning of Saturday in Tokyo."""
 MINUTE = timedelta(minutes=1)
-IN_LONDON = "GB0002634946"
+IN_LONDON = "IE0002424939"  # an Irish share: its place of trade decides
 
 
 def founded_with_london(folder: Path) -> Scene:
-    securities = [*PLAN["securities"], {"isin": IN_LONDON, "name": "BAE Systems"}]
+    securities = [*PLAN["securities"], {"isin": IN_LONDON, "name": "DCC"}]
     known = {
         "calendars": [one.model_dump() for one in calendars()],
         "markets": [market("London").model_dump()],
@@ -54,7 +54,7 @@ async def test_a_trade_in_london_is_told_by_the_clock_of_london(tmp_path: Path):
     it_is(scene, SIX - 60 * MINUTE)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
-        await scene.sp1.arrives("broker", report("B-2", isin=IN_LONDON))
+        await scene.sp1.arrives("broker", report("B-2", isin=IN_LONDON, venue="XLON"))
         await scene.settled()
         assert about not in scene.sp1.alarms()
         with seen(scene.sp1) as view, TradeIndex(scene.sp1.folder) as index:
