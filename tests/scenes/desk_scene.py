@@ -82,12 +82,14 @@ def write(firm: str, kind: str, reference: str, **changes) -> bytes:
 
 
 @asynccontextmanager
-async def open_desks(folder: Path, *, has_ssis: bool = True, **custodian) -> AsyncIterator[Desks]:
+async def open_desks(
+    folder: Path, *, has_ssis: bool = True, contract: str = NEWEST, **custodian
+) -> AsyncIterator[Desks]:
     """Run the node. custodian: further settings of the manager's."""
     scene = in_folder(folder, MemoryLedger(), {}, SERVED, has_ssis=has_ssis)
     node, rules = scene.sp1, {"agreeing": {"own_figures_first": False}}
     node.network = founded(
-        SERVED, also=tuple(BLOCK.funds), plan={"replicas": 1, "calendars": [HOLIDAYS]}, **rules
+        SERVED, contract, also=tuple(BLOCK.funds), plan={"replicas": 1, "calendars": [HOLIDAYS]}, **rules
     )
     reads = {"MT548": "MT548"}
     node.clients = (
