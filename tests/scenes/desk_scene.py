@@ -16,6 +16,7 @@ from simulated_desks import DESK_CLIENTS, ROLES
 from store_reader import seen
 
 from adapters.clock import current_time
+from canonical.contracts import NEWEST
 from node.reporting.breaks.queue_models import QueueItem
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
