@@ -1,0 +1,108 @@
+"""The description of a week: its firms, what they send, and what is true.
+
+A week is a package beside this file whose `build()` returns a `Week`. Neither this file nor a week imports anything from
+the product, so a week can be written by someone who knows the industry and has never seen Yakujo.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import date, datetime
+from decimal import Decimal
+
+
+@dataclass(frozen=True)
+class Week:
+    days: tuple[date, ...]
+    provider_comp_id: str
+    firms: tuple["Firm", ...]
+    securities: tuple["Security", ...]
+    ssis: tuple["Ssi", ...]
+    messages: tuple["Message", ...]  # in the order of their times
+    trades: tuple["Trade", ...]
+    # The automatic replies of a firm's FIX engine: (firm's code, the message that it received, the time) -> messages.
+    reply: Callable[[str, bytes, datetime], list[bytes]]
+
+    def samples(self, firm):
+        """List the messages that a firm sends on the first day, which it gives its provider as samples."""
+        return [message for message in self.messages if message.sender == firm and message.day == self.days[0]]
+
+
+@dataclass(frozen=True)
+class Firm:
+    """A firm as it describes itself on an onboarding form."""
+
+    code: str
+    name: str
+    role: str  # broker or manager
+    channel: str  # FIX.4.2, FIX.4.4, files, or guest for a client without a system
+    lei: str
+    bic: str | None
+    zone: str
+    comp_id: str | None = None
+    funds: tuple[str, ...] = ()
+    # The firm's counterparties: their `code`, and what the firm calls them in its own messages.
+    counterparties: dict[str, str] = field(default_factory=dict)
+    date_format: str | None = None  # in its files, for strptime
+    encoding: str | None = None  # of its files
+
+
+@dataclass(frozen=True)
+class Security:
+    isin: str
+    name: str
+    ticker: str
+    sedol: str
+    cusip: str | None
+    mic: str  # of the listing
+    country: str  # of the listing, where it settles
+    currency: str
+
+
+@dataclass(frozen=True)
+class Ssi:
+    firm: str
+    fund: str | None  # None for a broker
+    country: str
+    place: str  # the depository's BIC
+    agent: str  # the BIC of the custodian, which receives this party's instructions
+    participant: str  # the custodian's number at the depository
+    account: str  # the safekeeping account at the custodian
+
+
+@dataclass(frozen=True)
+class Message:
+    at: datetime
+    day: date  # the sender's business day
+    sender: str
+    content: bytes  # a whole FIX message or a whole file
+    trades: tuple[str, ...]  # the `reference` of each trade that it is about
+    file_name: str | None = None
+
+
+@dataclass(frozen=True)
+class Settlement:
+    """One fund's share of a trade. The custodians of both parties must each hold one instruction for it."""
+
+    isin: str
+    quantity: Decimal
+    net: Decimal
+    currency: str
+    trade_date: date
+    settlement_date: date
+    buyer: Ssi
+    seller: Ssi
+
+
+@dataclass(frozen=True)
+class Trade:
+    """A block as it really happened."""
+
+    reference: str
+    manager: str
+    broker: str
+    description: str
+    # A trade is sound if both firms book it alike, and their systems also send any later correction alike.
+    sound: bool
+    settlements: tuple[Settlement, ...]  # at the end of the week: none after a bust or an unresolved break
+    superseded: tuple[Settlement, ...]  # agreed and later corrected: these may be instructed, and must then be cancelled
+    identifiers: frozenset[str]  # every order, message and row identifier that the firms use for it
