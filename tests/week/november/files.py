@@ -5,12 +5,13 @@ import io
 from datetime import UTC, datetime, time
 from zoneinfo import ZoneInfo
 
-from ..traffic import Message
+from week_traffic import Message
+
 from .firms import DAYS, FIRMS
 
 
 def write_files(blocks):
-    """Export, at each of a firm's export times, what it has booked since the last. Nothing new means no file."""
+    """Write, at each of a firm's export times, what it has booked since the last, if anything."""
     for code, (times, write) in EXPORTS.items():
         firm = FIRMS[code]
         waiting = [change for block in blocks for change in list_changes(block, firm)]
@@ -22,7 +23,9 @@ def write_files(blocks):
                 text = io.StringIO()
                 csv.writer(text).writerows(rows)
                 trades = tuple(dict.fromkeys(block.reference for _, block, _ in due))
-                yield Message(at.astimezone(UTC), at.date(), code, text.getvalue().encode(firm.encoding), trades, name)
+                yield Message(
+                    at.astimezone(UTC), at.date(), code, text.getvalue().encode(firm.encoding), trades, name
+                )
         assert not waiting, f"{code} books something after its last export"
 
 
@@ -37,27 +40,39 @@ def list_changes(block, firm):
 
 
 def write_thamesgate(firm, at, changes):
-    """A report for people as much as machines: a title, thousands separators, empty cells for no charge, and a count."""
+    """Write a report with a title, thousands separators, empty cells for no charge, and a count."""
     rows = []
     for action, block, booking in changes:
         security, pence = block.security, block.security.currency == "GBP"
         for number, share in enumerate(booking.shares, 1):
-            charges = [f"{share.charges[name]:,}" if name in share.charges else "" for name in ("stamp", "levy", "sec")]
+            charges = [
+                f"{share.charges[name]:,}" if name in share.charges else ""
+                for name in ("stamp", "levy", "sec")
+            ]
             rows.append([
-                block.register(f"TG{410000 + block.number}/{number}"), block.register(f"TG{410000 + block.number}"),
+                block.register(f"TG{410000 + block.number}/{number}"),
+                block.register(f"TG{410000 + block.number}"),
                 {"new": "NEW", "amend": "AMEND", "cancel": "CANCEL"}[action],
                 firm.counterparties[block.manager], share.fund,
                 f"{block.day:{firm.date_format}}", f"{block.settlement_date:{firm.date_format}}",
-                "Buy" if block.buys else "Sell", security.isin, security.name, security.mic, f"{share.quantity:,}",
-                f"{booking.price * 100 if pence else booking.price:.4f}", "GBp" if pence else security.currency,
+                "Buy" if block.buys else "Sell", security.isin, security.name, security.mic,
+                f"{share.quantity:,}",
+                f"{booking.price * 100 if pence else booking.price:.4f}",
+                "GBp" if pence else security.currency,
                 f"{share.gross:,}", f"{share.commission:,}", *charges, f"{share.net:,}", security.currency,
             ])  # fmt: skip
     header = (
-        "Trade Ref,Block Ref,Status,Client,Account,Trade Date,Settlement Date,Client B/S,ISIN,Security,Market,Quantity,Price,"
-        "Price Ccy,Consideration,Commission,Stamp Duty,PTM Levy,SEC Fee,Net Amount,Settlement Ccy"
+        "Trade Ref,Block Ref,Status,Client,Account,Trade Date,Settlement Date,Client B/S,ISIN,Security,"
+        "Market,Quantity,Price,Price Ccy,Consideration,Commission,Stamp Duty,PTM Levy,SEC Fee,"
+        "Net Amount,Settlement Ccy"
     )
     title = [f"Thamesgate Capital Markets - client confirmations - {at:%d/%m/%Y %H:%M}"]
-    return f"TGCM_CONFIRMS_{at:%Y%m%d_%H%M}.csv", [title, header.split(","), *rows, ["Total records", len(rows)]]
+    return f"TGCM_CONFIRMS_{at:%Y%m%d_%H%M}.csv", [
+        title,
+        header.split(","),
+        *rows,
+        ["Total records", len(rows)],
+    ]
 
 
 def write_shirakaba(firm, at, changes):
@@ -73,7 +88,10 @@ def write_shirakaba(firm, at, changes):
         for action, block, booking in changes
         for share in booking.shares
     ]  # fmt: skip
-    header = "処理区分,約定番号,約定日,受渡日,証券会社,ファンドコード,銘柄コード,銘柄名,市場,売買,数量,単価,約定金額,手数料,消費税,受渡金額"
+    header = (
+        "処理区分,約定番号,約定日,受渡日,証券会社,ファンドコード,銘柄コード,銘柄名,市場,売買,"
+        "数量,単価,約定金額,手数料,消費税,受渡金額"
+    )
     title = [f"国内株式約定一覧 {at.year}年{at.month}月{at.day}日"]
     return f"yakujo_ichiran_{at:%Y%m%d%H%M}.csv", [title, header.split(","), *rows]
 
@@ -83,14 +101,19 @@ def write_copperfield(firm, at, changes):
         [
             block.register(f"{90000 + block.number}{number:02}"), block.orders[0].last_client_id,
             {"new": "N", "amend": "A", "cancel": "C"}[action], share.fund, firm.counterparties[block.broker],
-            {"buy": "B", "sell": "S", "short": "SS", "cover": "BC"}[block.side], block.security.ticker, block.security.cusip,
+            {"buy": "B", "sell": "S", "short": "SS", "cover": "BC"}[block.side], block.security.ticker,
+            block.security.cusip,
             f"{block.day:{firm.date_format}}", f"{block.settlement_date:{firm.date_format}}",
-            share.quantity, booking.price, share.commission, share.charges.get("sec", "0.00"), share.net, block.security.currency,
+            share.quantity, booking.price, share.commission, share.charges.get("sec", "0.00"), share.net,
+            block.security.currency,
         ]
         for action, block, booking in changes
         for number, share in enumerate(booking.shares, 1)
     ]  # fmt: skip
-    header = "TradeID,BlockID,Action,Account,ExecBroker,Side,Symbol,CUSIP,TradeDate,SettleDate,Quantity,Price,Commission,SECFee,NetAmount,Currency"
+    header = (
+        "TradeID,BlockID,Action,Account,ExecBroker,Side,Symbol,CUSIP,TradeDate,SettleDate,"
+        "Quantity,Price,Commission,SECFee,NetAmount,Currency"
+    )
     return f"copperfield.trades.{at:%Y%m%d.%H%M}.csv", [header.split(","), *rows]
 
 

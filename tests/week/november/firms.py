@@ -5,7 +5,7 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from zoneinfo import ZoneInfo
 
-from ..traffic import Firm, Security, Ssi
+from week_traffic import Firm, Security, Ssi
 
 DAYS = MONDAY, TUESDAY, WEDNESDAY, THURSDAY, FRIDAY = tuple(date(2026, 11, day) for day in range(2, 7))
 PROVIDER_COMP_ID = "POSTTRADE"
@@ -13,6 +13,8 @@ PROVIDER_COMP_ID = "POSTTRADE"
 
 @dataclass(frozen=True)
 class Market:
+    """A market's hours, cycle and rounding."""
+
     zone: str
     opens: time
     closes: time
@@ -24,12 +26,15 @@ class Market:
     holidays: tuple[date, ...] = ()
 
     def at(self, day, clock):
+        """Return a local time."""
         return datetime.combine(day, clock, ZoneInfo(self.zone))
 
     def is_open(self, day):
+        """Return whether a day is a business day."""
         return day.weekday() < 5 and day not in self.holidays
 
     def add_days(self, day, count):
+        """Add business days."""
         while count:
             day += timedelta(days=1)
             count -= self.is_open(day)
@@ -38,13 +43,35 @@ class Market:
 
 MARKETS = {
     "JP": Market(
-        "Asia/Tokyo", time(9), time(15, 30), 2, "JJSDJPJTXXX", ("SBIJ",), Decimal("0.0001"), Decimal(1), (TUESDAY,)
+        "Asia/Tokyo",
+        time(9),
+        time(15, 30),
+        2,
+        "JJSDJPJTXXX",
+        ("SBIJ",),
+        Decimal("0.0001"),
+        Decimal(1),
+        (TUESDAY,),
     ),
     "GB": Market(
-        "Europe/London", time(8), time(16, 30), 2, "CRSTGB22XXX", ("BATE", "CHIX", "TRQX"), Decimal("0.000001"), Decimal("0.01")
+        "Europe/London",
+        time(8),
+        time(16, 30),
+        2,
+        "CRSTGB22XXX",
+        ("BATE", "CHIX", "TRQX"),
+        Decimal("0.000001"),
+        Decimal("0.01"),
     ),
     "US": Market(
-        "America/New_York", time(9, 30), time(16), 1, "DTCYUS33XXX", ("ARCX", "BATS", "IEXG"), Decimal("0.0001"), Decimal("0.01")
+        "America/New_York",
+        time(9, 30),
+        time(16),
+        1,
+        "DTCYUS33XXX",
+        ("ARCX", "BATS", "IEXG"),
+        Decimal("0.0001"),
+        Decimal("0.01"),
     ),
 }
 
@@ -61,55 +88,121 @@ FIRMS = {
     for firm in (
         # A global broker: a drop copy of its execution reports, and one Confirmation for each fund.
         Firm(
-            "harborline", "Harborline Securities", "broker", "FIX.4.4", make_lei("HARBORLINE"), "HRBLUS33XXX",
-            "America/New_York", comp_id="HARBOR-DC",
+            "harborline",
+            "Harborline Securities",
+            "broker",
+            "FIX.4.4",
+            make_lei("HARBORLINE"),
+            "HRBLUS33XXX",
+            "America/New_York",
+            comp_id="HARBOR-DC",
             counterparties={
-                "alder": "ALDPUS33XXX", "bracken": "BRKNGB2LXXX", "copperfield": "CPFDUS33XXX", "wrenfield": "WRENFIELD",
+                "alder": "ALDPUS33XXX",
+                "bracken": "BRKNGB2LXXX",
+                "copperfield": "CPFDUS33XXX",
+                "wrenfield": "WRENFIELD",
             },
         ),
         # A Tokyo broker: execution reports, and one unsolicited AllocationReport for each block.
         Firm(
-            "kisaragi", "Kisaragi Securities", "broker", "FIX.4.4", make_lei("KISARAGI"), "KSRGJPJTXXX", "Asia/Tokyo",
+            "kisaragi",
+            "Kisaragi Securities",
+            "broker",
+            "FIX.4.4",
+            make_lei("KISARAGI"),
+            "KSRGJPJTXXX",
+            "Asia/Tokyo",
             comp_id="KISARAGI",
             counterparties={"alder": "ALDPUS33XXX", "bracken": "BRKNGB2LXXX", "shirakaba": "SRKBJPJTXXX"},
         ),
         # A London broker: a file of confirmations after each close, with London prices in pence.
         Firm(
-            "thamesgate", "Thamesgate Capital Markets", "broker", "files", make_lei("THAMESGATE"), "THMGGB2LXXX",
-            "Europe/London", counterparties={"alder": "ALDER01", "bracken": "BRACK01", "copperfield": "COPPE01"},
-            date_format="%d/%m/%Y", encoding="utf-8",
+            "thamesgate",
+            "Thamesgate Capital Markets",
+            "broker",
+            "files",
+            make_lei("THAMESGATE"),
+            "THMGGB2LXXX",
+            "Europe/London",
+            counterparties={"alder": "ALDER01", "bracken": "BRACK01", "copperfield": "COPPE01"},
+            date_format="%d/%m/%Y",
+            encoding="utf-8",
         ),
-        # A large manager: one AllocationInstruction for each block. It affirms each Confirmation that agrees with its books.
+        # A large manager: one AllocationInstruction for each block. It affirms each Confirmation that agrees
+        # with its books.
         Firm(
-            "alder", "Alder Point Asset Management", "manager", "FIX.4.4", make_lei("ALDERPOINT"), "ALDPUS33XXX",
-            "America/New_York", comp_id="ALDER-OMS", funds=("AP-GLOBAL", "AP-GROWTH", "AP-INCOME", "AP-PENSION", "AP-INDEX"),
-            counterparties={"harborline": "HRBLUS33XXX", "kisaragi": "KSRGJPJTXXX", "thamesgate": "THMGGB2LXXX"},
+            "alder",
+            "Alder Point Asset Management",
+            "manager",
+            "FIX.4.4",
+            make_lei("ALDERPOINT"),
+            "ALDPUS33XXX",
+            "America/New_York",
+            comp_id="ALDER-OMS",
+            funds=("AP-GLOBAL", "AP-GROWTH", "AP-INCOME", "AP-PENSION", "AP-INDEX"),
+            counterparties={
+                "harborline": "HRBLUS33XXX",
+                "kisaragi": "KSRGJPJTXXX",
+                "thamesgate": "THMGGB2LXXX",
+            },
         ),
-        # A manager with an older system: one Allocation for each fund, SEDOLs, and regular settlement without a date.
+        # A manager with an older system: one Allocation for each fund, SEDOLs, and regular settlement without
+        # a date.
         Firm(
-            "bracken", "Brackenridge Investors", "manager", "FIX.4.2", make_lei("BRACKENRIDGE"), "BRKNGB2LXXX",
-            "Europe/London", comp_id="BRACKEN", funds=("BRK001", "BRK002", "BRK003"),
+            "bracken",
+            "Brackenridge Investors",
+            "manager",
+            "FIX.4.2",
+            make_lei("BRACKENRIDGE"),
+            "BRKNGB2LXXX",
+            "Europe/London",
+            comp_id="BRACKEN",
+            funds=("BRK001", "BRK002", "BRK003"),
             counterparties={"harborline": "HRBL", "kisaragi": "KSRG", "thamesgate": "THMG"},
         ),
-        # A Japanese manager: a Shift_JIS file with exchange codes. As a resident it pays consumption tax on commission.
+        # A Japanese manager: a Shift_JIS file with exchange codes. As a resident it pays consumption tax on
+        # commission.
         Firm(
-            "shirakaba", "Shirakaba Asset Management", "manager", "files", make_lei("SHIRAKABA"), "SRKBJPJTXXX", "Asia/Tokyo",
-            funds=("110021", "110035", "120007", "130112"), counterparties={"kisaragi": "如月証券"},
-            date_format="%Y/%m/%d", encoding="cp932",
+            "shirakaba",
+            "Shirakaba Asset Management",
+            "manager",
+            "files",
+            make_lei("SHIRAKABA"),
+            "SRKBJPJTXXX",
+            "Asia/Tokyo",
+            funds=("110021", "110035", "120007", "130112"),
+            counterparties={"kisaragi": "如月証券"},
+            date_format="%Y/%m/%d",
+            encoding="cp932",
         ),
         # A hedge fund: the trade file that it also sends to its prime broker, with CUSIPs.
         Firm(
-            "copperfield", "Copperfield Partners", "manager", "files", make_lei("COPPERFIELD"), "CPFDUS33XXX",
-            "America/New_York", funds=("CPF-MASTER", "CPF-SMA1"), counterparties={"harborline": "HRBL", "thamesgate": "THMG"},
-            date_format="%m/%d/%Y", encoding="utf-8",
+            "copperfield",
+            "Copperfield Partners",
+            "manager",
+            "files",
+            make_lei("COPPERFIELD"),
+            "CPFDUS33XXX",
+            "America/New_York",
+            funds=("CPF-MASTER", "CPF-SMA1"),
+            counterparties={"harborline": "HRBL", "thamesgate": "THMG"},
+            date_format="%m/%d/%Y",
+            encoding="utf-8",
         ),
         # A small client that orders by telephone, and affirms what its broker shows it.
         Firm(
-            "wrenfield", "Wrenfield Family Office", "manager", "guest", make_lei("WRENFIELD"), None, "America/New_York",
-            funds=("WREN-TRUST",), counterparties={"harborline": "Harborline Securities"},
+            "wrenfield",
+            "Wrenfield Family Office",
+            "manager",
+            "guest",
+            make_lei("WRENFIELD"),
+            None,
+            "America/New_York",
+            funds=("WREN-TRUST",),
+            counterparties={"harborline": "Harborline Securities"},
         ),
     )
-}  # fmt: skip
+}
 
 # Ticker, name, ISIN, SEDOL, CUSIP, listing, a price in the currency's main unit, and the tick.
 LISTINGS = """
@@ -162,10 +255,18 @@ COMMISSION_RATES = {
 }
 
 # Each custodian's BIC and depository number in each market.
-NORTHWALL = {"US": ("NWLLUS33XXX", "00002417"), "GB": ("NWLLGB2LXXX", "NW01A"), "JP": ("NWLLJPJTXXX", "00731")}
+NORTHWALL = {
+    "US": ("NWLLUS33XXX", "00002417"),
+    "GB": ("NWLLGB2LXXX", "NW01A"),
+    "JP": ("NWLLJPJTXXX", "00731"),
+}
 MERIDIAN = {"US": ("MRDNUS33XXX", "00000958"), "GB": ("MRDNGB2LXXX", "MD22B"), "JP": ("MRDNJPJTXXX", "00764")}
 CUSTODIANS = {
-    "harborline": {"US": ("CLRWUS33XXX", "00000443"), "GB": ("CLRWGB2LXXX", "CW7XA"), "JP": ("CLRWJPJTXXX", "11820")},
+    "harborline": {
+        "US": ("CLRWUS33XXX", "00000443"),
+        "GB": ("CLRWGB2LXXX", "CW7XA"),
+        "JP": ("CLRWJPJTXXX", "11820"),
+    },
     "kisaragi": {"JP": ("TKWAJPJTXXX", "12345")},
     "thamesgate": {"US": MERIDIAN["US"], "GB": MERIDIAN["GB"]},
     "alder": NORTHWALL,
@@ -175,11 +276,19 @@ CUSTODIANS = {
     "wrenfield": {"US": NORTHWALL["US"]},
 }
 ACCOUNTS = [
-    (code, fund, country) for code, firm in FIRMS.items() for fund in firm.funds or (None,) for country in CUSTODIANS[code]
+    (code, fund, country)
+    for code, firm in FIRMS.items()
+    for fund in firm.funds or (None,)
+    for country in CUSTODIANS[code]
 ]
 SSIS = {
     (code, fund, country): Ssi(
-        code, fund, country, MARKETS[country].depository, *CUSTODIANS[code][country], f"{4100000 + 1237 * number:08}"
+        code,
+        fund,
+        country,
+        MARKETS[country].depository,
+        *CUSTODIANS[code][country],
+        f"{4100000 + 1237 * number:08}",
     )
     for number, (code, fund, country) in enumerate(ACCOUNTS)
 }

@@ -5,7 +5,8 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from decimal import Decimal
 
-from ..traffic import Message
+from week_traffic import Message
+
 from .books import MINUTE, average
 from .firms import FIRMS, PROVIDER_COMP_ID
 
@@ -23,7 +24,13 @@ def write_messages(blocks):
     numbers = Counter()
     for at, firm, block, kind, body in sorted(drafts, key=lambda draft: draft[0]):
         numbers[firm] += 1
-        yield Message(at.astimezone(UTC), at.date(), firm, encode(firm, kind, numbers[firm] + 1, at, body), (block.reference,))
+        yield Message(
+            at.astimezone(UTC),
+            at.date(),
+            firm,
+            encode(firm, kind, numbers[firm] + 1, at, body),
+            (block.reference,),
+        )
 
 
 def write_execution_reports(block):
@@ -33,7 +40,7 @@ def write_execution_reports(block):
 
 def report_order(block, order):
     """Report an order's life as the broker's drop copy shows it."""
-    fills, count = {}, 0
+    fills, count, by_telephone = {}, 0, block.manager == "wrenfield"
     client_id = order.client_id
     quantity = order.quantity - order.fills[-1].quantity if order.course == "raised" else order.quantity
 
@@ -42,43 +49,30 @@ def report_order(block, order):
         count += 1
         done = sum(fill.quantity for fill in fills.values())
         status = status or ("2" if done == quantity else "1" if done else "0")
-        by_telephone = block.manager == "wrenfield"
         body = [
-            (37, order.broker_id),
-            (11, None if by_telephone else client_id),
-            *name_parties(block, block.broker),
-            (66, block.list_id),
-            (17, execution or block.register(f"{order.broker_id}-S{count}")),
-            (150, kind),
-            (39, status),
-            (63, "0"),
-            (64, block.settlement_date if block.broker == "harborline" and fills else None),
-            *name_security(block),
-            (54, SIDES[block.side]),
-            (38, quantity),
-            (40, "1"),
-            (15, block.security.currency),
-            (59, "0"),
-            (528, "A"),
-            *extra,
-            (151, 0 if status in "34" else quantity - done),
-            (14, done),
-            (6, average(fills.values(), Decimal("0.000001")) if fills else 0),
-            (75, block.day),
-            (60, at),
-        ]
+            (37, order.broker_id), (11, None if by_telephone else client_id),
+            *name_parties(block, block.broker), (66, block.list_id),
+            (17, execution or block.register(f"{order.broker_id}-S{count}")), (150, kind), (39, status),
+            (63, "0"), (64, block.settlement_date if block.broker == "harborline" and fills else None),
+            *name_security(block), (54, SIDES[block.side]), (38, quantity), (40, "1"),
+            (15, block.security.currency), (59, "0"), (528, "A"), *extra,
+            (151, 0 if status in "34" else quantity - done), (14, done),
+            (6, average(fills.values(), Decimal("0.000001")) if fills else 0), (75, block.day), (60, at),
+        ]  # fmt: skip
         return at, "8", body
 
     yield report(order.at, "0")
     if order.course == "raised":
         client_id, quantity = order.last_client_id, order.quantity
-        yield report(order.at + MINUTE, "5", extra=[(41, None if block.manager == "wrenfield" else order.client_id)])
+        yield report(order.at + MINUTE, "5", extra=[(41, None if by_telephone else order.client_id)])
     for fill in order.fills:
         fills[fill.id] = fill
-        yield report(fill.at, "F", extra=[(32, fill.quantity), (31, fill.price), (30, fill.venue)], execution=fill.id)
+        yield report(
+            fill.at, "F", extra=[(32, fill.quantity), (31, fill.price), (30, fill.venue)], execution=fill.id
+        )
     if order.course == "cancelled":
         client_id = block.register(f"{order.client_id}-C")
-        original = None if block.manager == "wrenfield" else order.client_id
+        original = None if by_telephone else order.client_id
         yield report(order.fills[-1].at + 5 * MINUTE, "4", "4", [(41, original)])
     if order.course == "expired":
         yield report(block.market.at(block.day, block.market.closes) + 5 * MINUTE, "3", "3")
@@ -93,7 +87,7 @@ def report_order(block, order):
 
 
 def write_allocation_instructions(block):
-    """Write Alder's J for each version of a block. In London it leaves Harborline to calculate the amounts."""
+    """Write Alder's J for each version of a block. In London it leaves the amounts to Harborline."""
     calculated = (block.broker, block.security.country) != ("harborline", "GB")
     for version, (at, booking) in enumerate(block.manager_bookings):
         body = [
@@ -103,7 +97,7 @@ def write_allocation_instructions(block):
             *([(72, name_allocation(block, version - 1)), (796, "99")] if version else []),
             (857, "1"),
             *list_orders(block, booking),
-            *describe_block(block, booking, block.manager, at, calculated),
+            *describe_block(block, booking, block.manager, at, calculated=calculated),
             (78, len(booking.shares)),
         ]
         for share in booking.shares:
@@ -114,7 +108,7 @@ def write_allocation_instructions(block):
 
 
 def write_fix42_allocations(block):
-    """Write Brackenridge's J for each fund. Each names the whole order, and states only that fund's quantity."""
+    """Write Brackenridge's J for each fund. Each names the whole order, but only that fund's quantity."""
     security, previous = block.security, None
     for version, (at, booking) in enumerate(block.manager_bookings):
         stated = booking or previous
@@ -126,10 +120,12 @@ def write_fix42_allocations(block):
                 (72, name_allocation(block, version - 1, share) if version else None),
                 (73, 1), (11, order.last_client_id), (37, order.broker_id),
                 (54, SIDES[block.side]),
-                (55, security.ticker), (48, security.sedol), (22, "2"), (207, REUTERS_EXCHANGES[security.mic]),
+                (55, security.ticker), (48, security.sedol), (22, "2"),
+                (207, REUTERS_EXCHANGES[security.mic]),
                 (53, share.quantity), (6, stated.price), (15, security.currency),
                 (75, block.day), (60, at), (63, "0"), (118, share.net),
-                (78, 1), (79, share.fund), (80, share.quantity), (76, FIRMS["bracken"].counterparties[block.broker]),
+                (78, 1), (79, share.fund), (80, share.quantity),
+                (76, FIRMS["bracken"].counterparties[block.broker]),
                 (12, share.commission), (13, "3"), (154, share.net), *list_fees(block, share),
             ]  # fmt: skip
         previous = booking
@@ -150,7 +146,8 @@ def write_confirmations(block):
                 latest = sum(booked <= at for booked, _ in block.manager_bookings) - 1
                 allocation_id = name_allocation(block, latest, share if block.manager == "bracken" else None)
             yield at, "AK", [
-                (664, confirm_id), (772, earlier_id), (666, "1" if earlier else "0"), (773, "2"), (650, "Y"), (665, "4"),
+                (664, confirm_id), (772, earlier_id), (666, "1" if earlier else "0"), (773, "2"), (650, "Y"),
+                (665, "4"),
                 *name_parties(block, block.broker),
                 *list_orders(block, booking, quantities=False),
                 (70, allocation_id), (467, name_share(block, share) if block.manager == "alder" else None),
@@ -177,11 +174,17 @@ def write_allocation_reports(block):
             (87, "0"),
             (857, "1"),
             *list_orders(block, stated),
-            *describe_block(block, stated, block.broker, at, True),
+            *describe_block(block, stated, block.broker, at, calculated=True),
             (78, len(stated.shares)),
         ]
         for share in stated.shares:
-            body += [(79, share.fund), (80, share.quantity), (12, share.commission), (13, "3"), (153, stated.price)]
+            body += [
+                (79, share.fund),
+                (80, share.quantity),
+                (12, share.commission),
+                (13, "3"),
+                (153, stated.price),
+            ]
             body += [(154, share.net), *list_fees(block, share)]
         yield at, "AS", body
         previous = booking
@@ -209,7 +212,11 @@ def name_parties(block, sender):
     fields = [(453, 2)]
     for code, role in ((block.broker, "1"), (block.manager, "13")):
         firm = FIRMS[code]
-        fields += [(448, firm.bic or FIRMS[sender].counterparties[code]), (447, "B" if firm.bic else "D"), (452, role)]
+        fields += [
+            (448, firm.bic or FIRMS[sender].counterparties[code]),
+            (447, "B" if firm.bic else "D"),
+            (452, role),
+        ]
     return fields
 
 
@@ -220,19 +227,25 @@ def name_security(block):
 def list_orders(block, booking, *, quantities=True):
     fields = [(73, len(booking.orders))]
     for order, booked, price in booking.orders:
-        fields += [(11, "MANUAL" if block.manager == "wrenfield" else order.last_client_id), (37, order.broker_id)]
+        fields += [
+            (11, "MANUAL" if block.manager == "wrenfield" else order.last_client_id),
+            (37, order.broker_id),
+        ]
         fields += [(66, block.list_id)]
         if quantities:
             fields += [(38, order.quantity), (799, price), (800, booked)]
     return fields
 
 
-def describe_block(block, booking, sender, at, calculated):
+def describe_block(block, booking, sender, at, *, calculated):
     fields = [(54, SIDES[block.side]), *name_security(block), (53, booking.quantity), (6, booking.price)]
     fields += [(15, block.security.currency), *name_parties(block, sender), (75, block.day), (60, at)]
     fields += [(63, "0"), (64, block.settlement_date)]
     if calculated:
-        fields += [(381, sum(share.gross for share in booking.shares)), (118, sum(share.net for share in booking.shares))]
+        fields += [
+            (381, sum(share.gross for share in booking.shares)),
+            (118, sum(share.net for share in booking.shares)),
+        ]
     return fields
 
 
@@ -270,27 +283,41 @@ class Engines:
         }
 
     def reply(self, firm, received, at):
+        """Acknowledge a J, AS or AK. A manager accepts only figures that it has booked."""
         fields = [field.partition("=")[::2] for field in received.decode("latin-1").split("\x01") if field]
         first = dict(reversed(fields))
         kind, role = first["35"], FIRMS[firm].role
         if kind == "J" and role == "broker":
             replies = [("P", [(70, first["70"]), (60, at), (87, status)]) for status in "30"]
         elif kind == "J":
-            verdict = [(87, "0")] if self.agrees(firm, fields, "154") else [(87, "1"), (88, "7"), (58, "Differs from our books")]
+            verdict = (
+                [(87, "0")]
+                if self.agrees(firm, fields, "154")
+                else [(87, "1"), (88, "7"), (58, "Differs from our books")]
+            )
             replies = [("P", [(70, first["70"]), (75, first["75"]), (60, at), *verdict])]
         elif kind == "AS" and role == "manager":
             verdict = [(87, "0")] if self.agrees(firm, fields, "154") else [(87, "1"), (88, "9")]
             replies = [("AT", [(755, first["755"]), (70, first.get("70", first["755"])), (60, at), *verdict])]
         elif kind == "AK" and role == "manager" and first["773"] == "2":
-            verdict = [(940, "3")] if self.agrees(firm, fields, "118") else [(940, "2"), (774, "99"), (58, "Differs from our books")]
+            verdict = (
+                [(940, "3")]
+                if self.agrees(firm, fields, "118")
+                else [(940, "2"), (774, "99"), (58, "Differs from our books")]
+            )
             answers = [[(940, "1")]] if first["666"] == "2" else [[(940, "1")], verdict]
-            replies = [("AU", [(664, first["664"]), (75, first["75"]), (60, at), *answer]) for answer in answers]
+            replies = [
+                ("AU", [(664, first["664"]), (75, first["75"]), (60, at), *answer]) for answer in answers
+            ]
         else:
             replies = []
         return [encode(firm, kind, 1, at, body) for kind, body in replies]
 
     def agrees(self, firm, fields, net_tag):
-        funds, quantities, nets = ([value for tag, value in fields if tag == wanted] for wanted in ("79", "80", net_tag))
+        """Return whether a message's funds are in a manager's books."""
+        funds, quantities, nets = (
+            [value for tag, value in fields if tag == wanted] for wanted in ("79", "80", net_tag)
+        )
         return len(funds) == len(nets) and all(
             (firm, fund, Decimal(quantity), Decimal(net)) in self.booked
             for fund, quantity, net in zip(funds, quantities, nets, strict=True)

@@ -1,7 +1,7 @@
 """The description of a week: its firms, what they send, and what is true.
 
-A week is a package beside this file whose `build()` returns a `Week`. Neither this file nor a week imports anything from
-the product, so a week can be written by someone who knows the industry and has never seen Yakujo.
+A week is a package beside this file whose `build()` returns a `Week`. Neither this file nor a week imports
+anything from the product, so someone who knows the industry and has never seen Yakujo can write one.
 """
 
 from collections.abc import Callable
@@ -12,19 +12,25 @@ from decimal import Decimal
 
 @dataclass(frozen=True)
 class Week:
+    """Five business days. The first one supplies the samples."""
+
     days: tuple[date, ...]
     provider_comp_id: str
+    market_zones: dict[str, str]  # the time zone of each country in the SSIs
     firms: tuple["Firm", ...]
     securities: tuple["Security", ...]
     ssis: tuple["Ssi", ...]
     messages: tuple["Message", ...]  # in the order of their times
     trades: tuple["Trade", ...]
-    # The automatic replies of a firm's FIX engine: (firm's code, the message that it received, the time) -> messages.
+    # The automatic replies of a firm's FIX engine: (firm's code, the message that it received, the time) ->
+    # messages.
     reply: Callable[[str, bytes, datetime], list[bytes]]
 
     def samples(self, firm):
         """List the messages that a firm sends on the first day, which it gives its provider as samples."""
-        return [message for message in self.messages if message.sender == firm and message.day == self.days[0]]
+        return [
+            message for message in self.messages if message.sender == firm and message.day == self.days[0]
+        ]
 
 
 @dataclass(frozen=True)
@@ -48,6 +54,8 @@ class Firm:
 
 @dataclass(frozen=True)
 class Security:
+    """A listed share."""
+
     isin: str
     name: str
     ticker: str
@@ -60,6 +68,8 @@ class Security:
 
 @dataclass(frozen=True)
 class Ssi:
+    """A party's standing settlement instruction for one market."""
+
     firm: str
     fund: str | None  # None for a broker
     country: str
@@ -71,6 +81,8 @@ class Ssi:
 
 @dataclass(frozen=True)
 class Message:
+    """Something that a firm's system sends by itself."""
+
     at: datetime
     day: date  # the sender's business day
     sender: str
@@ -93,7 +105,7 @@ class Settlement:
     seller: Ssi
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Trade:
     """A block as it really happened."""
 
@@ -104,5 +116,7 @@ class Trade:
     # A trade is sound if both firms book it alike, and their systems also send any later correction alike.
     sound: bool
     settlements: tuple[Settlement, ...]  # at the end of the week: none after a bust or an unresolved break
-    superseded: tuple[Settlement, ...]  # agreed and later corrected: these may be instructed, and must then be cancelled
+    superseded: tuple[
+        Settlement, ...
+    ]  # agreed and later corrected: these may be instructed, and must then be cancelled
     identifiers: frozenset[str]  # every order, message and row identifier that the firms use for it

@@ -1,0 +1,78 @@
+"""An ordinary week goes straight through. `scripts/test week -n 0 -s` prints its report."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
+
+import november
+import pytest
+from fix_standard import assert_valid
+from week_player import play_week
+from week_traffic import Week
+
+
+class Case(NamedTuple):
+    """A week, and its known faults. One that no longer occurs fails the test, so remove it with its fix.
+
+    options: what the provider adds to a firm's `client add` after a question or an obstacle in its output.
+    known_causes: a pattern for each cause of a touch. known_workarounds: the set-up's edits by hand.
+    """
+
+    build: Callable[[], Week]
+    options: Mapping[str, Sequence[str]]
+    known_causes: Mapping[str, str]
+    known_workarounds: set[str]
+
+
+NOVEMBER = Case(
+    november.build,
+    options={
+        "thamesgate": (
+            "--answer=date_order=day",
+            "--column=reference=Block Ref",
+            "--column=allocation_id=Trade Ref",
+        ),
+        "copperfield": (
+            "--answer=date_order=month",
+            "--column=reference=BlockID",
+            "--column=allocation_id=TradeID",
+        ),
+    },
+    known_causes={
+        "a table's first short sale or cover": "save the answer: side_code:",
+        "a table's first amendment or cancellation": "save the answer: (status|action_code):",
+        "one J for each fund, after the broker's whole block was accepted": (
+            "bracken/kisaragi .*not confirmed all funds"
+        ),
+        "one of two combined orders is busted fill by fill": "orders busted .*755: .*no longer in force",
+    },
+    known_workarounds={
+        "a FIX 4.2 asset manager is drafted as a broker",
+        "a firm's custodian has another BIC in each market",
+        "the check of a FIX sample knows no market for 63=0",
+        "the dry run crashes on two orders in one security",
+    },
+)
+CASES = [pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00"))]
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("case", CASES)
+async def test_only_known_causes_keep_a_sound_trade_from_going_straight_through(case, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    outcome = await play_week(case.build(), case.options)
+    print(f"\n{outcome.format(case.known_causes)}")
+    assert outcome.wrong == []
+    assert outcome.list_unnoticed_breaks() == []
+    assert set(outcome.group_by_cause(case.known_causes)) == set(case.known_causes)
+    assert outcome.workarounds == case.known_workarounds
+    assert outcome.alarms == {}
+
+
+@pytest.mark.heavy
+@pytest.mark.parametrize("case", CASES)
+def test_a_stock_fix_engine_accepts_the_traffic(case):
+    week = case.build()
+    versions = {firm.code: firm.channel for firm in week.firms if firm.comp_id}
+    for message in week.messages:
+        if message.sender in versions:
+            assert_valid(versions[message.sender], message.content)

@@ -1,0 +1,215 @@
+"""Play a week through a provider, and record each time that a person would have had to act."""
+
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from functools import partial
+from itertools import count
+from pathlib import Path
+from random import Random
+from unittest.mock import patch
+
+import virtual_time
+from page_users import person
+from scene import digest
+from simulated_custodians import CUSTODIANS
+from simulation_story import Story
+from store_reader import seen
+from week_custodians import WeekCustodians, list_settlement_runs, reconcile
+from week_provider import Provider, run_provider, tuned
+from week_report import Outcome, Touch
+from week_setup import HOME, Setup, name_custodian
+from week_traffic import Message, Trade, Week
+
+from adapters.clock import current_time
+from adapters.link import Delivery
+from node.consortium.network.guest import Guest
+from node.consortium.setup.page_settings import Act
+from node.reporting.breaks.queue_models import QueueItem
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.trades import load_trade_details
+from node.web.trade_actions.available_actions import find_available_actions
+from node.web.users.guest_users import list_guest_users
+
+STEP = timedelta(minutes=5)  # the messages of one step arrive together
+PATIENCE = timedelta(minutes=20)  # from a trade's last message of a day until people look at their queues
+GUESTS_STEPS = (Act.AFFIRM, Act.CONFIRM, Act.CONSENT, Act.CANCEL)
+
+
+async def play_week(week: Week, options: Mapping[str, Sequence[str]]) -> Outcome:
+    """Set a provider up in the current folder, and play the week. options: see `Setup`."""
+    virtual_time.begin()
+    setup = Setup(week, options)
+    custodians = {name_custodian(firm.code): firm.lei for firm in setup.members}
+    with tuned(), patch.dict(CUSTODIANS, custodians):
+        await setup.found_network()
+        async with run_provider(Path.cwd() / HOME) as provider:
+            await setup.add_clients()
+            guests = {
+                frozenset((guest.code, sponsor)): await setup.add_guest(provider, guest, setup.firms[sponsor])
+                for guest in setup.guests
+                for sponsor in guest.counterparties
+            }
+            await provider.run_periodic_tasks()  # only now does the node note that the firms instruct
+            assert current_time() < week.messages[0].at, "the test's clock must start before the week"
+            outcome = Outcome(week, workarounds=setup.workarounds)
+            await WeekPlayer(outcome, provider, guests).play()
+    return outcome
+
+
+class WeekPlayer:
+    """The firms' systems, custodians and guests. Nobody else acts: a trade that needs a person stays open."""
+
+    def __init__(self, outcome: Outcome, provider: Provider, guests: Mapping[frozenset[str], Guest]) -> None:
+        self.week, self.outcome, self.provider, self.guests = outcome.week, outcome, provider, guests
+        self.members = {firm.code: firm for firm in self.week.firms if firm.channel != "guest"}
+        self.trades = {trade.reference: trade for trade in self.week.trades}
+        self.by_identifier = {name: trade for trade in self.week.trades for name in trade.identifiers}
+        self.by_digest = {digest(message.content): message.trades for message in self.week.messages}
+        self.custodians = WeekCustodians(Story("week"), Random(0), self._answer, lambda _: None)
+        self.queued: set[Trade] = set()  # at the last look
+        self.answers: dict[str, Delivery] = {}
+        self._origins, self._last_rejection = count(1), 0
+
+    async def play(self) -> None:
+        """Play all events in their order, and then compare the custodians' books with the truth."""
+        events, looks = defaultdict(list), plan_looks(self.week)
+        for message in self.week.messages:
+            events[round_up(message.at, STEP)].append(partial(self._send, message))
+        for at, country in list_settlement_runs(self.week):
+            events[at].append(partial(self.custodians.settle, country, at))
+        for at, trades in looks.items():
+            events[at].append(partial(self._look, trades))
+        for day in self.week.days:
+            last = max(message.at for message in self.week.messages if message.day == day)
+            events[round_up(last + PATIENCE, timedelta(hours=1))].append(self._note_alarms)
+        for at in sorted(events):
+            self.provider.skip_to(at)
+            for event in events[at]:
+                await event()
+            await self._converse()
+        self._note_false_breaks()
+        self._reconcile()
+
+    async def _send(self, message: Message) -> None:
+        await self._deliver(message.sender, message.content, message.file_name or "")
+
+    async def _answer(self, _: str, custodian: str, raw: bytes) -> None:
+        await self._deliver(custodian, raw)
+
+    async def _deliver(self, client: str, raw: bytes, file_name: str = "") -> None:
+        await self.provider.deliver(client, str(next(self._origins)), raw, file_name)
+
+    async def _converse(self) -> None:
+        """Let the node, the firms' engines and the custodians answer one another until all are silent."""
+        while deliveries := await self.provider.collect_deliveries():
+            for one in deliveries:
+                if one.client in self.members:
+                    self.answers[one.id] = one
+                    for reply in (
+                        self.week.reply(one.client, one.raw, current_time())
+                        if self.members[one.client].comp_id
+                        else ()
+                    ):
+                        await self._deliver(one.client, reply)
+                elif one.kind != "refusal":
+                    self.custodians.receive("sp1", "sp1", one.client, one.raw)
+            await self.custodians.answer()
+        query = "SELECT rowid, client, source, reference, text FROM refused WHERE rowid > ? ORDER BY rowid"
+        for row, client, source, reference, text in self.provider.watching.execute(
+            query, (self._last_rejection,)
+        ).fetchall():
+            self._last_rejection = row
+            whole = [self.trades[name] for name in self.by_digest.get(source, ())]
+            self._touch(
+                self._find_trades(f"{reference} {text}") or whole, f"{client} has a rejection: {text}"
+            )
+
+    async def _look(self, due: Sequence[Trade]) -> None:
+        """Let guests affirm, and then note the queue items of trades that expect no more messages today."""
+        await self._converse()
+        for trade in due:
+            if trade.sound and (guest := self.guests.get(frozenset((trade.manager, trade.broker)))):
+                await self._affirm(guest, trade)
+        await self.provider.run_periodic_tasks()
+        await self._converse()
+        self.queued.clear()
+        for code, items in self.provider.read_queues(
+            {code: firm.lei for code, firm in self.members.items()}
+        ).items():
+            for item in items:
+                trades = self._find_item_trades(self.members[code].lei, item)
+                self.queued.update(trades)
+                if (found := [trade for trade in trades if trade in due]) or not trades:
+                    self._touch(found, f"{code} has a queue item ({item.cause}): {item.title.en}")
+
+    async def _affirm(self, guest: Guest, trade: Trade) -> None:
+        """Affirm a trade as the guest's own user: that is its ordinary step, and no touch."""
+        [user] = (entry.person for entry in list_guest_users([guest]))
+        for item in self.provider.read_queues({guest.id: guest.id})[guest.id]:
+            if item.trade and trade in self._find_item_trades(guest.id, item):
+                with seen(self.provider) as view:
+                    offers = find_available_actions(view, user.rights, item.trade.id, lambda _: True).offers
+                if offer := next((one for one in offers if one.act in GUESTS_STEPS), None):
+                    request = {"trade": item.trade.id, "offer": offer.name, "reason": ""}
+                    assert (
+                        await self.provider.desk.handle_as(user, "act", request)
+                    ).told is ActionStatus.DONE
+
+    async def _note_alarms(self) -> None:
+        """Note the alarms at the end of a day, except those that only repeat the firms' open trades."""
+        for key, text in (await self.provider.check_alarms()).items():
+            if not key.startswith("unmatched/"):
+                self.outcome.alarms.setdefault(key, text)
+
+    def _note_false_breaks(self) -> None:
+        """Note the answers that report a break, although the firms never booked different figures."""
+        query = "SELECT id FROM delivery WHERE status IN ('mismatched', 'funds_mismatched') ORDER BY number"
+        for answer in (self.answers[name] for (name,) in self.provider.rows(query) if name in self.answers):
+            text = answer.raw.decode(self.members[answer.client].encoding or "utf-8", "replace")
+            if trades := [trade for trade in self._find_trades(text) if not trade.superseded]:
+                self._touch(trades, f"{answer.client} is told of a break that ends by itself")
+
+    def _reconcile(self) -> None:
+        found, wrong = reconcile(self.week, self.custodians), self.outcome.wrong
+        wrong += (f"{trade.description}: {text}" for trade, text in found.wrong)
+        if finding := self.custodians.story.finding:
+            wrong.append(f"{finding.check}: {finding.text}")
+        for trade in dict.fromkeys(found.stale):
+            if trade not in self.queued:
+                wrong.append(f"{trade.description}: an outdated instruction is live, and no queue shows it")
+        self.outcome.touches += (Touch(trade, "an outdated instruction is live") for trade in found.stale)
+        self.outcome.touches += (Touch(trade, "an instruction is missing") for trade in found.missing)
+        self.outcome.instructions = sum(not one.cancels for one in self.custodians.books.values())
+
+    def _find_item_trades(self, institution: str, item: QueueItem) -> list[Trade]:
+        """Find the real trades of a queue item, by the firms' identifiers in it or in its trade."""
+        found = self._find_trades(f"{item.reference} {item.message}") or self._find_trades(item.title.en)
+        if found or not item.trade:
+            return found
+        with seen(self.provider) as view:
+            details = load_trade_details(view, person("clerk", institution).rights, item.trade.id)
+        return self._find_trades(details.model_dump_json())
+
+    def _find_trades(self, text: str) -> list[Trade]:
+        words = (*re.findall(r"[\w/-]+", text), *re.findall(r"[\w-]+", text))
+        return list(dict.fromkeys(self.by_identifier[word] for word in words if word in self.by_identifier))
+
+    def _touch(self, trades: Sequence[Trade], text: str) -> None:
+        """Record a touch of each trade. Without any, it is work that belongs to no trade."""
+        self.outcome.touches += (Touch(trade, text) for trade in trades or [None])
+
+
+def plan_looks(week: Week) -> dict[datetime, list[Trade]]:
+    """Plan a look at each trade on the hour after a day's last message about it, and at all in the end."""
+    trades = {trade.reference: trade for trade in week.trades}
+    last = {(name, message.day): message.at for message in week.messages for name in message.trades}
+    looks = defaultdict(list)
+    for (name, _), at in last.items():
+        looks[round_up(at + PATIENCE, timedelta(hours=1))].append(trades[name])
+    return {**looks, max(looks): list(week.trades)}
+
+
+def round_up(at: datetime, step: timedelta) -> datetime:
+    return at + timedelta(seconds=-at.timestamp() % step.total_seconds())

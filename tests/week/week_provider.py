@@ -1,0 +1,153 @@
+"""A lone provider in this process: its real folder, commands and node, with ledger and links in memory."""
+
+import asyncio
+import traceback
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cache
+from pathlib import Path
+from unittest.mock import patch
+
+from memory_ledger import MemoryLedger
+from running_node import CommandResult, yakujo
+from scene import Node
+from store_reader import seen
+from waits import until
+
+from adapters.clock import current_time
+from adapters.link import Arrival, Delivery
+from adapters.mapping.file import load_mapping
+from node.consortium.network.loader import load_network
+from node.consortium.network_state.ledger_time import to_microseconds
+from node.consortium.setup.data_folder import lock_data_folder
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import NodeSettings, load_settings
+from node.core.keys.keyring import KeyRing
+from node.core.store.attempt_table import NOT_HELD
+from node.core.store.store import STORE_FILE, Store
+from node.daemon import compose
+from node.daemon.periodic_tasks import TaskIntervals
+from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.work_queue import WorkQueueReader
+
+_BUSY = f"""
+    SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored') OR EXISTS (SELECT 1 FROM outbox)
+        OR EXISTS (SELECT 1 FROM flight) OR EXISTS (SELECT 1 FROM second_flight)
+        OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL AND {NOT_HELD})
+        OR EXISTS (SELECT 1 FROM decided WHERE due = 1)
+"""  # noqa: S608 - a constant
+
+
+@dataclass(kw_only=True)
+class Provider(Node):
+    """A node that reads its settings from its folder, as `yakujo run` does."""
+
+    in_effect: NodeSettings
+    index: TradeIndex
+    queues: dict[str, WorkQueueReader] = field(default_factory=dict)
+
+    @property
+    def settings(self) -> NodeSettings:
+        """The settings that it has last read."""
+        return self.in_effect
+
+    async def _run(self, ready: asyncio.Event) -> None:
+        def take_over(settings: NodeSettings) -> None:
+            self.in_effect = settings
+            self.desk.apply_settings(settings)
+
+        async with Store(self.folder / STORE_FILE) as store:
+            await compose.serve(
+                *(self.settings, self.network, self.ring, store, self.ledger, ready.set),
+                make_links=lambda *_: {"folder": self.link, "fix": self.link},
+                pace=self.pace,
+                taken_over=take_over,
+                desk=self.desk,
+                make_workers=self.make_workers,
+            )
+
+    async def deliver(self, client: str, origin: str, raw: bytes, file_name: str = "") -> None:
+        """Hand over a client's message or file, as its link would."""
+        with self._own_context():
+            await self.link.receive(Arrival(client, origin, raw, name=file_name))
+
+    async def collect_deliveries(self) -> list[Delivery]:
+        """Wait until the node has read, published and delivered all it can, and take what it has sent."""
+        await until(lambda: self.task.done() or not self.watching.execute(_BUSY).fetchone()[0])
+        if self.task.done():
+            await self.task
+        deliveries, self.link.sent = self.link.sent, []
+        return deliveries
+
+    def skip_to(self, moment: datetime) -> None:
+        """Move the wall clock forward, since a node's idle polling would make a whole week too slow."""
+        if moment > current_time():
+            asyncio.get_running_loop().virtual_time.begin_at(to_microseconds(moment))
+
+    async def run_periodic_tasks(self) -> None:
+        """Wait for a round of reminders and of retries of held instructions."""
+        await asyncio.sleep(1.1 * self.pace.look)
+
+    async def check_alarms(self) -> dict[str, str]:
+        """Wait for the node's next check, and return the alarms that stand."""
+        await asyncio.sleep(1.1 * self.pace.watch)
+        return self.alarms()
+
+    def read_queues(self, institutions: Mapping[str, str]) -> dict[str, tuple[QueueItem, ...]]:
+        """Read what some firms' people see on Today. institutions: LEIs, by the keys of the result."""
+        with seen(self) as view:
+            return {
+                key: self.queues.setdefault(lei, WorkQueueReader(lei))
+                .read(view, self.index, current_time(), 600)
+                .items
+                for key, lei in institutions.items()
+            }
+
+
+@asynccontextmanager
+async def run_provider(home: Path) -> AsyncIterator[Provider]:
+    """Run the node of a folder that `yakujo init` has written."""
+    settings = load_settings(home / NODE_FILE)
+    network, ring = load_network(settings.network_file), KeyRing.load(settings.keys_folder, None)
+    desk = ActionDispatcher(settings, network, ring)
+    settings.data_folder.mkdir(mode=0o700, exist_ok=True)
+    with lock_data_folder(settings.data_folder), TradeIndex(settings.data_folder) as index:
+        parts = {"network": network, "keys": ring.keys, "ring": ring, "desk": desk, "pace": TaskIntervals()}
+        node = Provider(
+            settings.sp, settings.data_folder, MemoryLedger(), in_effect=settings, index=index, **parts
+        )
+        try:
+            await node.start()
+            with node.watched():
+                yield node
+        finally:
+            await node.stop()
+
+
+async def run_command(*arguments: str | Path) -> CommandResult:
+    """Run a command in a thread, so that the node can answer it."""
+    try:
+        return await asyncio.to_thread(yakujo, *arguments)
+    except Exception as error:  # noqa: BLE001 - a process would print it, and exit
+        return CommandResult(1, "", "".join(traceback.format_exception(error)))
+
+
+@contextmanager
+def tuned() -> Iterator[None]:
+    """Save processor time: the node notices commands sooner, and shipped mappings are parsed only once."""
+    shipped, load_once = shared_folder("mappings"), cache(load_mapping)
+
+    def load(path: Path, *others):
+        return (load_once if path.is_relative_to(shipped) else load_mapping)(path, *others)
+
+    with (
+        patch("node.pipeline.clients.client.load_mapping", load),
+        patch("node.pipeline.publishing.publisher.LOOK_SECONDS", 0.1),
+        patch("node.operations.governance.act_submission.LOOK_SECONDS", 0.2),
+    ):
+        yield

@@ -1,0 +1,90 @@
+"""The outcome of a week: its straight-through rate, and the cause of each touch."""
+
+import re
+import textwrap
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from week_traffic import Trade, Week
+
+WIDTH = 80
+ASKS_PROVIDER = re.compile(r"\S+ has a rejection: .*?service provider[^;]*")
+
+
+class Touch(NamedTuple):
+    """Something that a person would have had to deal with. trade: None if it belongs to none."""
+
+    trade: Trade | None
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.trade.description if self.trade else 'no trade'} | {self.text}"
+
+
+@dataclass
+class Outcome:
+    """What happened in a week. touches: in their order. wrong: the wrong instructions. alarms: by key."""
+
+    week: Week
+    workarounds: set[str]
+    touches: list[Touch] = field(default_factory=list)
+    wrong: list[str] = field(default_factory=list)
+    alarms: dict[str, str] = field(default_factory=dict)
+    instructions: int = 0
+
+    def group_by_cause(self, known: Mapping[str, str]) -> dict[str, list[Touch]]:
+        """Group each sound trade's first touch, from which its later ones follow, and those of no trade.
+
+        known: for each cause's name, a pattern for its touches. An unknown cause is named by its own text.
+        """
+        first, causes = {}, defaultdict(list)
+        for touch in self.touches:
+            if touch.trade is None or touch.trade.sound:
+                first.setdefault(touch.trade or touch.text, touch)
+        for touch in first.values():
+            unknown = "UNKNOWN: " + re.sub(r"\w*\d[\w,./-]*", "#", touch.text)
+            causes[
+                next((name for name, pattern in known.items() if re.search(pattern, str(touch))), unknown)
+            ].append(touch)
+        return dict(sorted(causes.items(), key=lambda cause: -len(cause[1])))
+
+    def list_unnoticed_breaks(self) -> list[Trade]:
+        """List the real breaks of which no firm was told."""
+        noticed = {
+            touch.trade for touch in self.touches if re.search("has a (queue item|rejection)", touch.text)
+        }
+        return [trade for trade in self.week.trades if not trade.sound and trade not in noticed]
+
+    def list_provider_actions(self) -> list[str]:
+        """List the rejections whose remedy is the provider's, and the provider's alarms."""
+        asked = (found[0] for touch in self.touches if (found := ASKS_PROVIDER.match(touch.text)))
+        return [*dict.fromkeys(asked), *(f"alarm: {text}" for text in self.alarms.values())]
+
+    def format(self, known: Mapping[str, str]) -> str:
+        """Format the report for a terminal."""
+        return "\n".join(self._write_lines(self.group_by_cause(known)))
+
+    def _write_lines(self, causes: Mapping[str, list[Touch]]) -> Iterator[str]:
+        sound = [trade for trade in self.week.trades if trade.sound]
+        untouched = len(set(sound) - {touch.trade for touch in self.touches})
+        breaks = len(self.week.trades) - len(sound)
+        yield f"The week of {self.week.days[0]}, with modelled traffic"
+        yield f"Straight through: {untouched} of {len(sound)} sound trades, {untouched / len(sound):.1%}"
+        yield f"Real breaks shown to a firm: {breaks - len(self.list_unnoticed_breaks())} of {breaks}"
+        yield "\nCauses of a touch, each with its first example:"
+        for name, touches in causes.items():
+            yield wrap(name, f"{len(touches):4}  ")
+            yield wrap(str(touches[0]), " " * 8)
+        for title, lines in (
+            (f"Wrong instructions, of {self.instructions}", self.wrong),
+            ("The provider had to act after the set-up", self.list_provider_actions()),
+            ("The set-up needed edits by hand", sorted(self.workarounds)),
+        ):
+            yield f"\n{title}: {len(lines)}"
+            yield from (wrap(line, "    - ") for line in lines)
+
+
+def wrap(text: str, first: str) -> str:
+    return textwrap.fill(text, WIDTH, initial_indent=first, subsequent_indent=" " * len(first), max_lines=4)

@@ -1,0 +1,231 @@
+"""Set a provider up in the current folder, with the commands of docs/reference/first-provider.md."""
+
+import csv
+import re
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from page_users import person
+from running_node import free_ports
+from store_reader import seen
+from waits import until
+from week_provider import Provider, run_command
+from week_traffic import Firm, Ssi, Week
+
+from node.consortium.network.guest import Guest
+from node.onboarding.fix_tools.recorded_log import reframe
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.guests import load_guests
+
+HOME = Path("sp1")
+DRAFTS = HOME / "onboarding"
+ROLES = {"broker": "broker", "manager": "investor"}
+STAMP_STATUS = "CRST/GBSX"  # CREST needs one in every buyer's SSI
+EXAMPLES = Path(__file__).parents[2] / "conf" / "clients"
+
+
+class Setup:
+    """A provider's set-up. options: further ones of `client add`, by firm. workarounds: those needed."""
+
+    def __init__(self, week: Week, options: Mapping[str, Sequence[str]]) -> None:
+        self.week, self.options = week, options
+        self.firms = {firm.code: firm for firm in week.firms}
+        self.members = [firm for firm in week.firms if firm.channel != "guest"]
+        self.guests = [firm for firm in week.firms if firm.channel == "guest"]
+        self.workarounds: set[str] = set()
+
+    async def found_network(self) -> None:
+        """Write the node's folder. Guests' sponsors are listed before the start, which saves a restart."""
+        await self._type(
+            *("init", HOME, "--alone", "--sp", "sp1", "--bic", "SPAAJPJT", "--name", "example"),
+            *(
+                "--host",
+                "127.0.0.1",
+                "--port",
+                str(free_ports(1)),
+                "--time-zone",
+                "Asia/Tokyo",
+                "--mirror",
+                "mirror",
+            ),
+        )
+        sponsors = sorted({self.firms[code].lei for guest in self.guests for code in guest.counterparties})
+        edit(HOME / "node.toml", r"\[guests]\n", f"[guests]\nsponsors = {sponsors}\n")
+
+    async def add_clients(self) -> None:
+        """Add, sign and activate every member firm and its custodian."""
+        for firm in self.members:
+            options = (*self._describe(firm), *self.options.get(firm.code, ()))
+            await self._type("client", "add", firm.code, HOME, *options, firm=firm)
+            name, agents = name_custodian(firm.code), sorted({ssi.agent for ssi in self._list_ssis(firm)})
+            await self._type("client", "add", name, HOME, "--custodian", agents[0], "--institution", firm.lei)
+            if len(agents) > 1:  # with `bic`, the instructions for the other markets' banks would be held
+                self.workarounds.add("a firm's custodian has another BIC in each market")
+                edit(DRAFTS / f"{name}.toml", r"(?m)^bic = .*\n", "")
+        for firm in self.members:
+            request = DRAFTS / f"{firm.code}.request.json"
+            await self._type("client", "sign", f"{firm.code}-identity", request, "--approved-by", "Yui Mori")
+        signed = (f"{firm.code}.signed.json" for firm in self.members)
+        command = ("client", "activate", HOME, *signed, *(name_custodian(firm.code) for firm in self.members))
+        assert await self._type(*command) or await self._type(*command), "the clients are not active"
+
+    async def add_guest(self, provider: Provider, guest: Firm, sponsor: Firm) -> Guest:
+        """Have one of the sponsor's people propose a guest, and another approve it, as on the page."""
+        request = {
+            "name": guest.name,
+            "lei": guest.lei,
+            "bic": guest.bic,
+            "codes": [{"issuer": "FIX", "code": sponsor.counterparties[guest.code]}],
+            "addresses": [f"ops@{guest.code}.example"],
+            "funds": [{"account": {"code": fund}} for fund in guest.funds],
+            "ssis": [describe_guest_ssi(ssi) for ssi in self._list_ssis(guest)],
+        }
+
+        def load():
+            with seen(provider) as view:
+                return load_guests(view, sponsor.lei)
+
+        maker, checker = person("maker", sponsor.lei, "act"), person("checker", sponsor.lei, "approve")
+        proposed = await provider.desk.handle_as(maker, "propose guests", {"guests": [request]})
+        assert proposed.told is ActionStatus.PROPOSED
+        answer = {"change": load().pending[0].id, "approves": True}
+        assert (await provider.desk.handle_as(checker, "answer guests", answer)).told is ActionStatus.DONE
+        await until(lambda: all(one.admitted for one in load().guests))
+        return next(one.guest for one in load().guests if one.guest.lei == guest.lei)
+
+    async def _type(self, *arguments: str | Path, firm: Firm | None = None) -> bool:
+        """Run a command and return whether it succeeded. It may fail only in a way that has a workaround."""
+        done = await run_command(*arguments)
+        output = done.stdout + done.stderr
+        if done.returncode:
+            needed = {name: one for name, one in WORKAROUNDS.items() if re.search(one.symptom, output)}
+            assert needed, f"yakujo {' '.join(map(str, arguments))}\n{output}"
+            for name, workaround in needed.items():
+                self.workarounds.add(name)
+                for one in [firm] if firm else self.members:
+                    workaround.apply(one)
+        return not done.returncode
+
+    def _describe(self, firm: Firm) -> list[str]:
+        """Write a firm's sample and lists, and return the options that name them."""
+        options = [
+            "--institution",
+            firm.lei,
+            "--name",
+            firm.name,
+            "--role",
+            ROLES[firm.role],
+            "--bic",
+            firm.bic,
+        ]
+        options += ["--sample", write_sample(self.week, firm), "--prepared-by", "Ken Sato"]
+        options += [
+            "--ssis",
+            write_table(f"{firm.code}-ssis.csv", [*map(describe_ssi, self._list_ssis(firm))]),
+        ]
+        if firm.funds:
+            options += [
+                "--funds",
+                write_table(f"{firm.code}-funds.csv", [{"account": one} for one in firm.funds]),
+            ]
+        if firm is self.members[0]:
+            options += ["--securities", write_securities(self.week)]
+        if firm.comp_id:
+            options += ["--port", str(free_ports(1))]
+        for code, name in firm.counterparties.items():
+            if (other := self.firms[code]) in self.members:
+                options += ["--counterparty", other.lei if name == other.bic else f"{name}={other.lei}"]
+        return options
+
+    def _list_ssis(self, firm: Firm) -> list[Ssi]:
+        return [ssi for ssi in self.week.ssis if ssi.firm == firm.code]
+
+
+def name_custodian(firm: str) -> str:
+    return f"{firm}-custodian"
+
+
+def write_sample(week: Week, firm: Firm) -> str:
+    """Write the first day's FIX log, or the largest of its files."""
+    samples = week.samples(firm.code)
+    if not firm.comp_id:
+        largest = max(samples, key=lambda message: len(message.content))
+        Path(largest.file_name).write_bytes(largest.content)
+        return largest.file_name
+    header = f"8={firm.channel}|9=0|35=A|49={firm.comp_id}|56={week.provider_comp_id}|34=1"
+    logon = f"{header}|52={week.days[0]:%Y%m%d}-00:00:00|98=0|108=30|10=000|".replace("|", "\x01")
+    lines = [reframe(logon.encode()), *(message.content for message in samples)]
+    Path(name := f"{firm.code}.fix").write_bytes(b"\n".join(lines))
+    return name
+
+
+def write_securities(week: Week) -> str:
+    columns = ("isin", "name", "ticker", "sedol", "cusip", "currency")
+    rows = [
+        {name: getattr(one, name) for name in columns} | {"kind": "share", "market": one.mic}
+        for one in week.securities
+    ]
+    return write_table("securities.csv", rows)
+
+
+def describe_ssi(ssi: Ssi) -> dict[str, str | None]:
+    keys = {"account": ssi.fund, "market": ssi.country, "place": ssi.place}
+    own = {"agent": ssi.agent, "participant": ssi.participant, "safekeeping": ssi.account}
+    return keys | own | {"stamp_duty": STAMP_STATUS if ssi.country == "GB" else None}
+
+
+def describe_guest_ssi(ssi: Ssi) -> dict[str, object]:
+    row = describe_ssi(ssi)
+    own = {
+        "agent": row.pop("agent"),
+        "participant": row.pop("participant"),
+        "account": row.pop("safekeeping"),
+    }
+    return row | {"own": own, "since": "2000-01-01"}
+
+
+def write_table(name: str, rows: Sequence[Mapping[str, str | None]]) -> str:
+    with Path(name).open("w", encoding="utf-8", newline="") as file:
+        writer = csv.DictWriter(file, rows[0])
+        writer.writeheader()
+        writer.writerows(rows)
+    return name
+
+
+def edit(path: Path, pattern: str, replacement: str) -> None:
+    text, count = re.subn(pattern, replacement, path.read_text(encoding="utf-8"))
+    assert count, f"{path} has no {pattern}"
+    path.write_text(text, encoding="utf-8")
+
+
+def shorten_sample(firm: Firm) -> None:
+    """Keep only the logon and the first message in the draft's copy of a FIX log."""
+    if firm.comp_id and (sample := DRAFTS / f"{firm.code}.sample").exists():
+        sample.write_bytes(b"\n".join(sample.read_bytes().split(b"\n")[:2]))
+
+
+def copy_fix42_manager_tables(firm: Firm) -> None:
+    tables = r"(?s)\[reads].*?(?=\[link])"
+    example = (EXAMPLES / "manager-fix42.toml").read_text(encoding="utf-8")
+    edit(DRAFTS / f"{firm.code}.toml", tables, re.search(tables, example)[0].partition("[staff]")[0])
+
+
+class Workaround(NamedTuple):
+    """An edit by hand that lets the set-up go on. symptom: a pattern in the failed command's output."""
+
+    symptom: str
+    apply: Callable[[Firm], None]
+
+
+WORKAROUNDS = {
+    "the check of a FIX sample knows no market for 63=0": Workaround(
+        "63: no market in master data", shorten_sample
+    ),
+    "a FIX 4.2 asset manager is drafted as a broker": Workaround(
+        "78/109: name the asset manager", copy_fix42_manager_tables
+    ),
+    "the dry run crashes on two orders in one security": Workaround(
+        "ValidationError.*Confirmation", shorten_sample
+    ),
+}
