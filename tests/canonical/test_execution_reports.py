@@ -231,6 +231,39 @@ def test_a_change_of_a_combined_order_stops_the_old_figures(change):
     assert desks.agreed == []
 
 
+@pytest.mark.parametrize("cites_request", [False, True])
+@pytest.mark.parametrize("left", [0, 100])
+def test_a_later_report_takes_the_place_of_the_pending_one(left, cites_request):
+    """The fills of an agreed order are busted one by one. The node cites the last report that it knows of."""
+    desks = Desks()
+    desks.fill()
+    desks.allocate()
+    desks.confirm()
+    assert desks.correct("a", 400, "10") == "CREQ"
+    earlier, links = "Ga" if cites_request else "Ea", [("broker_order", "Ba"), ("execution", "H")]
+    if left:
+        status = desks.send(BROKER, "notice", "H", links, replaces=earlier, quantity="100", price="10")
+    else:
+        status = desks.send(BROKER, "cancellation", "H", links, cancels=earlier)
+    assert (status, desks.results[-1].change.cancels) == ("CREQ", not left)
+    assert desks.send(INVESTOR, "change_response", "Y1", answers="Ga", agreed=True) is None
+    assert desks.agreed == nets(BOTH, "10")
+    desks.send(INVESTOR, "change_response", "Y2", answers="H", agreed=True)
+    assert (desks.agreed, desks.rejections) == ([], [])
+
+
+@pytest.mark.parametrize("second", [F2, {"F2": 300}])
+def test_allocations_fund_by_fund_join_the_block_that_was_affirmed(second):
+    desks = Desks()
+    desks.report()
+    assert desks.affirm("S") == "MAGR"
+    desks.allocate(F1)
+    desks.allocate(second, name="L")
+    assert (desks.agreed, desks.still_open) == (nets(BOTH, "10"), [] if second == F2 else ["J", "L"])
+    if second == F2:
+        assert desks.withdraw("L") == "CREQ"
+
+
 def test_a_corrected_order_agrees_at_the_new_average():
     desks = Desks()
     combine(desks)

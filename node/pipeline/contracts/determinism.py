@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "e01ce2b0c65c02a88432041c0e0081371d88a6b7b3e614749b7114591c025774"
+JUDGED = "1a9881995abddfca07882c7220a66bb4c51c7c92005c76f2d0927af29b222ea1"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

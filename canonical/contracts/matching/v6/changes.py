@@ -32,6 +32,7 @@ from canonical.contracts.matching.v6.pending import (
     REQUESTS_MAX,
     Request,
     SuspendedCancellation,
+    find_outdated_request,
     list_agreed_sides,
     list_requests,
     list_sources,
@@ -39,6 +40,7 @@ from canonical.contracts.matching.v6.pending import (
     merge_changes,
     note_answer,
     read_as_replacement,
+    read_as_successor,
     select_cancellations,
     select_changes,
     store_requests,
@@ -80,6 +82,11 @@ class ChangeHandler:
     def request_implicitly(self, messages: list[AdmittedMessage]) -> bool:
         """File a new message that corrects an agreed trade as an amendment. Return False for any other."""
         book, stated = self.book, [one.message for one in messages]
+        if (overtaken := find_outdated_request(book, messages)) is not None:
+            side, outdated = overtaken
+            book.register.suspend(*list_sources(outdated.change))  # so that a late consent gets a receipt
+            self.request(side, [read_as_successor(messages[0], outdated)], outdated=outdated)
+            return True
         role, claim = messages[0].source.author, find_outdated_report(book, stated)
         sides = list_agreed_sides(book, role, stated)
         if not (sides or claim) or any(book.register.list_records(role, one.reference) for one in stated):
@@ -100,9 +107,16 @@ class ChangeHandler:
         return True
 
     def request(
-        self, side: TradeSide, messages: list[AdmittedMessage], instead_of: Request | None = None
+        self,
+        side: TradeSide,
+        messages: list[AdmittedMessage],
+        instead_of: Request | None = None,
+        outdated: Request | None = None,
     ) -> None:
-        """File a request, or carry it out with the counterparty's of the same kind. Raises RejectedError."""
+        """File a request, or carry it out with the counterparty's of the same kind. Raises RejectedError.
+
+        instead_of: a cancellation that it suspends. outdated: a request that it ends.
+        """
         book, first = self.book, messages[0].source
         for one in messages:
             if isinstance(one.message, ChangeResponse):
@@ -113,11 +127,11 @@ class ChangeHandler:
         change = Change(
             by=first.author, position=messages[0].position, raw=first.raw, messages=stated, cancels=False
         )
-        pending = [one for one in list_requests(book, side) if one != instead_of]
+        pending = [one for one in list_requests(book, side) if one not in (instead_of, outdated)]
         is_crossing = any(one.change.by is not change.by for one in pending)
         trial = self._try_out(side, [change])
         if not is_crossing and self._take_as_equal(side, messages, change, trial):
-            if instead_of is not None:
+            if instead_of or outdated:
                 self._settle(side, pending)
             return
         account = find_cancelled_fund(book, side, change)

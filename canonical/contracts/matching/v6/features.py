@@ -15,6 +15,7 @@ class Feature(Enum):
     BOOKED_VENUE = auto()
     SPLIT_ORDER = auto()
     COMBINED_ORDERS = auto()
+    LATER_REPORT = auto()
     SLICES_BY_PRICE = auto()
     CROSSING_REALLOCATION = auto()
 
@@ -24,10 +25,12 @@ FIRST_VERSION: Final = {
     Feature.ROUNDED_AVERAGE: 7,
     # An execution report's venue, which is that of its last fill, yields to the booked one.
     Feature.BOOKED_VENUE: 7,
-    # Several allocations of one reported order are one trade, and a confirmation may cite any of them.
+    # Several allocations of one order are one trade, and a confirmation may cite any of them.
     Feature.SPLIT_ORDER: 7,
     # The execution reports of the orders that one allocation names are one block.
     Feature.COMBINED_ORDERS: 7,
+    # An order's later execution report takes the place of its pending request to amend the trade.
+    Feature.LATER_REPORT: 7,
     # The price tells an order's slices apart, however many there are.
     Feature.SLICES_BY_PRICE: 7,
     # A confirmation that follows the investor's reallocation leaves the block's quantity as it is.

@@ -13,7 +13,7 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports, settle_alike, sum_reports
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.links import contradict, filter_orders, name_orders
-from canonical.contracts.matching.v6.pairing import is_same_deal, pair_sides
+from canonical.contracts.matching.v6.pairing import collect_quantities, is_same_deal, pair_sides
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import absorb_side, merge_sides
@@ -43,6 +43,8 @@ def merge_by_order(book: Book, position: int) -> None:
     for side in book.list_touched() if book.has(Feature.SPLIT_ORDER) else ():
         if book.find(side.id) and not side.is_locked:
             _merge_allocations(book, side)
+        if book.find(side.id) and side.role is Role.INVESTOR and not side.stored.statements:
+            _merge_late_allocations(book, side)
 
 
 def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
@@ -189,6 +191,29 @@ def _merge_allocations(book: Book, side: TradeSide) -> None:
     quantity = Decimal(broker.get_figure("quantity") or 0)
     if len(pieces) > 1 and all(sum_funds(one) < quantity for one in pieces) and _make_one_block(pieces):
         merge_sides(book, broker, *pieces)
+
+
+def _merge_late_allocations(book: Book, new: TradeSide) -> None:
+    """Merge the allocations that together have the funds of a block which the investor has affirmed already.
+
+    They become the new side, which `Reporter.report_late_figures` then compares with the agreed trade.
+    """
+    orders = filter_orders(new.links)
+    alone = (one for one in _list_open(book, new, orders, Role.INVESTOR) if one.counterpart is None)
+    pieces = [one for one in alone if one.get_figure("price") == new.get_figure("price")]
+    if len(pieces) <= 1 or new not in pieces or any(one.was_agreed or one.candidates for one in pieces):
+        return
+    funds = {fund for one in pieces for fund in collect_quantities(one)}
+    cards = (
+        one for one in _look_up(book, orders) if (one.role, one.standing) == (Role.BROKER, Standing.AGREED)
+    )
+    agreed = (book.get(one.half) for one in cards)
+    if _make_one_block(pieces) and any(
+        one.counterpart is None and collect_quantities(one).keys() == funds for one in agreed
+    ):
+        for piece in (one for one in pieces if one is not new):
+            absorb_side(book, new, piece)
+        book.set_quantity(new, sum_funds(new))
 
 
 def _is_spoken_for(book: Book, broker: TradeSide) -> bool:

@@ -7,6 +7,7 @@ from typing import Final
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage, build_source
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.links import contradict, is_other_order
 from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
@@ -20,7 +21,8 @@ from canonical.contracts.matching.v6.storage import (
     group_links,
     requests_key,
 )
-from canonical.message import Cancellation, Message, Role
+from canonical.identifiers import LinkKind
+from canonical.message import Cancellation, ExecutionNotice, Message, Role
 from canonical.source import Source
 
 REQUESTS_MAX: Final = 200
@@ -165,3 +167,41 @@ def read_as_replacement(messages: Iterable[AdmittedMessage], reference: str) -> 
         else one
         for one in messages
     ]
+
+
+def find_outdated_request(
+    book: Book, messages: Sequence[AdmittedMessage]
+) -> tuple[TradeSide, Request] | None:
+    """Find the pending request of an execution report that a later report of its order overtakes.
+
+    Reports are cumulative, so only the last one counts. It names either the request or the agreed report.
+    """
+    new = messages[0].message
+    if not book.has(Feature.LATER_REPORT) or len(messages) > 1 or not _changes_report(new):
+        return None
+    if book.register.list_records(Role.BROKER, new.reference):
+        return None  # it is a duplicate
+    target = list_withdrawn([new])[0]
+    for side in filter(
+        None, (book.find(one.half) for one in book.register.list_records(Role.BROKER, target))
+    ):
+        for request in list_requests(book, side) if messages[0].source.author is Role.BROKER else ():
+            old, *others = request.change.messages
+            is_report = isinstance(old, ExecutionNotice) and not others and _changes_report(old)
+            if is_report and target in (old.reference, old.replaces):
+                return side, request
+    return None
+
+
+def _changes_report(message: Message) -> bool:
+    return (
+        isinstance(message, ExecutionNotice | Cancellation)
+        and bool(list_withdrawn([message]))
+        and any(one.kind is LinkKind.EXECUTION for one in message.links)
+    )
+
+
+def read_as_successor(new: AdmittedMessage, outdated: Request) -> AdmittedMessage:
+    """Let a message withdraw what an outdated request has asked to replace."""
+    field = "cancels" if isinstance(new.message, Cancellation) else "replaces"
+    return new._replace(message=new.message.model_copy(update={field: outdated.change.messages[0].replaces}))
