@@ -4,6 +4,7 @@ The CLI sends them with `send_command`, and `OperatorCommandHandler` carries the
 """
 
 import asyncio
+import sqlite3
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
@@ -82,7 +83,12 @@ def build_command_handler(
     replica: Replica,
 ) -> "OperatorCommandHandler":
     """Build the node's command handler. changed: set on new deliveries. taken_over: see SettingsReloader."""
-    reloading = SettingsReloader(settings, serving, handlers.register, ring, taken_over)
+
+    def announce(connection: sqlite3.Connection) -> None:
+        if replica.caught_up.is_set():  # otherwise the first periodic round announces new custodians
+            handlers.instructing.announce_start(connection, settings.sp)
+
+    reloading = SettingsReloader(settings, serving, handlers.register, ring, taken_over, on_switch=announce)
     retrying = FailedWorkRetrier(serving, handlers, replica, changed, settings.data_folder)
     return OperatorCommandHandler(settings, reloading, serving, Redelivery(serving.store, changed), retrying)
 

@@ -20,7 +20,6 @@ from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network.network_file import delegation_id
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import ActEntry, DayKeysEntry
-from node.core.store.archive_table import count_entries
 from node.core.store.decided_table import awaiting_counterparty
 from node.core.store.store import Job, Result, Store
 from node.operations.monitoring.securities_alarm import update_securities_alarm
@@ -222,7 +221,7 @@ class PeriodicTasks:
             await asyncio.sleep(self._pace.look)
 
     def _look_after_custodians(self, connection: sqlite3.Connection) -> None:
-        self._handlers.instructing.announce_start(connection, self._sp, count_entries(connection))
+        self._handlers.instructing.announce_start(connection, self._sp)
         review_inherited(connection, self._handlers.instructing, self._sp, self._handlers.register.now)
         self._handlers.instructing.retry_held(connection, self._sp, self._today())
         update_securities_alarm(connection, self._data_folder)

@@ -29,6 +29,7 @@ from node.core.base.output_model import OutputModel
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import InstitutionKeys
 from node.core.store import delivery_table
+from node.core.store.store import Job
 from node.daemon.ports import ListeningPort
 from node.daemon.preflight import find_folder_problems
 from node.daemon.settings_diff import (
@@ -80,6 +81,7 @@ class SettingsReloader:
     """Validates changed settings files and applies them to the running node.
 
     settings: those at start. register: the network state. taken_over: called with the new settings.
+    on_switch: runs in the transaction that switches to the new clients.
     """
 
     def __init__(
@@ -89,6 +91,8 @@ class SettingsReloader:
         register: NetworkState,
         ring: KeyRing,
         taken_over: Callable[[NodeSettings], None],
+        *,
+        on_switch: Job[None],
     ) -> None:
         self._keyrings = serving.outbound.keyrings
         self._settings = settings
@@ -96,6 +100,7 @@ class SettingsReloader:
         self._register = register
         self._ring = ring
         self._taken_over = taken_over
+        self._on_switch = on_switch
         self._sign_ins = PageSessions(settings.data_folder)
         self._files: dict[str, str] = {}
         self._turn = asyncio.Lock()
@@ -137,7 +142,7 @@ class SettingsReloader:
                 await self._remove_people({one.name for one in changes})
             else:
                 self._ring.add(read.added_keys)
-                await self._serving.commit_change(read.clients, self._leaving(read))
+                await self._serving.commit_change(read.clients, self._leaving(read), self._on_switch)
                 await self._keyrings.refresh()
                 if read.settings.page is not None:
                     await asyncio.to_thread(self._sign_ins.update_roster, read.people)

@@ -18,7 +18,7 @@ from adapters.catalog import LINKS
 from adapters.link import Link, LinkSettings, Reconfigurable
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.lifetimes import TABLES, import_owners
-from node.core.store.store import Store, read_setting, save_setting
+from node.core.store.store import Job, Store, read_setting, save_setting
 from node.pipeline.clients.client import Client
 from node.pipeline.history.client_starts import record_client_starts
 from node.pipeline.inbound.intake import MessageIntake
@@ -60,10 +60,11 @@ class ClientServices:
         for kind, door in self.doors.items():
             await door.prepare(_settings_of(kind, self.clients))
 
-    async def commit_change(self, wanted: Clients, leaving: Collection[str]) -> None:
+    async def commit_change(self, wanted: Clients, leaving: Collection[str], on_switch: Job[None]) -> None:
         """Switch to serving these clients.
 
         leaving: clients whose link stops or restarts. Their stored messages are parsed with the old settings.
+        on_switch: runs in the transaction that switches, before any message of a new client is parsed.
         """
         await self.outbound.release(leaving)
         for door in self.doors.values():
@@ -73,14 +74,15 @@ class ClientServices:
             self.clients.update(wanted)
             for name in self.clients.keys() - wanted.keys():
                 del self.clients[name]
-            await self.store.write(partial(self._serve, wanted=wanted))
+            await self.store.write(partial(self._serve, wanted=wanted, on_switch=on_switch))
         for kind, door in self.doors.items():
             await door.change(_settings_of(kind, wanted))
         self.outbound.set_links(links_by_client(wanted, self.links))
 
-    def _serve(self, connection: sqlite3.Connection, wanted: Clients) -> None:
+    def _serve(self, connection: sqlite3.Connection, wanted: Clients, on_switch: Job[None]) -> None:
         separate_client_data(connection, wanted)
         self.deliveries.serve(wanted)
+        on_switch(connection)
 
 
 def links_by_client(clients: Mapping[str, Client], links: Mapping[str, Link]) -> dict[str, Link]:

@@ -23,6 +23,7 @@ from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import EntryKind, RecordingEntry
 from node.core.store import instruction_table, outcome_table
+from node.core.store.archive_table import count_entries
 from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_failed
 from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.core.store.store import read_setting
@@ -82,9 +83,13 @@ class SettlementInstructor:
         self._said = set[str]()
         self._retried_with: tuple[object, ...] = ()  # what held messages were last retried with
 
-    def announce_start(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
-        """Announce that this provider records dispatches, and who starts instructing at ledger `size`."""
-        served = self._register.served_by(sp)
+    def announce_start(self, connection: sqlite3.Connection, sp: str) -> None:
+        """Announce that this provider records dispatches, and which firms instruct from now on.
+
+        No trade that is agreed before this call is ever instructed, so the transaction that adds a custodian
+        must make it. Call it only once the node has caught up: the start is the ledger's size in the store.
+        """
+        served, size = self._register.served_by(sp), count_entries(connection)
         if find_recording_start(connection, sp) is None and not is_queued(connection, RecordingEntry()):
             firms = self._deliveries.list_instructing_firms()
             if any(lei in firms or load_instructing_range(connection, lei) for lei in served):
