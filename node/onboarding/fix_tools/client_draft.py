@@ -14,6 +14,7 @@ from pydantic import TypeAdapter, ValidationError
 from adapters.errors import YakujoError
 from adapters.links.fix.settings import CompId, FixLinkSettings
 from adapters.mapping.file import load_mapping
+from canonical.message import Role
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings
 from node.onboarding.fix_tools.conventions import InferenceConfidence
@@ -190,4 +191,9 @@ def _example(heard: Sequence[RecordedHeader], parties: LogParties) -> ClientSett
             f"the log has {begin}, but the node supports {known}: ask the client for one of them"
         )
     alike = [c for c in found if isinstance(c.link, FixLinkSettings) and c.link.begin_string == begin]
-    return next((c for c in alike if set(TYPES[parties.role]) & c.reads.keys()), versions[begin])
+    return next((c for c in alike if _find_role(c) is parties.role), versions[begin])
+
+
+def _find_role(example: ClientSettings) -> Role:
+    """Tell an example's role by the broker's message types: in FIX 4.2, both roles send J."""
+    return Role.INVESTOR if example.reads.keys().isdisjoint(TYPES[Role.BROKER]) else Role.BROKER

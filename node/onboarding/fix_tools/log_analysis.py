@@ -7,7 +7,7 @@ from adapters.formats.fix.format import FixFormat
 from adapters.links.fix.settings import FixLinkSettings
 from canonical.message import Role
 from canonical.problems import Rule
-from node.consortium.network.network_file import Institution, Network
+from node.consortium.network.network_file import Institution, Network, copy_network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ClientSettings, NodeSettings
@@ -128,7 +128,10 @@ def find_log_problems(path: Path, client: ClientSettings, role: Role, state: Net
     parties, business = list_sent_messages(path, client)
     if parties.role is not role:
         return [f"{parties.client} has the role {parties.role.value} in the log: correct --role or --sender"]
-    known = NetworkState(build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR]))
+    firms = build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
+    [weekdays] = firms.calendars  # it also covers a log that is older than the network's calendar
+    calendars = (weekdays, *(one for one in state.now.calendars if one.name != weekdays.name))
+    known = NetworkState(copy_network(firms, markets=state.now.markets, calendars=calendars))
     placeholder = Client(client.model_copy(update={"institution": _SOMEBODY[role]}), known.now, None)
     known.cross_reference = state.cross_reference  # a listing may supply the currency
     refused = TrialParser(placeholder, known, master_data=False).refused(business)

@@ -11,6 +11,7 @@ from node.onboarding.fix_tools.recorded_log import RecordedMessage
 
 # Who sends what: an asset manager instructs and affirms, a broker reports and confirms.
 TYPES = {Role.BROKER: ("AS", "AK", "AE", "8"), Role.INVESTOR: ("J", "AU", "BH")}
+_CALCULATED = ("4", "5")  # the AllocTransType (71) of a broker's J in FIX 4.2
 _VALUES_MAX = 1_000  # distinct values stored per tag
 _FIELDS_READ = 40  # the header, and the whole of a logon
 
@@ -96,7 +97,8 @@ def identify_parties(heard: Iterable[RecordedHeader], wanted: str = "") -> LogPa
         senders.add(one.sender)
         for role, types in TYPES.items():
             if one.type in types and wanted in ("", one.sender):
-                said[one.sender, one.target, role] += 1
+                is_calculated = one.type == "J" and one.value("71") in _CALCULATED
+                said[one.sender, one.target, Role.BROKER if is_calculated else role] += 1
     if not said:
         fault = f"{wanted} sends none" if wanted in senders else "nobody sends any"
         every = ", ".join(kind for types in TYPES.values() for kind in types)
