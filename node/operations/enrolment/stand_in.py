@@ -1,6 +1,6 @@
 """Make up the messages that a sample trade lacks, so that a dry run can agree and instruct it."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
 from typing import Any
 
@@ -34,23 +34,40 @@ def group_open_trades(
         for sources in (result.block.sources, *(fund.sources for fund in result.funds))
         for one in sources
     }
-    trades, latest = dict[object, list[TradeMessage]](), dict[object, str]()
+    trades, unpaired = dict[str, list[TradeMessage]](), dict[object, list[str]]()
     for submission in submissions:
         own = [
             one for one in submission.messages if isinstance(one, TradeMessage) and one.reference not in ended
         ]
         result = paired.get(submission.source)
-        if own and (result is None or result.status in (TradeStatus.UNMATCHED, TradeStatus.PENDING)):
-            key = (
-                submission.sender,
-                own[0].terms.instrument.isin,
-                own[0].terms.side,
-                own[0].terms.trade_date,
-            )
-            if key not in latest or isinstance(own[0], ExecutionNotice | AllocationInstruction):
-                latest[key] = submission.source  # confirmations follow their block
-            trades.setdefault(result.trade if result else latest[key], []).extend(own)
+        if own and result is None:
+            first, terms = own[0], own[0].terms
+            key = (submission.sender, first.broker, first.investor, terms.instrument.isin, terms.side)
+            alike = unpaired.setdefault((*key, terms.trade_date), [])
+            if (name := _find_block(first, {one: trades[one] for one in alike})) is None:
+                alike.append(name := submission.source)
+            trades.setdefault(name, []).extend(own)
+        elif own and result and result.status in (TradeStatus.UNMATCHED, TradeStatus.PENDING):
+            trades.setdefault(result.trade, []).extend(own)
     return list(trades.values())
+
+
+def _find_block(message: TradeMessage, trades: Mapping[str, Sequence[TradeMessage]]) -> str | None:
+    """Name the earlier trade that a message's funds belong to; None if it begins another.
+
+    Of the trades with room for them, take the one that shares most links, then one they fill, then the last.
+    """
+    if isinstance(message, ExecutionNotice | AllocationInstruction):
+        return None
+    ranks = dict[str, tuple[int, bool]]()
+    for name, stated in trades.items():
+        same = (one for one in stated if isinstance(one, type(message)))
+        funds = [*message.funds, *(each for one in same for each in one.funds)]
+        quantity, block = total(one.quantity for one in funds), stated[0].block
+        if len({one.account for one in funds}) == len(funds) and not (block and quantity > block.quantity):
+            shared = {link for one in stated for link in one.links}.intersection(message.links)
+            ranks[name] = len(shared), block is not None and quantity == block.quantity
+    return max(reversed(ranks), key=ranks.__getitem__, default=None)
 
 
 def build_missing_messages(
@@ -70,8 +87,9 @@ def build_missing_messages(
     funds = tuple(
         one.model_copy(update={"settlement": None, "reference": None, "derived": None}) for one in figures
     )
-    if not (funds := funds or tuple(_price(one, block) for one in shares or whole)):
-        return {}
+    funds = funds or tuple(_price(one, block) for one in shares or whole)
+    if total({one.account: one.quantity for one in funds}.values()) != block.quantity:
+        return {}  # the sample has only a part of the trade, or a fund twice
 
     def build_head(*own: type) -> dict[str, Any]:
         reference = next((one.reference for one in both if isinstance(one, own)), first.reference)
