@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from canonical.message import Role
+from canonical.settlement.participants import find_custodian, is_bic
 from node.cli.change_review import print_remark
 from node.cli.host_role import refuse_on_standby
 from node.cli.keys_own import add_keys
@@ -45,7 +46,9 @@ from node.reporting.inspection.store_reader import load_current_state
 
 PROBLEMS_SHOWN_MAX = 20
 FINGERPRINT_DIGITS = 32
+_BIC_OF_BANK = 8  # characters before the branch code
 _COUNTERPARTY_HELP = "A firm it trades with, and the client's code for it. Repeatable."
+_CUSTODIAN_HELP = "Instead of --sample: a custodian that gets MT files. Repeat it for its BIC in each market."
 
 
 def _option(metavar: str, text: str, *names: str) -> Any:
@@ -58,7 +61,7 @@ def add(
     *,
     institution: Annotated[str, _option("LEI", "The firm that it sends or settles for.")],
     sample: Annotated[Path | None, _option("FILE", "A file as the client sends it, or its FIX log.")] = None,
-    custodian: Annotated[str, _option("BIC", "Instead of --sample: a custodian that gets MT files.")] = "",
+    custodian: Annotated[list[str] | None, _option("BIC", _CUSTODIAN_HELP)] = None,
     name: Annotated[str, _option("TEXT", "A new firm's name.")] = "",
     role: Annotated[Role | None, typer.Option(help="A new firm's role.")] = None,
     bic: Annotated[str, _option("BIC", "A new firm's BIC.", "--bic")] = "",
@@ -92,7 +95,8 @@ def add(
     proposals = propose_first_data(new.firm, funds, ssis, prepared_by, print_remark, choices)
     session = {"sender": sender, "host": host, "port": port, "allowed_addresses": allow}
     options = DraftOptions(choices[""], partner, is_proved=True, answers=[*map(_split_answer, answer or ())])
-    draft = _draft(client, new.firm, sample, fields, custodian, session, options=options)
+    banks = new.check_banks(custodian or ())
+    draft = _draft(client, new.firm, sample, fields, banks, session, options=options)
     if securities:
         run_import(securities, folder, ImportOptions())
     new.save(draft, proposals)
@@ -131,6 +135,21 @@ class _Addition:
             )
         partners = self._named or planned
         return partners[0] if len(partners) == 1 else ""
+
+    def check_banks(self, given: Sequence[str]) -> list[str]:
+        """Return a custodian's distinct BICs. Several leave the receiver to the SSIs: name any other bank."""
+        banks = list({one[:_BIC_OF_BANK]: one for one in given if one}.values())
+        if len(banks) > 1:
+            if wrong := [one for one in banks if not is_bic(one)]:
+                raise SetupError(f"--custodian {wrong[0]} is not a BIC: give 8 or 11 characters")
+            named = {find_custodian(one.own) or "" for one in self._plan().list_ssis(self.firm.lei)}
+            own = {one[:_BIC_OF_BANK] for one in (*banks, self.firm.bic or "")}
+            if others := sorted(one for one in named if is_bic(one) and one[:_BIC_OF_BANK] not in own):
+                print_prose(
+                    f"Check: the SSIs also name {', '.join(others)}. This client gets those instructions too,"
+                    " unless `funds` in its draft leaves their funds out"
+                )
+        return banks
 
     def save(self, draft: NewClient, proposals: tuple[SsiProposal, ...]) -> None:
         """Write the draft and its signing request."""
@@ -228,12 +247,12 @@ def _draft(
     firm: Institution,
     sample: Path | None,
     fields: Path | None,
-    bic: str,
+    banks: Sequence[str],
     session: dict[str, Any],
     *,
     options: DraftOptions,
 ) -> NewClient:
-    if bool(sample) == bool(bic):
+    if bool(sample) == bool(banks):
         raise SetupError("give either --sample FILE or --custodian BIC")
     link = {key: value for key, value in session.items() if value}
     if sample and not fields and is_fix_log(sample):
@@ -245,7 +264,7 @@ def _draft(
     return (
         draft_file_client(name, firm, sample, fields, options)
         if sample
-        else draft_custodian(name, firm.lei, bic)
+        else draft_custodian(name, firm.lei, banks)
     )
 
 

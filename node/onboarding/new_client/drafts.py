@@ -2,7 +2,7 @@
 
 import re
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -94,11 +94,14 @@ def draft_file_client(
     return client
 
 
-def draft_custodian(name: str, lei: str, bic: str) -> NewClient:
-    """Draft a custodian that gets an institution's instructions as SWIFT MT files."""
-    settings: dict[str, Any] = _read_example("custodian") | {"name": name, "institution": lei, "bic": bic}
+def draft_custodian(name: str, lei: str, bics: Sequence[str]) -> NewClient:
+    """Draft a custodian that gets an institution's instructions as SWIFT MT files. bics: of its banks."""
+    settings: dict[str, Any] = _read_example("custodian") | {"name": name, "institution": lei}
     settings["link"] |= _name_folders(name)
-    return NewClient(settings)
+    if len(bics) == 1:
+        return NewClient(settings | {"bic": bics[0]})
+    remark = "with several BICs, each instruction is addressed to the bank that its SSI or message names"
+    return NewClient(settings, remarks=(remark,))
 
 
 def _draft_layout(found: NewMapping, raw: bytes, role: Role) -> NewClient:

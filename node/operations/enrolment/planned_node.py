@@ -10,6 +10,7 @@ from adapters.clock import current_time
 from adapters.errors import YakujoError
 from canonical.identifiers import FundAccount
 from canonical.message import Role
+from canonical.settlement.participants import is_among
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network.network_file import Delegation, Institution, Network, Relationship, copy_network
 from node.consortium.network_state.rules_history import RulesUnavailableError
@@ -23,7 +24,7 @@ from node.operations.enrolment.request import read_request
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.tables.table_client import TableClient
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
-from node.pipeline.funds.records import FundChange
+from node.pipeline.funds.records import FundChange, fold_code
 from node.pipeline.preview.dry_run import DryRun, scratch_run
 from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, list_ssis
 from node.reporting.breaks.relationship_items import list_missing_signatures
@@ -46,7 +47,7 @@ class PlannedNode:
         known = {**{one.firm.lei: one.firm for one in self.requests}, **network.by_lei}
         if lei not in known:
             raise YakujoError(f"{lei} is not in the network: add it with `yakujo client add`")
-        self.firm = known[lei]
+        self.firm, self._known = known[lei], known
         pairs = [
             *network.first_rules,
             *((r.firm.lei, one) for r in self.requests for one in r.counterparties),
@@ -72,6 +73,20 @@ class PlannedNode:
             with open_reader(self.settings) as view:
                 found += list_ssis(view.connection, lei)
         return found
+
+    def may_be_third_firm(self, sender: str, code: str) -> bool:
+        """Return whether a code in a counterparty's sample may name another of that firm's counterparties."""
+        named = {lei for one in self.requests if one.firm.lei == sender for lei in one.counterparties}
+        if named - self._known.keys():
+            return True  # their BICs and names are not known yet
+        clients = (one for one in self.drafts if one.institution == sender)
+        own = {fold_code(key): firm for one in clients for key, firm in one.counterparties.items()}
+        code = own.get(fold_code(code), code)
+        return any(
+            is_among(code, (one.lei, one.bic, *one.names, *(each.code for each in one.codes)))
+            for one in self._known.values()
+            if one.lei not in (sender, self.firm.lei)
+        )
 
     def find_fund(self, investor: str) -> FundAccount | None:
         """Return any fund of an asset manager."""

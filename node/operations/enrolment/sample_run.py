@@ -149,7 +149,7 @@ def _assume_custodians(
             report.notes.append(f"{firm.name} instructs nobody until you add a client with --custodian BIC")
             banks = [*{find_custodian(one.own) or "" for one in plan.list_ssis(lei)}]
             if plan.settings.provider_bic and firm.bic and len(banks) == 1 and is_bic(banks[0]):
-                draft = draft_custodian(f"assumed-custodian-of-{lei}", lei, banks[0])
+                draft = draft_custodian(f"assumed-custodian-of-{lei}", lei, banks)
                 yield ClientSettings.model_validate(draft.settings)
 
 
@@ -165,15 +165,19 @@ def _send_sample(plan: PlannedNode, run: DryRun, client: ClientSettings) -> None
 
 
 def _list_rejections(plan: PlannedNode, run: DryRun) -> Iterator[str]:
-    """Describe each cause of rejections once. An absent firm's BIC and funds cannot be known yet."""
+    """Describe each cause of rejections once. An absent firm's BIC and funds cannot be known yet.
+
+    A counterparty's trades with third firms belong to the runs of those firms.
+    """
     for lei, firm in plan.firms.items():
         causes = defaultdict[tuple[Rule, str], list[Problem]](list)
-        for problem in (one for message in run.describe(lei).messages for one in message.problems):
+        rejections = (message.problems for message in run.describe(lei).messages)
+        for problem in (one for each in rejections if not _is_of_third_firm(plan, lei, each) for one in each):
             is_of_other = problem.rule is Rule.UNKNOWN_PARTY or (
                 problem.rule is Rule.UNKNOWN_ACCOUNT and firm.role is Role.BROKER
             )
-            is_of_third_firm = firm is not plan.firm and problem.rule is Rule.NOT_ALLOWED
-            if not ((plan.absent and is_of_other) or is_of_third_firm):
+            is_unrelated = firm is not plan.firm and problem.rule is Rule.NOT_ALLOWED
+            if not ((plan.absent and is_of_other) or is_unrelated):
                 causes[problem.rule, problem.text].append(problem)
         for (rule, text), problems in causes.items():
             place = f"{problems[0].field} {_join([one.value for one in problems])}".strip()
@@ -181,6 +185,12 @@ def _list_rejections(plan: PlannedNode, run: DryRun) -> Iterator[str]:
             if rule is Rule.REQUIRED and problems[0].path == "block.price.currency":
                 remedy = ". Or set the default `currency` in its mapping, such as GBX for prices in pence"
             yield f"the sample of {firm.name} is rejected at {place}: {text.rstrip('.')}{remedy}"
+
+
+def _is_of_third_firm(plan: PlannedNode, sender: str, problems: Sequence[Problem]) -> bool:
+    return sender != plan.firm.lei and any(
+        one.rule is Rule.UNKNOWN_PARTY and plan.may_be_third_firm(sender, one.value) for one in problems
+    )
 
 
 def _list_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> Iterator[str]:

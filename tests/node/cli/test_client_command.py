@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import tomllib
 from pathlib import Path
 
 import openpyxl
@@ -241,3 +242,87 @@ def test_a_log_may_leave_the_currency_to_the_imported_listing():
     log.write_text(re.sub(r"\|(15|30|55|138|207)=[^|]*", "", text))
     Path("list.csv").write_text("isin,kind,market,currency\nUS0378331005,share,XNAS,USD\n")
     assert "The draft reads the sample" in add_broker("--securities", "list.csv")
+
+
+def write_log(*bodies: str, version: str = "FIX.4.4") -> Path:
+    """Write a log of messages, each given from its MsgType on."""
+    heads = (body.replace("|", f"|49=FIRM|56=YAKUJO|34={at}|", 1) for at, body in enumerate(bodies, start=1))
+    (log := Path("own.log")).write_text("".join(f"8={version}|9=1|35={one}|10=000|\n" for one in heads))
+    return log
+
+
+ALLOCATION = "J|70=A1|71=0|54=1|48=JP3633400001|22=4|53=100|6=2800|15=JPY|75=20261120|63=0|76=EXSCJPJT|78=1"
+
+
+def test_a_fix_42_asset_manager_is_drafted_as_one():
+    done = add(*KNOWN, sample=write_log(f"{ALLOCATION}|79=F1|80=100", version="FIX.4.2"))
+    assert "The draft reads the sample" in done.stdout, done.stderr
+    assert tomllib.loads(Path("sp1/onboarding/new.toml").read_text())["reads"]["J"] == "J"
+
+
+def test_a_fix_42_broker_that_sends_only_its_figures_is_no_asset_manager():
+    log = write_log(f"{ALLOCATION}|79=F1|80=100|154=280000".replace("71=0", "71=5"), version="FIX.4.2")
+    assert 'J = "J.calculated"' in yakujo("fix", "learn", log).stdout
+
+
+def test_a_log_may_leave_the_settlement_date_to_the_networks_market():
+    shutil.rmtree("sp1")
+    init = "init sp1 --alone --sp sp1 --bic SPAAJPJT --name example --host 127.0.0.1 --port 14222"
+    assert yakujo(*init.split(), "--time-zone", "Asia/Tokyo").returncode == 0
+    london = ALLOCATION.replace("JP3633400001", "GB0007980591").replace("JPY", "GBP")
+    done = add(*NEW, sample=write_log(f"{london}|79=F1|80=100", version="FIX.4.2"))
+    assert "The draft reads the sample" in done.stdout, done.stderr
+
+
+TERMS = "54=1|48=JP3633400001|22=4|167=CS|15=JPY|75=20261120|64=20261125|453=1|448=EXAMJPJT|447=B|452=9"
+
+
+def fill(order: str, quantity: int) -> str:
+    return f"8|37={order}|11=C{order}|17=E{order}|150=F|39=2|38={quantity}|14={quantity}|151=0|6=2800|{TERMS}"
+
+
+def confirm(order: str, fund: str, quantity: int) -> str:
+    figures = f"79={fund}|80={quantity}|6=2800|381={quantity * 2800}|118={quantity * 2800}"
+    return f"AK|664=C{order}{fund}|666=0|773=2|665=4|73=1|11=C{order}|37={order}|{figures}|{TERMS}"
+
+
+@pytest.mark.parametrize(("confirmed", "agreed"), [(4, 2), (3, 1)])
+def test_confirmations_may_follow_two_orders_in_one_security(confirmed: int, agreed: int):
+    funds = [confirm(order, fund, size) for order, size in (("A", 100), ("B", 200)) for fund in ("F1", "F2")]
+    log = write_log(fill("A", 200), fill("B", 400), *funds[:confirmed])
+    done = add("--institution", "YAKUJOTRIALBROKER023", sample=log)
+    assert f"trades agreed: {agreed};" in done.stdout, done.stdout + done.stderr
+
+
+def test_a_counterpartys_trades_with_a_third_firm_are_no_obstacle():
+    header = "Ref,Client,Fund,Side,ISIN,Trade Date,Settlement Date,Currency,Price,Quantity,Commission\n"
+    rows = (
+        f"T{code},{code},F1,Buy,JP3633400001,2026-11-20,2026-11-25,JPY,2800,100,0\n"
+        for code in ("THIRD", "UNLISTED")
+    )
+    Path("own.csv").write_text(header + "".join(rows))
+    firm = ("--institution", BROKER_LEI, "--name", "Minato Securities", "--role", "broker")
+    others = ("--counterparty", NEW[1], "--counterparty", f"THIRD={KNOWN[1]}")
+    done = yakujo(
+        "client", "add", "minato", "sp1", "--sample", "own.csv", *firm, *others, "--answer=tax:(JP, JPY)=none"
+    )
+    assert done.returncode == 0, done.stderr
+    shown = add_manager()
+    assert "THIRD" not in shown
+    assert "UNLISTED: This is not one of your counterparties" in shown  # it may be the new firm's code
+
+
+def test_a_custodian_may_have_another_bic_in_each_market():
+    add_broker("--ssis", "broker-ssis.csv", "--prepared-by", "Ken Sato")
+    add_manager()
+
+    def add_bank(*bics: str) -> CommandResult:
+        options = (f"--custodian={one}" for one in bics)
+        return yakujo("client", "add", "bank", "sp1", *options, *NEW[:2], "--replace")
+
+    assert "is held" in add_bank("CUSTUS33").stdout
+    shown = add_bank("CUSTJPJT", "CUSTUS33").stdout
+    assert "{2:I541CUSTJPJT" in shown
+    assert "also name" not in shown
+    assert "also name CUSTJPJT" in add_bank("CUSTGB2L", "CUSTUS33").stdout
+    assert "is not a BIC" in add_bank("CUSTJPJT", "London").stderr

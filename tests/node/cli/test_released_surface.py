@@ -99,6 +99,8 @@ RESPELT |= {
     "canonical.contracts.Reminding.due is 'Due', "
     "and was Callable[[View, tuple[date, str, str], Rules, datetime], Reminder | None]",
 }
+# The option became repeatable. Left out or empty, it still names no custodian.
+RESPELT |= {'yakujo client add: --custodian is nothing where it is left out, and was ""'}
 # This constant is meant to change with each matching version.
 ADVANCED = {f"canonical.contracts.NEWEST is = {NEWEST!r}, and was = {one!r}" for one in CONTRACTS}
 CORRECTED = DESCRIBED_WRONGLY | OTHER_DEFAULTS | WIDENED | RESPELT | ADVANCED
