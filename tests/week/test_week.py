@@ -14,13 +14,12 @@ class Case(NamedTuple):
     """A week, and its known faults. One that no longer occurs fails the test, so remove it with its fix.
 
     options: what the provider adds to a firm's `client add` after a question or an obstacle in its output.
-    known_causes: a pattern for each cause of a touch. known_workarounds: the set-up's edits by hand.
+    known_causes: a pattern for each cause of a touch.
     """
 
     build: Callable[[], Week]
     options: Mapping[str, Sequence[str]]
     known_causes: Mapping[str, str]
-    known_workarounds: set[str]
 
 
 NOVEMBER = Case(
@@ -45,12 +44,6 @@ NOVEMBER = Case(
         ),
         "one of two combined orders is busted fill by fill": "orders busted .*755: .*no longer in force",
     },
-    known_workarounds={
-        "a FIX 4.2 asset manager is drafted as a broker",
-        "a firm's custodian has another BIC in each market",
-        "the check of a FIX sample knows no market for 63=0",
-        "the dry run crashes on two orders in one security",
-    },
 )
 CASES = [pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00"))]
 
@@ -64,7 +57,6 @@ async def test_only_known_causes_keep_a_sound_trade_from_going_straight_through(
     assert outcome.wrong == []
     assert outcome.list_unnoticed_breaks() == []
     assert set(outcome.group_by_cause(case.known_causes)) == set(case.known_causes)
-    assert outcome.workarounds == case.known_workarounds
     assert outcome.alarms == {}
 
 

@@ -51,9 +51,8 @@ async def play_week(week: Week, options: Mapping[str, Sequence[str]]) -> Outcome
                 for guest in setup.guests
                 for sponsor in guest.counterparties
             }
-            await provider.run_periodic_tasks()  # only now does the node note that the firms instruct
             assert current_time() < week.messages[0].at, "the test's clock must start before the week"
-            outcome = Outcome(week, workarounds=setup.workarounds)
+            outcome = Outcome(week)
             await WeekPlayer(outcome, provider, guests).play()
     return outcome
 

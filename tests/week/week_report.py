@@ -28,7 +28,6 @@ class Outcome:
     """What happened in a week. touches: in their order. wrong: the wrong instructions. alarms: by key."""
 
     week: Week
-    workarounds: set[str]
     touches: list[Touch] = field(default_factory=list)
     wrong: list[str] = field(default_factory=list)
     alarms: dict[str, str] = field(default_factory=dict)
@@ -80,7 +79,6 @@ class Outcome:
         for title, lines in (
             (f"Wrong instructions, of {self.instructions}", self.wrong),
             ("The provider had to act after the set-up", self.list_provider_actions()),
-            ("The set-up needed edits by hand", sorted(self.workarounds)),
         ):
             yield f"\n{title}: {len(lines)}"
             yield from (wrap(line, "    - ") for line in lines)

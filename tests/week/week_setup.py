@@ -2,9 +2,8 @@
 
 import csv
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 from page_users import person
 from running_node import free_ports
@@ -22,18 +21,16 @@ HOME = Path("sp1")
 DRAFTS = HOME / "onboarding"
 ROLES = {"broker": "broker", "manager": "investor"}
 STAMP_STATUS = "CRST/GBSX"  # CREST needs one in every buyer's SSI
-EXAMPLES = Path(__file__).parents[2] / "conf" / "clients"
 
 
 class Setup:
-    """A provider's set-up. options: further ones of `client add`, by firm. workarounds: those needed."""
+    """A provider's set-up. options: further ones of `client add`, by firm."""
 
     def __init__(self, week: Week, options: Mapping[str, Sequence[str]]) -> None:
         self.week, self.options = week, options
         self.firms = {firm.code: firm for firm in week.firms}
         self.members = [firm for firm in week.firms if firm.channel != "guest"]
         self.guests = [firm for firm in week.firms if firm.channel == "guest"]
-        self.workarounds: set[str] = set()
 
     async def found_network(self) -> None:
         """Write the node's folder. Guests' sponsors are listed before the start, which saves a restart."""
@@ -57,18 +54,16 @@ class Setup:
         """Add, sign and activate every member firm and its custodian."""
         for firm in self.members:
             options = (*self._describe(firm), *self.options.get(firm.code, ()))
-            await self._type("client", "add", firm.code, HOME, *options, firm=firm)
+            await self._type("client", "add", firm.code, HOME, *options)
             name, agents = name_custodian(firm.code), sorted({ssi.agent for ssi in self._list_ssis(firm)})
-            await self._type("client", "add", name, HOME, "--custodian", agents[0], "--institution", firm.lei)
-            if len(agents) > 1:  # with `bic`, the instructions for the other markets' banks would be held
-                self.workarounds.add("a firm's custodian has another BIC in each market")
-                edit(DRAFTS / f"{name}.toml", r"(?m)^bic = .*\n", "")
+            banks = (f"--custodian={agent}" for agent in agents)
+            await self._type("client", "add", name, HOME, *banks, "--institution", firm.lei)
         for firm in self.members:
             request = DRAFTS / f"{firm.code}.request.json"
             await self._type("client", "sign", f"{firm.code}-identity", request, "--approved-by", "Yui Mori")
         signed = (f"{firm.code}.signed.json" for firm in self.members)
         command = ("client", "activate", HOME, *signed, *(name_custodian(firm.code) for firm in self.members))
-        assert await self._type(*command) or await self._type(*command), "the clients are not active"
+        await self._type(*command)
 
     async def add_guest(self, provider: Provider, guest: Firm, sponsor: Firm) -> Guest:
         """Have one of the sponsor's people propose a guest, and another approve it, as on the page."""
@@ -94,18 +89,10 @@ class Setup:
         await until(lambda: all(one.admitted for one in load().guests))
         return next(one.guest for one in load().guests if one.guest.lei == guest.lei)
 
-    async def _type(self, *arguments: str | Path, firm: Firm | None = None) -> bool:
-        """Run a command and return whether it succeeded. It may fail only in a way that has a workaround."""
+    async def _type(self, *arguments: str | Path) -> None:
+        """Run a command, which must succeed."""
         done = await run_command(*arguments)
-        output = done.stdout + done.stderr
-        if done.returncode:
-            needed = {name: one for name, one in WORKAROUNDS.items() if re.search(one.symptom, output)}
-            assert needed, f"yakujo {' '.join(map(str, arguments))}\n{output}"
-            for name, workaround in needed.items():
-                self.workarounds.add(name)
-                for one in [firm] if firm else self.members:
-                    workaround.apply(one)
-        return not done.returncode
+        assert not done.returncode, f"yakujo {' '.join(map(str, arguments))}\n{done.stdout}{done.stderr}"
 
     def _describe(self, firm: Firm) -> list[str]:
         """Write a firm's sample and lists, and return the options that name them."""
@@ -197,35 +184,3 @@ def edit(path: Path, pattern: str, replacement: str) -> None:
     text, count = re.subn(pattern, replacement, path.read_text(encoding="utf-8"))
     assert count, f"{path} has no {pattern}"
     path.write_text(text, encoding="utf-8")
-
-
-def shorten_sample(firm: Firm) -> None:
-    """Keep only the logon and the first message in the draft's copy of a FIX log."""
-    if firm.comp_id and (sample := DRAFTS / f"{firm.code}.sample").exists():
-        sample.write_bytes(b"\n".join(sample.read_bytes().split(b"\n")[:2]))
-
-
-def copy_fix42_manager_tables(firm: Firm) -> None:
-    tables = r"(?s)\[reads].*?(?=\[link])"
-    example = (EXAMPLES / "manager-fix42.toml").read_text(encoding="utf-8")
-    edit(DRAFTS / f"{firm.code}.toml", tables, re.search(tables, example)[0].partition("[staff]")[0])
-
-
-class Workaround(NamedTuple):
-    """An edit by hand that lets the set-up go on. symptom: a pattern in the failed command's output."""
-
-    symptom: str
-    apply: Callable[[Firm], None]
-
-
-WORKAROUNDS = {
-    "the check of a FIX sample knows no market for 63=0": Workaround(
-        "63: no market in master data", shorten_sample
-    ),
-    "a FIX 4.2 asset manager is drafted as a broker": Workaround(
-        "78/109: name the asset manager", copy_fix42_manager_tables
-    ),
-    "the dry run crashes on two orders in one security": Workaround(
-        "ValidationError.*Confirmation", shorten_sample
-    ),
-}
