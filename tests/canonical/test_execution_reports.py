@@ -264,6 +264,33 @@ def test_allocations_fund_by_fund_join_the_block_that_was_affirmed(second):
         assert desks.withdraw("L") == "CREQ"
 
 
+@pytest.mark.parametrize("place", range(5))
+@pytest.mark.parametrize(
+    ("second", "price", "average"), [(F2, "10.3", "10.18"), ({"F1": 400}, "10.1", "10.1")]
+)
+def test_an_order_may_be_booked_in_blocks_that_add_up_to_its_report(second, price, average, place):
+    desks = Desks()
+    steps = [
+        lambda: desks.allocate(F1, "10.1"),
+        lambda: desks.confirm(F1, "10.1", "a"),
+        lambda: desks.allocate(second, price, name="L"),
+        lambda: desks.confirm(second, price, "a", "L", "M"),
+    ]
+    steps.insert(place, lambda: desks.fill(price=average))
+    for step in steps:
+        step()
+    check_through(desks, (F1, "10.1"), (second, price))
+
+
+@pytest.mark.parametrize(("second", "price"), [(F2, "10.31"), ({"F2": 500}, "10.3")])
+def test_blocks_that_do_not_add_up_leave_a_break(second, price):
+    desks = Desks()
+    desks.fill(price="10.18")
+    desks.allocate(F1, "10.1")
+    desks.allocate(second, price, name="L")
+    assert desks.confirm(F1, "10.1") == "MISM"
+
+
 def test_a_corrected_order_agrees_at_the_new_average():
     desks = Desks()
     combine(desks)

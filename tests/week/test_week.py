@@ -39,10 +39,7 @@ NOVEMBER = Case(
     known_causes={
         "a table's first short sale or cover": "save the answer: side_code:",
         "a table's first amendment or cancellation": "save the answer: (status|action_code):",
-        "one J for each fund, after the broker's whole block was accepted": (
-            "bracken/kisaragi .*not confirmed all funds"
-        ),
-        "one of two combined orders is busted fill by fill": "orders busted .*755: .*no longer in force",
+        "a J is replaced after the bust of one of its combined orders": "orders busted .*asked to cancel",
     },
 )
 CASES = [pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00"))]

@@ -13,24 +13,32 @@ from canonical.identifiers import ORDERS_MAX, LinkKind, Reference
 
 # Set by mappings for this module only:
 ORDERS = "@orders"  # all client order references
-BROKER_ORDERS = "@broker_orders"  # all of the broker's, which count if the client's are missing
+BROKER_ORDERS = "@broker_orders"  # all of the broker's
 EARLIER_ORDER = "@earlier_order"  # the client's reference before it replaced or cancelled the order
 _NO_ORDER = ("MANUAL", "NONE", "")
 _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 
 def add_order_links(document: Tree) -> None:
-    """Add a link for each order in a document; of too many, the first `ORDERS_MAX` in sorted order."""
-    kind, links = LinkKind.CLIENT_ORDER, document.get("links", [])
+    """Add a link for each order in a document; of too many, the first `ORDERS_MAX` in sorted order.
+
+    The broker's numbers are added too if they fit, because the client's change when an order is replaced.
+    """
     named, by_broker = document.pop(ORDERS, None) or (), document.pop(BROKER_ORDERS, None) or ()
     if earlier := document.pop(EARLIER_ORDER, None):
-        named = [*(link.get("value") for link in links if link.get("kind") == kind), earlier]
-    said = list(dict.fromkeys(_references(named)))
-    if not said:
-        kind, said = LinkKind.BROKER_ORDER, list(dict.fromkeys(_references(by_broker)))
-    if all(any(link.get("value") == value for link in links) for value in said):
+        own = (link for link in document.get("links", []) if link.get("kind") == LinkKind.CLIENT_ORDER)
+        named = [*(link.get("value") for link in own), earlier]
+    ours, theirs = (list(dict.fromkeys(_references(one))) for one in (named, by_broker))
+    if not ours or len(ours) + len(theirs) <= ORDERS_MAX:
+        _set_links(document, LinkKind.BROKER_ORDER, theirs)
+    _set_links(document, LinkKind.CLIENT_ORDER, ours)
+
+
+def _set_links(document: Tree, kind: LinkKind, orders: list[str]) -> None:
+    links = document.get("links", [])
+    if all(any((link.get("kind"), link.get("value")) == (kind, value) for link in links) for value in orders):
         return  # the usual case: the mapping has read the first order
-    kept = said if len(said) <= ORDERS_MAX else sorted(said)[:ORDERS_MAX]
+    kept = orders if len(orders) <= ORDERS_MAX else sorted(orders)[:ORDERS_MAX]
     others = [link for link in links if link.get("kind") != kind]
     document["links"] = [*({"kind": kind, "value": value} for value in kept), *others]
 

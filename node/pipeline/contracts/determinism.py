@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "1a9881995abddfca07882c7220a66bb4c51c7c92005c76f2d0927af29b222ea1"
+JUDGED = "12261ae92a48984d45250a70715492f6956d3449cdd221d024fb297e9dae91a0"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

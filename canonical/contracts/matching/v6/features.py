@@ -15,6 +15,7 @@ class Feature(Enum):
     BOOKED_VENUE = auto()
     SPLIT_ORDER = auto()
     COMBINED_ORDERS = auto()
+    ORDER_IN_BLOCKS = auto()
     LATER_REPORT = auto()
     SLICES_BY_PRICE = auto()
     CROSSING_REALLOCATION = auto()
@@ -29,6 +30,8 @@ FIRST_VERSION: Final = {
     Feature.SPLIT_ORDER: 7,
     # The execution reports of the orders that one allocation names are one block.
     Feature.COMBINED_ORDERS: 7,
+    # An execution report leaves the matching once several blocks of its order add up to it.
+    Feature.ORDER_IN_BLOCKS: 7,
     # An order's later execution report takes the place of its pending request to amend the trade.
     Feature.LATER_REPORT: 7,
     # The price tells an order's slices apart, however many there are.

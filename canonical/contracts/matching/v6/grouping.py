@@ -148,8 +148,8 @@ class SideSearch:
         waiting = (one.half for one in cards if one.role == Role.INVESTOR and one.standing != Standing.AGREED)
         if side.is_locked and side.role is Role.BROKER and side.block is None and new.header.block:
             agreed = self.book.list_pair(side)[-1]
-            if self.book.has(Feature.COMBINED_ORDERS) and self._is_one_of_several(side, agreed):
-                return True  # it waits on a side of its own for the reports of the other orders
+            if self._awaits_others(side, agreed):
+                return True
             return not self._has_block(agreed) and any(self._has_block(self.book.get(one)) for one in waiting)
         if not (side.is_locked and new.is_single) or select_added(side, new):
             return False
@@ -159,11 +159,15 @@ class SideSearch:
         prices = {line.figures.values.get("price") for line in side.lines}
         return is_awaited or all(line.figures.values.get("price") not in prices for line in new.stated_lines)
 
-    def _is_one_of_several(self, side: TradeSide, agreed: TradeSide) -> bool:
-        """Return whether the statement reports only a part of a block of several orders."""
+    def _awaits_others(self, side: TradeSide, agreed: TradeSide) -> bool:
+        """Return whether a report waits on a side of its own, for other blocks or other orders."""
         new = self.statement.header
-        is_part = (new.block or {}).get("quantity") != agreed.get_figure("quantity")
-        return is_part and bool(list_reports([new])) and len(name_orders(side.links)) > 1
+        if not (new.block and agreed.block and list_reports([new])):
+            return False
+        excess = Decimal(new.block["quantity"]) - Decimal(agreed.block["quantity"])
+        if excess > 0:
+            return self.book.has(Feature.ORDER_IN_BLOCKS)
+        return bool(excess) and self.book.has(Feature.COMBINED_ORDERS) and len(name_orders(side.links)) > 1
 
     def _has_block(self, side: TradeSide) -> bool:
         block = self.statement.header.block or {}

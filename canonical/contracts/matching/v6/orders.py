@@ -7,16 +7,18 @@ and a bust or an over-allocation would stop nothing.
 
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
+from itertools import product
 
 from canonical.amounts import plain, total
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports, settle_alike, sum_reports
 from canonical.contracts.matching.v6.features import Feature
-from canonical.contracts.matching.v6.links import contradict, filter_orders, name_orders
+from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, filter_orders, name_orders
 from canonical.contracts.matching.v6.pairing import collect_quantities, is_same_deal, pair_sides
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import absorb_side, merge_sides
+from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
     Card,
@@ -26,25 +28,25 @@ from canonical.contracts.matching.v6.storage import (
     group_links,
     link_key,
 )
-from canonical.identifiers import ORDERS_MAX
+from canonical.identifiers import ORDERS_MAX, LinkKind
 from canonical.message import Role
 from canonical.trade import Terms
 
 
 def merge_by_order(book: Book, position: int) -> None:
-    """Merge the reports of one allocation's orders, and the allocations of one report's order."""
+    """Apply each step of the matching version to the changed sides. position: of the entry."""
     if book.has(Feature.COMBINED_ORDERS):
         for side in dict.fromkeys(one for each in book.list_touched() for one in book.list_pair(each)):
             _separate_reports(book, side, position)
-        for side in book.list_touched():
-            for booking in _list_bookings(book, side) if book.find(side.id) else ():
-                if book.find(booking.id):
-                    _combine_reports(book, booking)
-    for side in book.list_touched() if book.has(Feature.SPLIT_ORDER) else ():
-        if book.find(side.id) and not side.is_locked:
-            _merge_allocations(book, side)
-        if book.find(side.id) and side.role is Role.INVESTOR and not side.stored.statements:
-            _merge_late_allocations(book, side)
+    for feature, step in (
+        (Feature.COMBINED_ORDERS, _combine_reports),
+        (Feature.SPLIT_ORDER, _merge_allocations),
+        (Feature.SPLIT_ORDER, _merge_late_allocations),
+        (Feature.ORDER_IN_BLOCKS, _retire_booked_report),
+    ):
+        for side in book.list_touched() if book.has(feature) else ():
+            if book.find(side.id) and not side.is_locked:  # an earlier step may have removed it
+                step(book, side)
 
 
 def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
@@ -60,44 +62,70 @@ def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
         pair_sides(book)
 
 
-def _list_bookings(book: Book, side: TradeSide) -> list[TradeSide]:
-    """List the sides with funds whose orders may now be reported. Only a report looks for agreed ones."""
-    if not is_only_reported(side):
-        return [] if side.is_locked else [side]
-    near = (book.get(card.half) for card in _look_up(book, side.links))
-    return [one for one in near if any(each.funds for each in one.headers)]
-
-
 def _combine_reports(book: Book, side: TradeSide) -> None:
-    """Give the broker's side of a trade the reports of all the orders that the trade names."""
+    """Give a trade the reports of all the orders that it names. A new report also looks for agreed trades.
+
+    The investor's number of an order changes when it is replaced, so the broker's numbers are tried too.
+    """
+    trades = [side]
+    if is_only_reported(side):
+        near = (book.get(card.half) for card in _look_up(book, side.links))
+        trades = [one for one in near if any(each.funds for each in one.headers)]
+    for trade, kind in product(trades, ORDER_LINKS):
+        if book.find(trade.id) and (sides := _find_reported(book, trade, kind)):
+            investor = book.find_by_role(trade, Role.INVESTOR)
+            sides[0].content.is_combined = True
+            for one in sides[1:]:
+                book.unpair(one)
+                absorb_side(book, sides[0], one)
+            _add_earlier_numbers(book, sides[0], investor)
+            pair_sides(book)
+
+
+def _find_reported(book: Book, side: TradeSide, kind: LinkKind) -> list[TradeSide]:
+    """Find the broker's sides that make up a trade, by one kind of order number; the trade's own first."""
     broker, investor = (book.find_by_role(side, role) for role in (Role.BROKER, Role.INVESTOR))
     booking = investor if investor and filter_orders(investor.links) else broker
     if booking is None or _is_covered(book, investor):
-        return
-    orders = name_orders(link for one in booking.headers if one.funds for link in one.links)
-    near = [one for one in _list_open(book, booking, orders, Role.BROKER) if one is not broker]
-    if not (near := list(filter(is_only_reported, near))):
-        return
+        return []
+    named = [link for one in booking.headers if one.funds for link in one.links]
+    orders = sorted({link for link in named if link.startswith(kind)})
+    near = [one for one in _list_open(book, booking, orders, Role.BROKER) if is_only_reported(one)]
+    if len(orders) < len(name_orders(named)) or not (near := [one for one in near if one is not broker]):
+        return []
     allocations = _list_equal_allocations(book, investor, orders) if investor else []
     loose = [one for one in near if one.counterpart is None or book.get(one.counterpart) in allocations]
     sides = [broker, *loose] if broker else loose
     reports = [each for one in sides for each in list_reports([each.stated for each in one.statements])]
     booked = _read_booked(booking, allocations)
-    if not loose or booked is None or (broker is None and len(reports) == 1) or not settle_alike(*reports):
-        return
-    if booking.is_locked and booking.terms.settlement_date != reports[0].terms.settlement_date:
-        return
-    reported = group_links(link for one in reports for link in filter_orders(one.links))
-    if any(contradict(reported, one.names) for one in (broker, investor) if one):
-        return
+    if not loose or booked is None or not settle_alike(*reports):
+        return []
+    numbers = group_links(link for one in reports for link in filter_orders(one.links))
+    by_broker = {name: one for name, one in numbers.items() if name == LinkKind.BROKER_ORDER}
+    if (
+        any(contradict(by_broker, one.names) for one in (broker, investor) if one)
+        or (booking.is_locked and booking.terms.settlement_date != reports[0].terms.settlement_date)
+        or (broker is None and len(reports) == 1 and not contradict(numbers, booking.names))  # for pairing
+    ):
+        return []
     # An allocation report beside one execution report may be a further block of the order.
     is_firm = booking.is_locked or booking.was_agreed or bool(len(reports) == 1 and broker and broker.block)
-    if _belong_together(book, booking.terms, orders, reports, booked, needs_equal=is_firm):
-        sides[0].content.is_combined = True
-        for one in sides[1:]:
-            book.unpair(one)
-            absorb_side(book, sides[0], one)
-        pair_sides(book)
+    return (
+        sides if _belong_together(book, booking.terms, orders, reports, booked, needs_equal=is_firm) else []
+    )
+
+
+def _add_earlier_numbers(book: Book, broker: TradeSide, investor: TradeSide | None) -> None:
+    """Let a report name its order as the investor does, or else the two sides would contradict each other."""
+    missing = [one for one in name_orders(investor.links) if one not in broker.links] if investor else []
+    if missing:
+        report = list_reports(broker.headers)[0].source
+
+        def rename(one: Statement) -> Statement:
+            stated = one.stated.model_copy(update={"links": (*missing, *one.stated.links)})
+            return Statement(stated, one.stated_lines, one.adjustments, one.settlement)
+
+        book.restate(broker, [rename(one) if one.source == report else one for one in broker.statements])
 
 
 def _belong_together(
@@ -153,7 +181,7 @@ def _list_equal_allocations(book: Book, investor: TradeSide, orders: Sequence[st
         for one in (_list_open(book, investor, orders, Role.INVESTOR) if not investor.is_locked else ())
         if one is not investor
         and one.get_figure("price") == investor.get_figure("price")
-        and name_orders(one.links) == orders
+        and name_orders(one.links) == name_orders(investor.links)
         and not _is_covered(book, one)
     ]
     return [investor, *others] if others and _make_one_block([investor, *others]) else [investor]
@@ -198,6 +226,8 @@ def _merge_late_allocations(book: Book, new: TradeSide) -> None:
 
     They become the new side, which `Reporter.report_late_figures` then compares with the agreed trade.
     """
+    if new.role is not Role.INVESTOR or new.stored.statements:
+        return
     orders = filter_orders(new.links)
     alone = (one for one in _list_open(book, new, orders, Role.INVESTOR) if one.counterpart is None)
     pieces = [one for one in alone if one.get_figure("price") == new.get_figure("price")]
@@ -214,6 +244,50 @@ def _merge_late_allocations(book: Book, new: TradeSide) -> None:
         for piece in (one for one in pieces if one is not new):
             absorb_side(book, new, piece)
         book.set_quantity(new, sum_funds(new))
+
+
+def _retire_booked_report(book: Book, side: TradeSide) -> None:
+    """Take an order's only open report out of the matching, once several blocks add up to it.
+
+    Blocks at different prices, or with the same fund, are trades of their own. The report is the block of
+    none of them, so it would break the first, or stay open.
+    """
+    orders = filter_orders(side.links)
+    cards = [one for one in _look_up(book, orders) if one.role == Role.INVESTOR]
+    if len(cards) <= 1:
+        return
+    reported = (one for one in _list_open(book, side, orders, Role.BROKER) if list_reports(one.headers))
+    brokers = [one for one in reported if not _is_spoken_for(book, one)]
+    if len(brokers) != 1 or brokers[0].was_agreed:
+        return
+    [broker] = brokers
+    report, *others = (one for one in broker.headers if one.block)
+    sides = (book.get(one.half) for one in cards)
+    blocks = [
+        one for one in sides if is_same_deal(one.terms, broker.terms) and _lacks_report(book, one, broker)
+    ]
+    if others or len(blocks) <= 1 or any(len(name_orders(one.links)) > 1 for one in blocks):
+        return
+    executed = report.block or {}
+    booked = sum_reports([report.model_copy(update={"block": one.block}) for one in blocks])
+    gap = abs(Decimal(executed["price"]) - Decimal(booked["price"])).scaleb(
+        book.get_price_decimals(broker.terms)
+    )
+    if gap < 1 and all(executed[name] == booked[name] for name in ("quantity", "currency")):
+        book.register.retire(report.source)
+        book.restate(broker, [one for one in broker.statements if one.source != report.source])
+        if not broker.headers:
+            book.unpair(broker)
+            book.remove(broker)
+        pair_sides(book)
+
+
+def _lacks_report(book: Book, investor: TradeSide, broker: TradeSide) -> bool:
+    """Return whether an investor's block has no execution report but, at most, that of `broker`."""
+    other = book.find(investor.counterpart)
+    return investor.block is not None and (
+        other in (None, broker) or not (other and list_reports(other.headers))
+    )
 
 
 def _is_spoken_for(book: Book, broker: TradeSide) -> bool:

@@ -10,17 +10,25 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import NamedTuple
 
+from adapters.bounded_problem import build_problem
+from adapters.messages import CodedText
 from canonical.contracts.facade import (
     Feature,
     Half,
     Values,
+    contradict,
     format_block,
     has_feature,
     is_rounding,
+    link_text,
+    links_of,
+    list_references,
+    named,
     relationship,
 )
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Cancellation, Confirmation, ExecutionNotice, Kind, Message, Role
+from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.source import Source
 from canonical.submission import Submission
@@ -28,8 +36,8 @@ from canonical.trade import Terms
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store import decrypted_table
 from node.pipeline.clients.message_parser import MessageParser
-from node.pipeline.history.by_reference import find_pending_submissions
-from node.pipeline.history.sides import find_linked_sides, list_superseded
+from node.pipeline.history.by_reference import find_pending_submissions, pair_key
+from node.pipeline.history.sides import find_linked_sides, list_superseded, load_side
 
 
 class BlockNotice(NamedTuple):
@@ -42,6 +50,7 @@ class BlockNotice(NamedTuple):
     sent: ExecutionNotice
     has_funds: bool
     booked: tuple[Terms, Values] | None = None
+    is_agreed: bool = False
 
     @property
     def reference(self) -> str:
@@ -51,13 +60,16 @@ class BlockNotice(NamedTuple):
 
 def link_earlier_report(
     connection: sqlite3.Connection, parser: MessageParser, submission: Submission
-) -> Submission | None:
+) -> Submission | Problem | None:
     """Point a report at the execution notice that it replaces or cancels; None if it adds nothing.
 
     A report that cites an earlier one can only change a submitted notice: the order is still open.
     """
     message = submission.messages[0]
     before = find_changed_notice(connection, message)
+    is_change = isinstance(message, Cancellation) or (before is None and message.replaces is not None)
+    if is_change and not (before and before.is_agreed) and (problem := _check_booked(connection, message)):
+        return problem
     if isinstance(message, ExecutionNotice):
         if before is None or before.reference == message.reference:
             return submission if before is not None or message.replaces is None else None
@@ -72,6 +84,33 @@ def link_earlier_report(
         return submission
     told = (message.model_copy(update=update), *submission.messages[1:])
     return submission.model_copy(update={"messages": told})
+
+
+def _check_booked(connection: sqlite3.Connection, message: Message) -> Problem | None:
+    """Reject a bust or correction of an order that has an agreed trade without an execution report.
+
+    That trade is a part of the order, or was booked while the order worked. The report does not say which
+    funds it affects, so the broker must change the confirmations; the rejection puts that into its queue.
+    """
+    orders = [link for link in message.links if link.kind in (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)]
+    given = named(link_text(one.kind, one.value) for one in orders if one.kind is LinkKind.BROKER_ORDER)
+    day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
+    for link in orders:
+        for side in find_linked_sides(connection, pair_key(message), link.kind, link.value):
+            broker = side if side.role is Role.BROKER else load_side(connection, side.other)
+            if broker is None or not broker.agreed or day not in (None, side.terms.trade_date):
+                continue
+            names = named(links_of(broker))
+            if LinkKind.EXECUTION not in names and not contradict(given, names):
+                text = CodedText("report_of_booked_order", references=", ".join(list_references(broker)[:5]))
+                return build_problem(
+                    field="reference",
+                    value=message.reference,
+                    rule=Rule.NOT_ALLOWED,
+                    text=text,
+                    path="reference",
+                )
+    return None
 
 
 def _adds_nothing(parser: MessageParser, new: ExecutionNotice, before: BlockNotice) -> bool:
@@ -169,6 +208,7 @@ def _find_on_side(connection: sqlite3.Connection, side: Half, order: Link) -> Bl
     own = [one for one in bare if order in one.sent.links] or bare or notices
     if not own:
         return None
+    own[-1] = own[-1]._replace(is_agreed=side.agreed)
     last = next((one for one in reversed(side.statements) if one.block), None)
     if last is None or last.block is None or len(bare) > 1:  # the block of several orders is not this one's
         return own[-1]

@@ -172,6 +172,53 @@ async def test_orders_that_were_given_by_hand_are_combined_by_the_brokers_number
         await firms.check(*at("99.3"))
 
 
+@pytest.mark.parametrize("executed", [1_000_000, 900_000])
+async def test_the_brokers_number_finds_the_report_of_a_replaced_order(tmp_path, executed):
+    firms = Firms(tmp_path)
+    async with running(firms.scene):
+        await firms.fill("a", executed, "99")
+        await firms.allocate("J", BOTH, "99", "11=original|37=Ba")
+        await firms.scene.settled()
+        await firms.confirm("J", BOTH, "99")
+        await firms.scene.settled()
+        assert trades_of(firms.scene)["Ea"]["status"] == ("MAGR" if executed == 1_000_000 else "MISM")
+
+
+async def test_fills_that_are_busted_in_a_burst_cancel_the_instructions(tmp_path):
+    firms = Firms(tmp_path)
+    async with running(firms.scene):
+        await firms.fill("a", 1_000_000, "99")
+        await firms.allocate("J", BOTH, "99", "a")
+        await firms.scene.settled()
+        await firms.confirm("J", BOTH, "99")
+        await firms.check(*at("99"))
+        await firms.fill("a", 400_000, "99", "150=H|39=3|19=E1", "1")
+        await firms.bust("a")
+        await firms.scene.settled()
+        await firms.send(firms.scene.sp2, "J", "70=X|71=2|72=J")
+        await firms.check(*at("99"), cancelled=True)
+
+
+@pytest.mark.parametrize("is_reported", [False, True])
+async def test_a_bust_that_cannot_reach_an_agreed_trade_is_rejected_with_its_remedy(tmp_path, is_reported):
+    """The order still works, or is booked in two blocks."""
+    firms = Firms(tmp_path)
+    async with running(firms.scene):
+        for name, price in (("J", "99"), ("L", "100")):
+            await firms.allocate(name, BOTH, price, "a")
+            await firms.scene.settled()
+            await firms.confirm(name, BOTH, price)
+            await firms.scene.settled()
+        if is_reported:
+            await firms.fill("a", 2_000_000, "99.5")
+        await firms.check(*at("99"), *at("100"))
+        await firms.bust("a")
+        await firms.scene.settled()
+        answer = firms.scene.sp1.link.to("broker")[-1].raw.decode()
+        assert "35=j" in answer
+        assert "cancel or replace your confirmations (JF1, JF2)" in answer
+
+
 async def test_reports_that_separate_again_are_listed_as_two_trades(tmp_path):
     firms = Firms(tmp_path)
     async with running(firms.scene):
