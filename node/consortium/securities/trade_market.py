@@ -14,6 +14,7 @@ Where the evidence leaves several countries, all are returned. Their caller must
 
 from typing import Final
 
+from canonical.security import SecurityKind
 from canonical.trade import Terms
 from node.consortium.securities.directory import Candidate, SecurityDirectory
 from node.consortium.securities.markets import HOME_CURRENCIES, JAPAN, list_countries
@@ -72,6 +73,18 @@ def find_settlement_country(countries: tuple[str, ...], isin: str, currency: str
     """
     fitting = [one for one in countries if is_currency_of(one, currency)]
     return fitting[0] if len(fitting) == 1 and isin[:2] not in countries else isin[:2]
+
+
+def find_stated_country(terms: Terms, currency: str) -> str:
+    """Return the country whose SSI a trade takes by its terms alone, which no later import can change."""
+    isin = terms.instrument.isin or ""
+    if terms.market_country is not None:
+        return find_settlement_country((terms.market_country,), isin, currency)
+    kind = terms.security_terms.kind if terms.security_terms else None
+    is_debt = terms.bond is not None or kind not in (None, SecurityKind.SHARE, SecurityKind.FUND)
+    if is_debt or is_currency_of(isin[:2], currency):
+        return isin[:2]
+    return find_settlement_country(_read_places(describe_terms(terms, currency)), isin, currency)
 
 
 def is_currency_of(country: str, currency: str) -> bool:

@@ -38,6 +38,7 @@ from node.pipeline.settlement.kind_evidence import collect_evidence
 from node.pipeline.settlement.manual_funds import record_manual_funds
 from node.pipeline.settlement.on_hold import is_release_due
 from node.pipeline.settlement.party_check import review_parties
+from node.pipeline.settlement.provisional_ssis import drop_refuted_ssis
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
@@ -221,7 +222,7 @@ def load_detail_inputs(
         if not (submissions := list(decrypted_table.submissions_of(connection, raw, distinct=True))):
             return None
         current += submissions
-    return record.funds, result, current, _load_earlier(connection, result, other)
+    return record.funds, result, *drop_refuted_ssis(record, current, _load_earlier(connection, result, other))
 
 
 def _load_earlier(connection: sqlite3.Connection, result: Result, other: str | None) -> list[Submission]:

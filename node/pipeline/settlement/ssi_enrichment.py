@@ -21,12 +21,14 @@ from canonical.settlement.participants import (
     list_additions,
     list_details,
 )
-from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
+from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, is_same_place
 from canonical.trade import SettlementSide
 from node.consortium.network_state.ledger_time import to_local_time
+from node.consortium.securities.trade_market import find_stated_country
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.ssi import find_ssis
+from node.pipeline.settlement.ssi_market import choose_for_country
 
 _UNTOLD = (Standing.INCOMPLETE, Standing.REFUSED, Standing.CANCELLED)
 _DAYS = """
@@ -137,7 +139,8 @@ def choose_ssi(
         home = {one.place for one in book if one.place and one.place[4:6] == (isin or "")[:2]}
         places += sorted(home)
     traded = Traded(due.account.code, due.trade_net.currency, isin, None, settles, due.settlement_currency)
-    entries = (chosen(book, traded._replace(place=one)) for one in places)
+    country = find_stated_country(due.terms, traded.currency)
+    entries = (choose_for_country(book, country, traded._replace(place=one)) for one in places)
     try:
         return next((one for one in entries if one is not None), None)
     except TwoFitError:

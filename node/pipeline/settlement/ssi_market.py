@@ -39,10 +39,14 @@ def choose_for_market(
     book: Sequence[StandingDetail], securities: SecurityDirectory, terms: Terms, traded: Traded
 ) -> StandingDetail | None:
     """Select an SSI like `chosen`, but for a listing abroad prefer one with a place in that market."""
+    return choose_for_country(book, _find_country(securities, terms, traded), traded)
+
+
+def choose_for_country(book: Sequence[StandingDetail], country: str, traded: Traded) -> StandingDetail | None:
+    """Select the SSI for a trade that settles in a country, unless it states a place. Raises TwoFitError."""
     found = chosen(book, traded)
     if traded.place or (found is not None and (found.security or found.currency)):
         return found
-    country = _find_country(securities, terms, traded)
     if country == (traded.isin or "")[:2]:
         return found
     places = {one.place for one in book if one.place and one.place[4:6] == country}

@@ -17,6 +17,7 @@ from node.pipeline.history.agreed_trades import states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.facts import load_detail_inputs
+from node.pipeline.settlement.provisional_ssis import without_provisional_ssis
 from node.pipeline.trade_view.own_terms import find_record
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.sides import TradeSide, is_withheld, read_side
@@ -123,7 +124,7 @@ def _load_superseded(
         for one in load_statements(
             view.connection, result, (one for one in sources if one.author is own.role)
         ):
-            groups[one.source.raw].append(one.message)
+            groups[one.source.raw].append(without_provisional_ssis(one.message))
         if groups:
             break
     return tuple(map(tuple, groups.values()))
@@ -148,7 +149,7 @@ def _read_sides(view: StoreReader, role: Role, halves: Iterable[TradeSide]) -> _
         for position, messages in one.list_messages():
             last = max(last, position)
             if one.role is role:
-                said.append(messages)
+                said.append(tuple(map(without_provisional_ssis, messages)))  # intake chooses anew
             else:
                 for message in messages:
                     (waiting if is_withheld(view.connection, message) else heard).append(message)

@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
-from typing import TypeVar
+from typing import TypeAlias
 
 from canonical.amounts import total
 from canonical.chain_comparison import flatten_side
@@ -22,7 +22,6 @@ from canonical.message import (
     Role,
 )
 from canonical.problems import Problem, Rule
-from canonical.settlement.agreed import other_currency
 from canonical.settlement.annotations import (
     VALUE_CHARACTERS_MAX,
     Annotation,
@@ -31,20 +30,26 @@ from canonical.settlement.annotations import (
     annotate,
     list_parts,
     read_annotations,
+    with_settlements,
 )
 from canonical.settlement.approved_details import describe_part, list_fitting
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, is_same_place
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Settlement, Terms
 from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.trade_market import list_trade_countries
+from node.pipeline.history.by_reference import find_pending_submissions, pair_key
 from node.pipeline.history.references import resolve_answered
+from node.pipeline.history.sides import find_linked_sides
+from node.pipeline.settlement.provisional_ssis import build_mark
 from node.pipeline.settlement.ssi import find_ssis, has_fund_ssis
 from node.pipeline.settlement.ssi_enrichment import is_part_of_chain, with_accounts
 from node.pipeline.settlement.ssi_market import choose_for_market
 
 _Choose = Callable[[Terms, Traded], StandingDetail | None]
 _ACCOUNTS = ("account", "account_name", "cash_agent", "cash_account")
-_Part = TypeVar("_Part", Allocation, FundFigures)
+_Part: TypeAlias = Allocation | FundFigures
+_WithFunds: TypeAlias = AllocationInstruction | Confirmation | InvestorCalculation
 
 
 def apply_ssis(
@@ -58,7 +63,7 @@ def apply_ssis(
 
     try:
         messages = tuple(
-            _with_ssis_of_answer(connection, _with_details(one, role, choose), role)
+            _with_ssis_of_answer(connection, _with_details(connection, one, role, securities, choose), role)
             for one in submission.messages
         )
     except TwoFitError as error:
@@ -152,29 +157,70 @@ def _list_annotations(
             yield Annotation(AnnotationKind.SSI, name, value, role, () if value == usual else tuple(codes))
 
 
-def _with_details(message: Message, role: Role, choose: _Choose) -> Message:
-    if message.author is not role:
+def _with_details(
+    connection: sqlite3.Connection,
+    message: Message,
+    role: Role,
+    securities: SecurityDirectory,
+    choose: _Choose,
+) -> Message:
+    """Add the sender's SSIs to its own message. They are provisional while its market is in doubt."""
+    if (
+        message.author is not role
+        or not isinstance(message, _WithFunds)
+        or not (parts := list_parts(message))
+    ):
         return message
-    match message:
-        case AllocationInstruction():
-            paid = message.block.price.currency
-            parts = tuple(_filled(one, paid, message.terms, role, choose) for one in message.allocations)
-            return message.model_copy(update={"allocations": parts})
-        case Confirmation() | InvestorCalculation():
-            funds = tuple(
-                _filled(one, one.net.currency, message.terms, role, choose) for one in message.funds
-            )
-            return message.model_copy(update={"funds": funds})
-    return message
+    terms, currency = message.terms, describe_part(message, parts[0]).currency
+    countries = list_trade_countries(securities, terms, currency)
+    if len(countries) > 1:
+        others = (
+            list_trade_countries(securities, one, currency) for one in _list_linked(connection, message)
+        )
+        if len(known := {one[0] for one in others if len(one) == 1 and one[0] in countries}) == 1:
+            terms, countries = replace(terms, market_country=known.pop()), ()
+    filled = [_filled(one, describe_part(message, one), terms, role, choose) for one in parts]
+    marks = [
+        build_mark(country, old.account.code, own)
+        for country in (countries if len(countries) > 1 else ())
+        for old, new in zip(parts, filled, strict=True)
+        if not ((own := getattr(old.settlement, role.value, None)) and own.chain)  # that names its market
+        if new != old and _differs_in(country, terms, describe_part(message, old), choose)
+    ]
+    found = with_settlements(message, [one.settlement for one in filled])
+    if not marks:
+        return found
+    found = annotate(found, (*read_annotations(found), *marks))
+    # Without its marks, a guess would pass for a statement.
+    return message if any(one.kind is AnnotationKind.OVERFLOW for one in read_annotations(found)) else found
 
 
-def _filled(part: _Part, currency: str, terms: Terms, role: Role, choose: _Choose) -> _Part:
+def _list_linked(connection: sqlite3.Connection, message: _WithFunds) -> list[Terms]:
+    """List the terms in both parties' messages, sent or queued, of the same order, security and day."""
+    found, own = list[Terms | None](), message.terms
+    for link in message.links:
+        for side in find_linked_sides(connection, pair_key(message), link.kind, link.value):
+            found += (one.terms for one in side.statements)
+        for party in (message.broker, message.investor):
+            for queued in find_pending_submissions(connection, link.value, party.lei or "", message):
+                found += (getattr(one, "terms", None) for one in queued if link in one.links)
+    key = own.instrument.isin, own.trade_date
+    return [one for one in found if one is not None and (one.instrument.isin, one.trade_date) == key]
+
+
+def _differs_in(country: str, terms: Terms, traded: Traded, choose: _Choose) -> bool:
+    """Return whether a fund would take another SSI if its trade's market were in this country."""
+    try:
+        return choose(replace(terms, market_country=country), traded) != choose(terms, traded)
+    except TwoFitError:
+        return True
+
+
+def _filled(part: _Part, traded: Traded, terms: Terms, role: Role, choose: _Choose) -> _Part:
     """Add the sender's SSI to a fund. One that names the sender's agent gets only the rest of its chain."""
     said = part.settlement or Settlement()
     own = getattr(said, role.value)
     has_agent = own is not None and bool(own.agent or own.participant)
-    isin, settles = terms.instrument.isin, terms.settlement_date
-    traded = Traded(part.account.code, currency, isin, said.place, settles, other_currency(part))
     try:
         found = choose(terms, traded)
     except TwoFitError:
