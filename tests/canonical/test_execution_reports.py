@@ -316,12 +316,28 @@ def test_reports_separate_when_the_allocation_no_longer_names_them(is_replaced):
     check_through(desks, ({"F1": 700}, "10"))
 
 
-def test_an_order_that_is_booked_in_part_does_not_stop_a_combined_block():
+@pytest.mark.parametrize(("orders", "cites"), [("", "J"), ("ab", "J"), ("ab", "")])
+@pytest.mark.parametrize(("second", "average"), [("10", "10"), ("11", "10.3")])
+@pytest.mark.parametrize("place", [1, 2])
+def test_an_order_that_is_booked_in_part_does_not_stop_a_combined_block(
+    orders, cites, second, average, place
+):
     desks = Desks()
-    desks.fill("a", 700)
-    desks.fill("b", 500)
-    desks.allocate(orders="ab")
-    assert desks.confirm() == "MAGR"
+    steps = [lambda: desks.fill("a", 700), lambda: desks.fill("b", 500, second)]
+    steps.insert(place, lambda: desks.allocate(price=average, orders="ab"))
+    for step in steps:
+        step()
+    desks.confirm(price=average, orders=orders, cites=cites)
+    assert (desks.agreed, desks.still_open) == (nets(BOTH, average), ["Ea", "Eb"])
+
+
+def test_two_equal_slices_do_not_stop_one_at_another_price():
+    desks, prices = Desks(), {"1": "10.2", "2": "10.2", "3": "10.3"}
+    for name, price in prices.items():
+        desks.allocate(price=price, name=f"J{name}")
+    for name, price in prices.items():
+        desks.confirm(price=price, orders="a", cites="", name=f"K{name}")
+    assert (desks.agreed, desks.rejections) == (nets(BOTH, "10.3"), [])
 
 
 @pytest.mark.parametrize("in_turn", [False, True])

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "12261ae92a48984d45250a70715492f6956d3449cdd221d024fb297e9dae91a0"
+JUDGED = "4ebf9e270912c97624c590f2568c3a90d4eb45c363c2ecee1e127fe4e5293d87"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

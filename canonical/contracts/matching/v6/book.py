@@ -63,13 +63,20 @@ class Book:
     """Reads each side once, and writes the changed ones in `close`.
 
     sides: those read so far; None for one that is gone. touched: those whose trades must be compared again.
+    version, rules, position: those of the entry that is applied, if any.
     """
 
     def __init__(
-        self, state: Working, broker: str, investor: str, version: int = 6, rules: RulesOn | None = None
+        self,
+        state: Working,
+        broker: str,
+        investor: str,
+        version: int = 6,
+        rules: RulesOn | None = None,
+        position: int = 0,
     ) -> None:
         self.state, self.broker, self.investor = state, broker, investor
-        self._version, self._rules, self._split = version, rules, 0
+        self._version, self._rules, self._position, self._split = version, rules, position, 0
         self.relationship = f"{broker}/{investor}"
         self.register = Register(state, self.relationship)
         self.sides: dict[str, TradeSide | None] = {}
@@ -137,10 +144,10 @@ class Book:
         name = derive_side_id(self.relationship, role, incoming.position, incoming.number)
         return self._open(name, role, incoming.position, terms)
 
-    def split_off(self, side: TradeSide, statement: Statement, position: int) -> None:
+    def split_off(self, side: TradeSide, statement: Statement) -> None:
         """Move a statement without funds, and the responses to it, to a new side of its own."""
         self._split += 1  # numbered after the sides that the entry's messages may open
-        name = derive_side_id(self.relationship, side.role, position, MESSAGES_MAX + self._split)
+        name = derive_side_id(self.relationship, side.role, self._position, MESSAGES_MAX + self._split)
         new = self._open(name, side.role, side.stored.opened, statement.header.terms)
         responses = [one for one in side.responses if one.answers == statement.source]
         sources = (statement.source, *(one.source for one in responses))

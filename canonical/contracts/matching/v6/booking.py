@@ -9,7 +9,6 @@ from decimal import Decimal
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports
 from canonical.contracts.matching.v6.features import Feature
-from canonical.contracts.matching.v6.figures import PRICE_DECIMALS
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import Values
 from canonical.trade import Terms
@@ -35,26 +34,18 @@ def read_booked_block(
     if block is None or not book.has(Feature.ROUNDED_AVERAGE) or not list_reports(side.headers):
         return block
     own = next((one.block for one in reversed(side.headers) if one.block and one.funds), None)
-    booked = own or allocated or _read_confirmed_price(side)
+    booked = own or allocated or side.find_fund_price()
     if booked is None:
         return block
     if booked["price"] == block["price"]:
         is_rounded = _is_gross_rounded(book, side.terms, block, booked)
     else:
-        confirmed = _read_confirmed_price(side) or {}  # only the confirmations may state the decimals
+        confirmed = side.find_fund_price() or {}  # only the confirmations may state the decimals
         stated = confirmed | booked if confirmed.get("price") == booked["price"] else booked
         is_rounded = book.fits_average(side.terms, block, stated)
     if not is_rounded:
         return block
     return {name: one for name, one in block.items() if name != "gross"} | {"price": booked["price"]}
-
-
-def _read_confirmed_price(side: TradeSide) -> Values | None:
-    """Return the price of a side's funds, with its currency and decimals; None unless they have just one."""
-    lines = [one.figures.values for one in side.lines]
-    if len({one.get("price") for one in lines}) != 1 or "price" not in lines[0]:
-        return None
-    return {name: lines[0][name] for name in ("price", "currency", PRICE_DECIMALS) if name in lines[0]}
 
 
 def _is_gross_rounded(book: Book, terms: Terms, block: Values, booked: Values) -> bool:

@@ -51,7 +51,14 @@ class Context:
     def open_book(self, view: View) -> Book:
         """Open the book of the entry's relationship, as it was before the entry."""
         first = self.entry.submission.messages[0]
-        return Book(Working(view), str(first.broker.lei), str(first.investor.lei), self.version, self.rules)
+        return Book(
+            Working(view),
+            str(first.broker.lei),
+            str(first.investor.lei),
+            self.version,
+            self.rules,
+            self.entry.position,
+        )
 
     def identify(self, subject: str) -> dict[str, Any]:
         """Return the fields that every outcome has. subject: makes its id unique within the entry."""

@@ -96,7 +96,7 @@ def _decide(book: Book, context: Context) -> Decision:
     pair_sides(book)
     merge_by_funds(book)
     merge_by_quantity(book)
-    merge_by_order(book, context.entry.position)
+    merge_by_order(book)
     lapse_after_pairing(book)
     results += reporter.report_late_figures()
     results += reporter.report_changed()

@@ -110,11 +110,21 @@ class SideSearch:
         found = [
             one for one in self._keep_fitting(self._list_own(cards)) if not self._is_other_block(one, cards)
         ]
-        if self.allocation is not None:  # a side that is paired with another slice is not this one's
-            own = self.book.find(self.allocation.counterpart)
-            found = [own] if own in found else [one for one in found if one.counterpart is None]
+        if self.allocation is not None:
+            found = self._keep_allocated(found, self.allocation)
         found = break_tie(found, lambda one: not one.is_locked, self._has_room, self._has_price)
         return found[:1] if self._combines(found) else found
+
+    def _keep_allocated(self, sides: list[TradeSide], allocation: TradeSide) -> list[TradeSide]:
+        """Keep an allocation's counterpart, or else the unpaired sides that may become it.
+
+        A report of only one of its orders may not, and neither may confirmations at another price.
+        """
+        if (own := self.book.find(allocation.counterpart)) and own in sides:
+            return [own]
+        has_one_order = len(name_orders(allocation.links)) <= 1
+        alone = (one for one in sides if one.counterpart is None)
+        return [one for one in alone if (has_one_order if one.block else self._has_price(one))]
 
     def _add_slices(self, cards: list[Card], names: LinksByKind, block: Values | None = None) -> list[Card]:
         """Add the sides at the statement's price with one of some links, or the quantity of a block."""
@@ -130,7 +140,7 @@ class SideSearch:
 
     def _has_price(self, side: TradeSide) -> bool:
         stated = self._read_price() if self.book.has(Feature.SLICES_BY_PRICE) else None
-        if stated is None or (block := side.block or self.book.list_pair(side)[-1].block) is None:
+        if stated is None or (block := side.block or side.find_fund_price()) is None:
             return False
         executed, booked = (stated, block) if list_reports([self.statement.header]) else (block, stated)
         return self.book.fits_average(side.terms, executed, booked)

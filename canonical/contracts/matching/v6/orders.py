@@ -33,13 +33,14 @@ from canonical.message import Role
 from canonical.trade import Terms
 
 
-def merge_by_order(book: Book, position: int) -> None:
-    """Apply each step of the matching version to the changed sides. position: of the entry."""
+def merge_by_order(book: Book) -> None:
+    """Apply each step of the matching version to the changed sides."""
     if book.has(Feature.COMBINED_ORDERS):
         for side in dict.fromkeys(one for each in book.list_touched() for one in book.list_pair(each)):
-            _separate_reports(book, side, position)
+            _separate_reports(book, side)
     for feature, step in (
         (Feature.COMBINED_ORDERS, _combine_reports),
+        (Feature.COMBINED_ORDERS, _set_report_aside),
         (Feature.SPLIT_ORDER, _merge_allocations),
         (Feature.SPLIT_ORDER, _merge_late_allocations),
         (Feature.ORDER_IN_BLOCKS, _retire_booked_report),
@@ -49,7 +50,7 @@ def merge_by_order(book: Book, position: int) -> None:
                 step(book, side)
 
 
-def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
+def _separate_reports(book: Book, side: TradeSide) -> None:
     """Give unconfirmed reports their own sides again, once their allocation no longer names their orders."""
     if len(side.headers) <= 1 or not is_only_reported(side) or not side.content.is_combined:
         return
@@ -58,7 +59,7 @@ def _separate_reports(book: Book, side: TradeSide, position: int) -> None:
     leaving = [one for one in side.statements if named.isdisjoint(one.stated.links)]
     if leaving:
         for statement in leaving[1:] if len(leaving) == len(side.statements) else leaving:
-            book.split_off(side, statement, position)
+            book.split_off(side, statement)
         pair_sides(book)
 
 
@@ -113,6 +114,28 @@ def _find_reported(book: Book, side: TradeSide, kind: LinkKind) -> list[TradeSid
     return (
         sides if _belong_together(book, booking.terms, orders, reports, booked, needs_equal=is_firm) else []
     )
+
+
+def _set_report_aside(book: Book, side: TradeSide) -> None:
+    """Separate one order's report from a confirmed block that takes only a part of several orders.
+
+    That report alone is not the block, and would be a false break. The price must lie among the reports'.
+    """
+    broker, investor = (book.find_by_role(side, role) for role in (Role.BROKER, Role.INVESTOR))
+    if not (broker and investor and investor.block) or len(orders := name_orders(investor.links)) <= 1:
+        return
+    own = list_reports(broker.headers)
+    if len(own) != 1 or broker.was_agreed or broker.content.is_combined or not broker.lines:
+        return
+    near = (one for one in _list_open(book, broker, orders, Role.BROKER) if is_only_reported(one))
+    reports = own + [each.stated for one in near if one.counterpart is None for each in one.statements]
+    prices = [Decimal(one.block["price"]) for one in reports if one.block]
+    if (
+        all(any(order in one.links for one in reports) for order in orders)
+        and Decimal(sum_reports(reports)["quantity"]) > Decimal(investor.block["quantity"])
+        and min(prices) <= Decimal(investor.block["price"]) <= max(prices)
+    ):
+        book.split_off(broker, next(one for one in broker.statements if one.source == own[0].source))
 
 
 def _add_earlier_numbers(book: Book, broker: TradeSide, investor: TradeSide | None) -> None:

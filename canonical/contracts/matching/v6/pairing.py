@@ -130,14 +130,12 @@ def _score_current(book: Book, side: TradeSide) -> tuple[Rank, bool]:
 def _has_same_price(book: Book, side: TradeSide, other: TradeSide) -> bool:
     """Return whether two sides have one deal and price. An execution report's may be rounded."""
     broker, investor = (side, other) if side.role is Role.BROKER else (other, side)
-    if not (book.has(Feature.SLICES_BY_PRICE) and broker.block and investor.block):
+    if not (book.has(Feature.SLICES_BY_PRICE) and investor.block and is_same_deal(side.terms, other.terms)):
         return False
-    is_comparable = broker.block["price"] == investor.block["price"] or list_reports(broker.headers)
-    return (
-        bool(is_comparable)
-        and is_same_deal(side.terms, other.terms)
-        and book.fits_average(broker.terms, broker.block, investor.block)
-    )
+    stated = broker.block or broker.find_fund_price()
+    if stated is None or not (stated["price"] == investor.block["price"] or list_reports(broker.headers)):
+        return False
+    return book.fits_average(broker.terms, stated, investor.block)
 
 
 def renames_trade(*pair: TradeSide) -> bool:

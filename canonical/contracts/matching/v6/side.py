@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from canonical.agreed.record import AgreedFund
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.executions import combine_headers
+from canonical.contracts.matching.v6.figures import PRICE_DECIMALS
 from canonical.contracts.matching.v6.lifecycle import LOCKED, Phase
 from canonical.contracts.matching.v6.statement import CONSENT_KINDS, OWN_BLOCK, Adjustment, Statement
 from canonical.contracts.matching.v6.storage import (
@@ -222,6 +223,13 @@ class TradeSide:
     def get_figure(self, name: str) -> str | None:
         """Return a figure of its block, if it states one."""
         return self.block.get(name) if self.block is not None else None
+
+    def find_fund_price(self) -> Values | None:
+        """Return the price of its funds, with its currency and decimals; None unless they have just one."""
+        lines = [one.figures.values for one in self.lines]
+        if len({one.get("price") for one in lines}) != 1 or "price" not in lines[0]:
+            return None
+        return {name: lines[0][name] for name in ("price", "currency", PRICE_DECIMALS) if name in lines[0]}
 
     def find_statement(self, source: Source) -> Statement | None:
         """Find the statement of a message."""

@@ -6,7 +6,7 @@ replaces that notice; one that adds nothing, such as "done for day" after the la
 """
 
 import sqlite3
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
@@ -39,6 +39,9 @@ from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.history.by_reference import find_pending_submissions, pair_key
 from node.pipeline.history.sides import find_linked_sides, list_superseded, load_side
 
+_CORRECTED_EXECUTION = "19"  # the echo of a report that busts or corrects a fill
+_NAMED_MAX = 12
+
 
 class BlockNotice(NamedTuple):
     """The latest execution notice for an order.
@@ -59,7 +62,7 @@ class BlockNotice(NamedTuple):
 
 
 def link_earlier_report(
-    connection: sqlite3.Connection, parser: MessageParser, submission: Submission
+    connection: sqlite3.Connection, parser: MessageParser, submission: Submission, echo: Mapping[str, str]
 ) -> Submission | Problem | None:
     """Point a report at the execution notice that it replaces or cancels; None if it adds nothing.
 
@@ -67,7 +70,8 @@ def link_earlier_report(
     """
     message = submission.messages[0]
     before = find_changed_notice(connection, message)
-    is_change = isinstance(message, Cancellation) or (before is None and message.replaces is not None)
+    corrects = message.replaces is not None or bool(echo.get(_CORRECTED_EXECUTION))
+    is_change = isinstance(message, Cancellation) or (before is None and corrects)
     if is_change and not (before and before.is_agreed) and (problem := _check_booked(connection, message)):
         return problem
     if isinstance(message, ExecutionNotice):
@@ -87,30 +91,29 @@ def link_earlier_report(
 
 
 def _check_booked(connection: sqlite3.Connection, message: Message) -> Problem | None:
-    """Reject a bust or correction of an order that has an agreed trade without an execution report.
+    """Reject a bust or correction of an order that has agreed trades without an execution report.
 
-    That trade is a part of the order, or was booked while the order worked. The report does not say which
-    funds it affects, so the broker must change the confirmations; the rejection puts that into its queue.
+    They are parts of the order, or were booked while it worked. The report does not say which funds it
+    affects, so the broker must change the confirmations; the rejection puts that into its queue.
     """
     orders = [link for link in message.links if link.kind in (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)]
     given = named(link_text(one.kind, one.value) for one in orders if one.kind is LinkKind.BROKER_ORDER)
     day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
+    references = dict[str, None]()
     for link in orders:
         for side in find_linked_sides(connection, pair_key(message), link.kind, link.value):
             broker = side if side.role is Role.BROKER else load_side(connection, side.other)
-            if broker is None or not broker.agreed or day not in (None, side.terms.trade_date):
-                continue
-            names = named(links_of(broker))
-            if LinkKind.EXECUTION not in names and not contradict(given, names):
-                text = CodedText("report_of_booked_order", references=", ".join(list_references(broker)[:5]))
-                return build_problem(
-                    field="reference",
-                    value=message.reference,
-                    rule=Rule.NOT_ALLOWED,
-                    text=text,
-                    path="reference",
-                )
-    return None
+            if broker is not None and broker.agreed and day in (None, side.terms.trade_date):
+                names = named(links_of(broker))
+                if LinkKind.EXECUTION not in names and not contradict(given, names):
+                    references |= dict.fromkeys(list_references(broker))
+    if not references:
+        return None
+    listed = ", ".join([*references][:_NAMED_MAX]) + (", ..." if len(references) > _NAMED_MAX else "")
+    text = CodedText("report_of_booked_order", references=listed)
+    return build_problem(
+        field="reference", value=message.reference, rule=Rule.NOT_ALLOWED, text=text, path="reference"
+    )
 
 
 def _adds_nothing(parser: MessageParser, new: ExecutionNotice, before: BlockNotice) -> bool:
@@ -183,8 +186,8 @@ def find_order_notice(
         if side.role is Role.BROKER and (notice := _find_on_side(connection, side, link))
         if day in (None, (notice.booked[0] if notice.booked else notice.sent.terms).trade_date)
     ]
-    is_reported = bool(found) and not found[-1].has_funds
-    return found[-1] if is_reported or (found and pending is None) else pending
+    reports = [one for one in found if not one.has_funds]
+    return reports[-1] if reports else pending or (found[-1] if found else None)
 
 
 def _on_the_way(
@@ -205,14 +208,19 @@ def _find_on_side(connection: sqlite3.Connection, side: Half, order: Link) -> Bl
     loaded = (_load_notice(connection, side, one) for one in sources if one.kind is Kind.EXECUTION_NOTICE)
     notices = [one for one in loaded if one is not None]
     bare = [one for one in notices if not one.has_funds]
-    own = [one for one in bare if order in one.sent.links] or bare or notices
+    unnumbered = [one for one in bare if all(link.kind is not order.kind for link in one.sent.links)]
+    own = (
+        [one for one in bare if order in one.sent.links]
+        or unnumbered
+        or [one for one in notices if one.has_funds]
+    )
     if not own:
         return None
     own[-1] = own[-1]._replace(is_agreed=side.agreed)
     last = next((one for one in reversed(side.statements) if one.block), None)
     if last is None or last.block is None or len(bare) > 1:  # the block of several orders is not this one's
         return own[-1]
-    is_as_sent = bool(bare) and (last.terms, last.block) == (
+    is_as_sent = not own[-1].has_funds and (last.terms, last.block) == (
         own[-1].sent.terms,
         format_block(own[-1].sent.block),
     )

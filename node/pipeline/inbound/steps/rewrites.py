@@ -174,7 +174,10 @@ REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (_with_store(with_earlier_names),),
     (_apply_ssis, "all_fields", "ssis"),
     (lambda sent, said: mark_unapproved(sent.connection, said, sent.client.institution), "ssis"),
-    (lambda sent, said: link_earlier_report(sent.connection, sent.parser, said), "cumulative"),
+    (
+        lambda sent, said: link_earlier_report(sent.connection, sent.parser, said, sent.ready.echo),
+        "cumulative",
+    ),
     (_with_store(rewrite_reupload), "upload"),
 )
 """Each rewrite, with the traits of client and matching version that it needs: see `apply_rewrites`."""

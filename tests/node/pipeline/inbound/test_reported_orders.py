@@ -212,11 +212,33 @@ async def test_a_bust_that_cannot_reach_an_agreed_trade_is_rejected_with_its_rem
         if is_reported:
             await firms.fill("a", 2_000_000, "99.5")
         await firms.check(*at("99"), *at("100"))
-        await firms.bust("a")
+        for name, left, price, state in (
+            ("1", 2_000_000, "100", "G"),
+            ("2", 1_000_000, "100", "H"),
+            ("3", 0, "0", "H"),
+        ):
+            await firms.fill("a", left, price, f"150={state}|39=3|19=E0", name)
+            await firms.check(*at("99"), *at("100"))
+            answer = firms.scene.sp1.link.to("broker")[-1].raw.decode()
+            assert f"379=Ea{name}" in answer
+            assert "replace the affected confirmations (JF1, JF2, LF1, LF2)" in answer
+
+
+async def test_a_bust_cancels_its_own_orders_report(tmp_path):
+    """The confirmations name both orders, and are a break against the first."""
+    firms = Firms(tmp_path)
+    async with running(firms.scene):
+        await firms.fill("b", 500_000, "100")
+        await firms.fill("a", 700_000, "99")
+        await firms.allocate("J", BOTH, "101", "11=a|37=Ba", "11=b|37=Bb")
         await firms.scene.settled()
-        answer = firms.scene.sp1.link.to("broker")[-1].raw.decode()
-        assert "35=j" in answer
-        assert "cancel or replace your confirmations (JF1, JF2)" in answer
+        named = f"73=2|11=a|37=Ba|11=b|37=Bb|79=F1|80=600000|6=101|118={600_000 * 101}"
+        await firms.send(firms.scene.sp1, "AK", f"664=K|666=0|773=2|665=4|70=J|{named}")
+        await firms.scene.settled()
+        await firms.bust("b")
+        await firms.scene.settled()
+        trades = trades_of(firms.scene)
+        assert (trades["Ebh"]["status"], trades["Ea"]["status"]) == ("CANC", "MISM")
 
 
 async def test_reports_that_separate_again_are_listed_as_two_trades(tmp_path):
