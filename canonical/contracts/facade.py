@@ -59,6 +59,7 @@ from canonical.contracts.matching.v5.calculating import calculate_sides
 from canonical.contracts.matching.v5.figures import figures_of, stated_in
 from canonical.contracts.matching.v5.sides import read_sides
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, ResponseMessage, is_acceptance
+from canonical.contracts.matching.v6.erasure import update_price_index
 from canonical.contracts.matching.v6.executions import is_rounding
 from canonical.contracts.matching.v6.features import Feature, has_feature
 from canonical.contracts.matching.v6.figures import format_block, without_internals
@@ -142,5 +143,6 @@ __all__ = [
     "trade_key",
     "traded_key",
     "unheard",
+    "update_price_index",
     "without_internals",
 ]  # fmt: skip

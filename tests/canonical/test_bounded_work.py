@@ -86,7 +86,7 @@ def test_a_match_among_very_many_equal_ones(crowded: tuple[Counting, list[tuple[
     outcomes = replica.decide(answer(EQUAL_BLOCKS - 1)).outcomes
     assert [each.status for each in outcomes if isinstance(each, Result)] == [TradeStatus.MATCH_AGREED]
     assert read < 8_500  # with the lists by quantity and by price
-    assert written < 10_000
+    assert written < 12_500
     assert changed < 16
 
 

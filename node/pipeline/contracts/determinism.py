@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "4ebf9e270912c97624c590f2568c3a90d4eb45c363c2ecee1e127fe4e5293d87"
+JUDGED = "b0773c2cdabd40e3e98f7b473e3358bd2a1a56b0af736f77472320ea7d52b1b0"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

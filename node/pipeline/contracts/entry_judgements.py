@@ -22,6 +22,7 @@ from canonical.contracts.facade import (
     mentioned,
     mentions_key,
     trade_key,
+    update_price_index,
 )
 from canonical.contracts.state import Decision, Entry, View, Working
 from canonical.encoding import canonical_bytes
@@ -243,7 +244,7 @@ def add_lone_sides(
         flags = {"agreed": one.agreed, "stirred": one.stirred, "waits": False, "candidates": ()}
         book.put(half.model_copy(update=flags))
     book.close()
-    return {**changes, **book.working.changes}
+    return update_price_index(view, {**changes, **book.working.changes})
 
 
 def _terms(submission: Submission) -> Terms | None:

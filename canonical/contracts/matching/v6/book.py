@@ -344,9 +344,11 @@ class Book:
                     waits=side.phase is Phase.CHANGE_REQUESTED and self.get_trade_id(side) == name
                 )
             update_open_list(self.state, side.stored if side.stored.statements else None, record, now)
-        for side in {
-            one.id: one for changed in self.list_touched() for one in self.list_pair(changed)
-        }.values():
+        self.write_cards(dict.fromkeys(one for each in self.list_touched() for one in self.list_pair(each)))
+
+    def write_cards(self, sides: Iterable[TradeSide]) -> None:
+        """Bring some sides' entries in the indexes up to date, and write the changed indexes."""
+        for side in sides:
             card = encode_card(self._build_card(side), side.links)
             for key in chain(*self._get_keys(side)):
                 self._index.rewrite(key, side.id, card)

@@ -1,6 +1,6 @@
 """Erases the sides whose messages both parties have destroyed, and every record that names them."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import Register, find_role
@@ -68,6 +68,15 @@ def extend_erasure(earlier: Erase) -> Erase:
         return earlier(view, names) | own | _unlist_prices(Working(view), names)
 
     return erase
+
+
+def update_price_index(view: View, changes: Mapping[str, Canonical | None]) -> dict[str, Canonical | None]:
+    """Extend changes that version 1's code has made, which knows nothing of the index by price."""
+    state = Working(lambda key: changes[key] if key in changes else view(key))
+    for stored in (one for one in changes.values() if isinstance(one, StoredSide)):
+        book = Book(state, stored.broker, stored.investor)
+        book.write_cards([book.get(stored.id)])
+    return {**changes, **state.changes}
 
 
 def _unlist_prices(state: Working, names: tuple[str, ...]) -> dict[str, Canonical | None]:

@@ -108,7 +108,7 @@ async def test_a_chain_that_is_ahead_is_rewound(scene: Scene):
 
 
 async def test_no_chain_is_rewound_beside_an_earlier_release(scene: Scene):
-    earlier = [one for one in versions.installed_contracts().values() if one.name != "matching/6"]
+    earlier = [one for one in versions.installed_contracts().values() if one.name < "matching/6"]
     for node in scene.nodes.values():
         node.make_handlers, node.network = with_contracts(*earlier), founded(SERVED, "matching/5")
     async with running(scene):

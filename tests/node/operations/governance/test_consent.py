@@ -10,6 +10,7 @@ from messages import fix
 from network_setup import BROKER, INVESTOR, identity_of, lei, network
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
+from canonical.contracts import NEWEST
 from canonical.message import Role
 from canonical.rules import Rules
 from node.consortium.network.act import AdmitInstitution, AgreeRules, encode_act
@@ -147,8 +148,8 @@ def test_a_return_to_a_version_that_ignores_an_open_trades_amount_is_refused(wit
     assert "matching/4 does not compare the settlement amount" in text
     assert trade["broker_references"][0] in text
     run("propose", "stop", folder)
-    assert "Resume with matching/6" in run("propose", "contract", "matching/4", folder, code=2)
-    run("propose", "contract", "matching/6", folder)
+    assert f"Resume with {NEWEST}" in run("propose", "contract", "matching/4", folder, code=2)
+    run("propose", "contract", NEWEST, folder)
 
 
 @pytest.mark.parametrize(
