@@ -45,11 +45,11 @@ from canonical.message import Reminder
 from canonical.rules.versions import RulesOn
 
 CONTRACTS = {
-    "matching/1": rejecting_large_sums(matching_v1.apply),
-    "matching/2": rejecting_large_sums(matching_v2.apply),
-    "matching/3": rejecting_large_sums(matching_v3.apply),
-    "matching/4": matching_v4.apply,
-    "matching/5": matching_v5.apply,
+    "matching/1": erasure.extend_matching(rejecting_large_sums(matching_v1.apply)),
+    "matching/2": erasure.extend_matching(rejecting_large_sums(matching_v2.apply)),
+    "matching/3": erasure.extend_matching(rejecting_large_sums(matching_v3.apply)),
+    "matching/4": erasure.extend_matching(matching_v4.apply),
+    "matching/5": erasure.extend_matching(matching_v5.apply),
     "matching/6": matching_v6.apply,
     "matching/7": matching_v7.apply,
 }

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "b0773c2cdabd40e3e98f7b473e3358bd2a1a56b0af736f77472320ea7d52b1b0"
+JUDGED = "c1d3c647561c26bf1c4fa0bcceae1bec82428e2accfd4b0654e22369a08f869d"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

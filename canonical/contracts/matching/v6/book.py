@@ -291,7 +291,7 @@ class Book:
             card = decode_card(text) if name not in known and name not in self.sides else None
             if name in known or (card and not _may_fit(card, names, has_quantity=quantity is not None)):
                 continue
-            side = self.find(name)  # versions before 6 remove a side without this index
+            side = self.find(name)
             if side and (_shares_link(side.names, names) or quantity == (side.get_figure("quantity") or "")):
                 added.append(self._build_card(side))
         return added + cards

@@ -23,11 +23,13 @@ from canonical.contracts.matching.v6.storage import (
     revision_key,
     side_key,
 )
-from canonical.contracts.state import View, Working
+from canonical.contracts.state import Decision, Entry, View, Working
 from canonical.encoding import digest
 from canonical.result import BlockState, Status, TradeStatus
+from canonical.rules.versions import RulesOn
 from canonical.submission import Submission
 
+Apply = Callable[[View, Entry, RulesOn, str], Decision]
 Erase = Callable[[View, tuple[str, ...]], dict[str, Canonical | None]]
 
 
@@ -68,6 +70,21 @@ def extend_erasure(earlier: Erase) -> Erase:
         return earlier(view, names) | own | _unlist_prices(Working(view), names)
 
     return erase
+
+
+def extend_matching(earlier: Apply) -> Apply:
+    """Let a version before 6 take the sides that it changes out of the index by price, after a vote back.
+
+    It cannot keep that index current, and an entry that outlived its side would never be erased.
+    """
+
+    def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
+        decision, prefix = earlier(view, entry, rules, contract), side_key("")
+        changed = (key.removeprefix(prefix) for key in decision.changes if key.startswith(prefix))
+        unlisted = _unlist_prices(Working(view), tuple(one for one in changed if "/" not in one))
+        return Decision(decision.changes | unlisted, decision.outcomes) if unlisted else decision
+
+    return apply
 
 
 def update_price_index(view: View, changes: Mapping[str, Canonical | None]) -> dict[str, Canonical | None]:

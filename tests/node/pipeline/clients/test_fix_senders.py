@@ -202,10 +202,10 @@ def test_plain_text_is_read_in_the_client_s_character_set(charset: str):
 
 
 def test_orders_behind_the_first_may_start_as_they_like():
-    """Each that has a number of the client's own names the trade."""
+    """Each names the trade, by the client's number and by the broker's."""
     orders = "73=3|11=C1|37=O1|11=C2|37=O2|37=O3|"
     [split] = messages(item("J", f"{SPLIT}{orders}"))
-    assert [link["value"] for link in split["links"]] == ["C1", "C2", "O1"]
+    assert [link["value"] for link in split["links"]] == ["C1", "C2", "O1", "O2", "O3"]
 
 
 def test_everything_that_is_missing_is_told_at_once():
