@@ -1,4 +1,4 @@
-"""What a sender stated beyond the trade, which the counterparty's copies repeat. No matching reads it."""
+"""The symbol, code and commission as a sender stated them. Copies repeat them, and no matching reads them."""
 
 from decimal import Decimal
 from typing import Annotated

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "c1d3c647561c26bf1c4fa0bcceae1bec82428e2accfd4b0654e22369a08f869d"
+JUDGED = "3110365d4eb8e7aae7043ae5e0e4003a8756b01e34a1f513370edb76eca5d66f"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -228,7 +228,7 @@ def _merge_allocations(book: Book, side: TradeSide) -> None:
     if side.block is None or len(allocations := _list_open(book, side, orders, Role.INVESTOR)) <= 1:
         return
     reported = (one for one in _list_open(book, side, orders, Role.BROKER) if list_reports(one.headers))
-    brokers = [one for one in reported if _has_price(book, one, side) and not _is_spoken_for(book, one)]
+    brokers = [one for one in reported if _has_price(book, one, side) and not _is_fully_allocated(book, one)]
     if len(brokers) != 1:
         return
     [broker] = brokers
@@ -280,7 +280,7 @@ def _retire_booked_report(book: Book, side: TradeSide) -> None:
     if len(cards) <= 1:
         return
     reported = (one for one in _list_open(book, side, orders, Role.BROKER) if list_reports(one.headers))
-    brokers = [one for one in reported if not _is_spoken_for(book, one)]
+    brokers = [one for one in reported if not _is_fully_allocated(book, one)]
     if len(brokers) != 1 or brokers[0].was_agreed:
         return
     [broker] = brokers
@@ -313,7 +313,7 @@ def _lacks_report(book: Book, investor: TradeSide, broker: TradeSide) -> bool:
     )
 
 
-def _is_spoken_for(book: Book, broker: TradeSide) -> bool:
+def _is_fully_allocated(book: Book, broker: TradeSide) -> bool:
     return broker.counterpart is not None and _is_covered(book, book.get(broker.counterpart))
 
 
