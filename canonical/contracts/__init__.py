@@ -71,9 +71,6 @@ WITH_BONDS = frozenset({"matching/5", "matching/6", "matching/7"})
 WITH_AGREED_TRADE = frozenset({"matching/6", "matching/7"})
 """Versions that attest the agreed trade, and support settlement chains, conditions and signed charges."""
 
-WITH_MARKET_COUNTRY = frozenset({"matching/7"})
-"""Versions whose terms record the country of a trade's market, which then selects its deadlines."""
-
 FORGET = {
     "matching/1": erasure.extend_erasure(forgetting_v1.forget),
     "matching/2": erasure.extend_erasure(matching_v2.forget),

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
-from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKET_COUNTRY, WITH_MARKETS
-from canonical.contracts.facade import Stating, no_trade, says_more
+from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS
+from canonical.contracts.facade import Feature, Stating, has_feature, no_trade, says_more
 from canonical.message import (
     AllocationInstruction,
     Cancellation,
@@ -25,7 +25,6 @@ from node.pipeline.clients.known_charges import find_later_figures, has_later_fi
 from node.pipeline.clients.known_settlement import fit_settlement, has_unknown_settlement, number_agents
 
 WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
-_BEFORE_AS_STATED = frozenset(f"matching/{number}" for number in range(1, 7))
 
 
 class FittedMessages(NamedTuple):
@@ -61,7 +60,7 @@ def _fit_market(message: Message, contract: str | None) -> Message:
 def _has_unknown_market(message: Message, contract: str | None) -> bool:
     terms: Terms | None = getattr(message, "terms", None)
     is_recorded = terms is not None and terms.market_country is not None
-    return is_recorded and (contract or "").partition(":")[0] not in WITH_MARKET_COUNTRY
+    return is_recorded and not has_feature(contract, Feature.MARKET_COUNTRY)
 
 
 def _fit_figures(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
@@ -80,7 +79,7 @@ def supports_itemised(contract: str | None) -> bool:
 
 def supports_as_stated(contract: str | None) -> bool:
     """Return whether this matching version holds a sender's symbol, code and preliminary commissions."""
-    return contract is not None and contract.partition(":")[0] not in _BEFORE_AS_STATED
+    return has_feature(contract, Feature.AS_STATED)
 
 
 def without_as_stated(message: Message) -> Message:

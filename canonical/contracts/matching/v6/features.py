@@ -11,6 +11,8 @@ from typing import Final
 class Feature(Enum):
     """A decision that matching/6 does not make."""
 
+    MARKET_COUNTRY = auto()
+    AS_STATED = auto()
     ROUNDED_AVERAGE = auto()
     BOOKED_VENUE = auto()
     SPLIT_ORDER = auto()
@@ -22,6 +24,10 @@ class Feature(Enum):
 
 
 FIRST_VERSION: Final = {
+    # The terms record the country of a trade's market, which then selects its deadlines.
+    Feature.MARKET_COUNTRY: 7,
+    # A message keeps its sender's symbol, security code and preliminary commissions, for copies.
+    Feature.AS_STATED: 7,
     # The booked price stands for an execution report's average, if it is that average rounded.
     Feature.ROUNDED_AVERAGE: 7,
     # An execution report's venue, which is that of its last fill, yields to the booked one.
