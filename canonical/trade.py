@@ -47,6 +47,7 @@ class OrderFormat(StrEnum):
     DISCRETIONARY = "discretionary"  # the dealer works it
     ALGORITHMIC = "algorithmic"
     PRINCIPAL = "principal"  # the broker's own book, VWAP guarantee
+    PROGRAM = "program"  # part of a basket; never before matching/7
 
 
 class MatchingModel(Term):
@@ -204,6 +205,7 @@ class Allocation(Canonical):
     settlement: always None before matching/3: older nodes do not know the field.
     settlement_currency: where it is not the trade's; always None before matching/5.
     step_out: always None before matching/6.
+    order_format: overrides that of the terms; always None before matching/7.
     """
 
     account: FundAccount
@@ -213,6 +215,7 @@ class Allocation(Canonical):
     settlement: Settlement | None = None
     settlement_currency: Currency | None = None
     step_out: StepOut | None = None
+    order_format: OrderFormat | None = None
 
 
 class Figure(Term):
@@ -238,6 +241,7 @@ class FundFigures(Canonical):
     settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
     From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
     add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
+    order_format: overrides that of the terms; always None before matching/7.
     """
 
     account: FundAccount
@@ -255,6 +259,7 @@ class FundFigures(Canonical):
     disclosed: Annotated[tuple[Fee, ...], Field(min_length=1, max_length=FEES_MAX)] | None = None
     derived: Annotated[tuple[Figure, ...], Field(min_length=1, max_length=len(Figure))] | None = None
     step_out: StepOut | None = None
+    order_format: OrderFormat | None = None
 
     @model_validator(mode="after")
     def _one_currency(self) -> "FundFigures":

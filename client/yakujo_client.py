@@ -298,13 +298,13 @@ Kind = Literal[
     "reminder",
     "trust_bank_affirmation",
 ]
-Level = Literal["fund", "block"]
+Level = Literal["fund", "block", "account"]
 LinkKind = Literal["client_order", "broker_order", "execution", "investor_block", "broker_block", "common"]
 MatchingModel = Literal[
     "tripartite", "bilateral", "own_account", "through", "local", "duplex", "pre_accepted"
 ]
 Mode = Literal["down", "up", "half_up", "half_even", "floor", "ceiling"]
-OrderFormat = Literal["basic", "discretionary", "algorithmic", "principal"]
+OrderFormat = Literal["basic", "discretionary", "algorithmic", "principal", "program"]
 PageRole = Literal["look", "act", "approve", "operate", "administer"]
 PeopleAction = Literal["add", "roles", "reset", "remove"]
 PredictedResult = Literal["agrees", "fits", "differs", "refused"]
@@ -948,7 +948,7 @@ class Charge(TypedDict):
 
 
 class Commission(TypedDict):
-    """The commission rules. tariffs: the first that fits an order applies; without one, no calculation."""
+    """The commission rules. tariffs: the first that fits a part applies; without one, no calculation."""
 
     level: Level
     rounding: Mode
@@ -1044,12 +1044,13 @@ class Confirmation(TypedDict):
 class ConsumptionTax(TypedDict):
     """The rules for consumption tax on commission and, with `on_fees`, on fees. rates: oldest first.
 
-    A trade that its conditions do not cover pays none.
+    A trade that its conditions do not cover pays none. Nor do `exempt_funds`, such as non-resident ones.
     """
 
     currency: NotRequired[str]
     except_securities: NotRequired[list[str]]
     except_venues: NotRequired[list[str]]
+    exempt_funds: NotRequired[list[str]]
     kinds: NotRequired[list[SecurityKind]]
     level: Level
     on_fees: bool
@@ -2246,9 +2247,11 @@ class SentAllocation(TypedDict):
     settlement: always None before matching/3: older nodes do not know the field.
     settlement_currency: where it is not the trade's; always None before matching/5.
     step_out: always None before matching/6.
+    order_format: overrides that of the terms; always None before matching/7.
     """
 
     account: SentFundAccount
+    order_format: NotRequired[OrderFormat | None]
     price: NotRequired[SentPrice | None]
     quantity: str
     reference: NotRequired[str | None]
@@ -2501,6 +2504,7 @@ class SentFundFigures(TypedDict):
     settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
     From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
     add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
+    order_format: overrides that of the terms; always None before matching/7.
     """
 
     account: SentFundAccount
@@ -2512,6 +2516,7 @@ class SentFundFigures(TypedDict):
     fees: NotRequired[list[Fee]]
     gross: NotRequired[Charge | None]
     net: Money
+    order_format: NotRequired[OrderFormat | None]
     price: SentPrice
     quantity: str
     reference: NotRequired[str | None]
@@ -2957,6 +2962,8 @@ class Tariff(TypedDict):
 
     minimum, maximum: of the commission, on its level. discount_percent: off it. discounted: before or after
     minimum and maximum; a published table has the minimum hold after the discount (naito-sec.co.jp).
+    funds: the account codes that it is for. price_below: it is for parts at a lower price than this.
+    maximum_rate: of the gross amount. It is applied last, and so prevails over the minimum.
     """
 
     applied: Bands
@@ -2966,10 +2973,13 @@ class Tariff(TypedDict):
     discounted: Discounted
     except_securities: NotRequired[list[str]]
     except_venues: NotRequired[list[str]]
+    funds: NotRequired[list[str]]
     kinds: NotRequired[list[SecurityKind]]
     maximum: NotRequired[str]
+    maximum_rate: NotRequired[str]
     minimum: NotRequired[str]
     order_format: NotRequired[OrderFormat]
+    price_below: NotRequired[str]
     securities: NotRequired[list[str]]
     venue: NotRequired[str]
     venues: NotRequired[list[str]]
@@ -3298,9 +3308,11 @@ class TradeAllocation(TypedDict):
     settlement: always None before matching/3: older nodes do not know the field.
     settlement_currency: where it is not the trade's; always None before matching/5.
     step_out: always None before matching/6.
+    order_format: overrides that of the terms; always None before matching/7.
     """
 
     account: FundAccount
+    order_format: NotRequired[OrderFormat]
     price: NotRequired[Price]
     quantity: str
     reference: NotRequired[str]
@@ -3317,6 +3329,7 @@ class TradeFundFigures(TypedDict):
     settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
     From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
     add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
+    order_format: overrides that of the terms; always None before matching/7.
     """
 
     account: FundAccount
@@ -3328,6 +3341,7 @@ class TradeFundFigures(TypedDict):
     fees: list[Fee]
     gross: NotRequired[Charge]
     net: Money
+    order_format: NotRequired[OrderFormat]
     price: Price
     quantity: str
     reference: NotRequired[str]

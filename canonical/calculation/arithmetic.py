@@ -59,7 +59,7 @@ def average_price(executions: Sequence[tuple[Decimal, Decimal]], rounding: Price
 def select_tariff(
     commission: Commission, order_format: OrderFormat | None, facts: TradeFacts
 ) -> Tariff | MissingFact | None:
-    """Return the first tariff that fits a trade; None if none does.
+    """Return the first tariff that fits a part of a trade; None if none does.
 
     An order whose format or venue nobody stated fits no tariff with `order_format` or `venue`. If another
     condition cannot be decided, no later tariff is taken in its place.
@@ -67,7 +67,7 @@ def select_tariff(
     for tariff in commission.tariffs:
         if tariff.order_format not in (None, order_format) or tariff.venue not in (None, facts.venue):
             continue
-        if tariff.overlooks_bond(facts) and not tariff.is_free:
+        if not tariff.covers_part(facts) or (tariff.overlooks_bond(facts) and not tariff.is_free):
             continue
         covers = tariff.covers(facts)
         if covers is not False:
@@ -86,8 +86,13 @@ def charge_of(tariff: Tariff, gross: Decimal, quantity: Decimal) -> Decimal:
 
     The bands, then minimum and maximum, then the discount; or, as the tariff says, the discount before them.
     Rounding after the minimum and not before is ours; it makes a difference only where a minimum has more
-    decimals than the currency.
+    decimals than the currency. The cap as a rate comes last, since it is meant to prevail over the minimum.
     """
+    charge = _discounted(tariff, gross, quantity)
+    return charge if tariff.maximum_rate is None else min(charge, EXACT.multiply(gross, tariff.maximum_rate))
+
+
+def _discounted(tariff: Tariff, gross: Decimal, quantity: Decimal) -> Decimal:
     charge = (_whole if tariff.applied is Bands.WHOLE else _marginal)(tariff.bands, gross, quantity)
     if not tariff.discount_percent:
         return _within(charge, tariff)

@@ -1,6 +1,7 @@
 """Calculates a trade's figures by the agreed rules, with a working that can be checked by hand."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 
@@ -11,16 +12,16 @@ from canonical.calculation.arithmetic import net_of, select_tariff
 from canonical.calculation.deal import Deal
 from canonical.calculation.selection import missing_fact_problem, select_fees, select_tax_rate
 from canonical.calculation.settlement import settlement_date
-from canonical.calculation.sheet import Sheet, commission_of, fee_charged, tax_charged
+from canonical.calculation.sheet import Sheet, fee_charged, tax_charged
 from canonical.calculation.working import Working
 from canonical.calendar import Calendar
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Problem, Rule, shortened
 from canonical.rules import Rules
-from canonical.rules.charges import FeeRule, Tariff
+from canonical.rules.charges import Commission, FeeRule, Tariff
 from canonical.rules.scope import MissingFact, TradeFacts
 from canonical.rules.spread import Remainder
-from canonical.trade import Accrued, BlockFigures, FundFigures, Funds, Side
+from canonical.trade import Accrued, BlockFigures, FundFigures, Funds, OrderFormat, Side
 
 
 class Totals(Canonical):
@@ -74,16 +75,16 @@ def calculate(
     """
     settles = _settles(deal, rules, calendar)
     facts = deal.facts(settles)
-    tariff, rate = _tariff(deal, rules, facts), _tax_rate(rules, facts)
+    tariffs, rate = _select_tariffs(deal, rules, facts), _tax_rate(rules, facts)
     fee_rules, fee_problems = select_fees(rules, deal.side, facts)
     accrual = _accrual(deal, facts, (*calendars, calendar) if calendar else calendars)
-    undecided = (each for each in (tariff, rate, *fee_problems, accrual) if isinstance(each, Problem))
+    undecided = (each for each in (tariffs, rate, *fee_problems, accrual) if isinstance(each, Problem))
     problems = (*_problems(deal), *undecided, *_accrued_problems(deal))
-    if problems or isinstance(tariff, Problem) or isinstance(rate, Problem) or isinstance(accrual, Problem):
+    if problems or isinstance(tariffs, Problem) or isinstance(rate, Problem) or isinstance(accrual, Problem):
         return problems
     assert rules.commission is not None, "a tariff is part of the commission"
     sheet = Sheet(deal, rules.gross, MINOR_UNITS[deal.currency], remainder)
-    commissions = sheet.charge(commission_of(rules.commission, tariff))
+    commissions = sheet.charge_commission(rules.commission, tariffs)
     fees = _fees(fee_rules, sheet)
     taxed = _added(commissions, *fees.values()) if rules.consumption_tax.on_fees else commissions
     taxes = sheet.charge(tax_charged(rules.consumption_tax, rate), taxed)
@@ -101,21 +102,39 @@ def _settles(deal: Deal, rules: Rules, calendar: Calendar | None) -> date | None
     return day if isinstance(day, date) else None
 
 
-def _tariff(deal: Deal, rules: Rules, facts: TradeFacts) -> Tariff | Problem:
+def _select_tariffs(deal: Deal, rules: Rules, facts: TradeFacts) -> list[Tariff] | Problem:
+    """Return each part's tariff, or the problem of the first part that has none."""
     if rules.commission is None:
         text = "the two sides have no commission in common: agree on a table, of rate 0 where none is charged"
         return Problem(field="commission", rule=Rule.REQUIRED, text=text)
-    tariff = select_tariff(rules.commission, deal.order_format, facts)
+    tariffs = []
+    for part in deal.portions:
+        own = replace(facts, account=part.account.code, price=part.price or deal.price)
+        tariff = _select_tariff(rules.commission, part.order_format or deal.order_format, own)
+        if isinstance(tariff, Problem):
+            return tariff
+        tariffs.append(tariff)
+    return tariffs
+
+
+def _select_tariff(
+    commission: Commission, order_format: OrderFormat | None, facts: TradeFacts
+) -> Tariff | Problem:
+    tariff = select_tariff(commission, order_format, facts)
     if isinstance(tariff, MissingFact):
         return missing_fact_problem("commission.tariffs", "the tariff", tariff)
     if tariff is not None:
         return tariff
-    order = f"{deal.order_format or 'no order format'} on {deal.venue or 'no venue'}"
+    order = f"{order_format or 'no order format'} on {facts.venue or 'no venue'}"
     text = "no tariff fits such an order: add one, or state format and venue"
     if facts.is_bond:
         text = "no tariff is for this bond: add one with its `kinds`, of rate 0 where none is charged"
-    elif any(each.has_conditions for each in rules.commission.tariffs):
-        text = f"no tariff fits such an order in {facts.isin or 'this security'} and {deal.currency}: add one"
+    elif not all(each.covers_part(facts) for each in commission.tariffs):
+        text = f"no tariff fits such an order for {facts.account} at {facts.price} {facts.currency}: add one"
+    elif any(each.has_conditions for each in commission.tariffs):
+        text = (
+            f"no tariff fits such an order in {facts.isin or 'this security'} and {facts.currency}: add one"
+        )
     return Problem(field="commission.tariffs", value=order, rule=Rule.UNSUPPORTED, text=text)
 
 

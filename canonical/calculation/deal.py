@@ -20,12 +20,14 @@ class Portion(Canonical):
     """One fund's part. price: its own, where executed prices are allocated; None for the block's.
 
     accrued: the stated interest, which counts unless the security has coupon terms.
+    order_format: its own; None for the block's.
     """
 
     account: FundAccount
     quantity: Units
     price: UnitPrice | None = None
     accrued: SignedAmount | None = None
+    order_format: OrderFormat | None = None
 
 
 class Deal(Canonical):
@@ -106,4 +108,5 @@ def _portion(part: Allocation | FundFigures) -> Portion:
         quantity=part.quantity,
         price=part.price.value if part.price else None,
         accrued=accrued,
+        order_format=part.order_format,
     )

@@ -1,5 +1,6 @@
 """Selects the consumption tax rate, fees and settlement cycle that apply to one trade."""
 
+from collections.abc import Hashable, Iterable, Sequence
 from datetime import date
 from decimal import Decimal
 from typing import Literal
@@ -7,7 +8,7 @@ from typing import Literal
 from canonical.calculation.arithmetic import tax_rate_on
 from canonical.problems import Problem, Rule
 from canonical.rules import Rules
-from canonical.rules.charges import ConsumptionTax, DatedBy, FeeRate, FeeRule, TaxRate
+from canonical.rules.charges import ConsumptionTax, DatedBy, FeeRate, FeeRule, Level, TaxRate
 from canonical.rules.scope import MissingFact, TradeFacts
 from canonical.trade import Side
 
@@ -19,6 +20,15 @@ _REMEDIES = {
     "currency": "the currency: state it",
     "settlement_date": "the settlement date: state it",
 }
+
+
+def group_parts(level: Level, accounts: Sequence[Hashable], places: Iterable[int]) -> list[list[int]]:
+    """Group the parts that are charged together. places: of the parts that one tariff, tax or fee covers."""
+    groups: dict[Hashable, list[int]] = {}
+    for place in places:
+        key = place if level is Level.FUND else accounts[place] if level is Level.ACCOUNT else None
+        groups.setdefault(key, []).append(place)
+    return list(groups.values())
 
 
 def select_tax_rate(tax: ConsumptionTax, facts: TradeFacts) -> Decimal | MissingFact | None:

@@ -1,6 +1,6 @@
 """A calculation under way: the funds side by side, and each step as it is taken."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import NamedTuple
@@ -17,6 +17,7 @@ from canonical.calculation.arithmetic import (
     spread,
 )
 from canonical.calculation.deal import Deal
+from canonical.calculation.selection import group_parts
 from canonical.calculation.working import Step, StepName, Working, exact_text, fee_text, tariff_text
 from canonical.identifiers import FundAccount
 from canonical.rules.charges import Commission, ConsumptionTax, FeeRule, Level, Tariff
@@ -79,56 +80,70 @@ class Sheet:
         return plain(quantity) if self._factor is None else f"{plain(quantity)} x {plain(self._factor)}"
 
     def charge(self, charged: Charged, taxed: Sequence[Decimal] | None = None) -> list[Decimal]:
-        """What each fund is charged: computed on its own figures, or on the block's and spread."""
-        taxed = taxed or [Decimal(0)] * len(self._accounts)
-        if charged.level is Level.BLOCK:
-            return self._on_block(charged, total(taxed))
-        funds = zip(self._accounts, self.gross, self._quantities, taxed, strict=True)
-        return [
-            self._exempt(charged, account)
-            if account.code in charged.exempt
-            else self._charged(charged, account, Basis(*figures))
-            for account, *figures in funds
-        ]
-
-    def _exempt(self, charged: Charged, account: FundAccount) -> Decimal:
+        """Return each part's amount of a tax or fee. taxed: each part's charges that the tax is on."""
+        liable = [place for place, account in enumerate(self._accounts) if account.code not in charged.exempt]
+        steps = dict(self._charge_parts(charged, liable, taxed))
         nothing = Decimal(0)
-        return self._step(
-            charged.name, account, "0, as the fund is exempt", nothing, nothing, charged=charged
+        return self._take(
+            steps.get(place) or _build_step(charged, account, "0, as the fund is exempt", nothing, nothing)
+            for place, account in enumerate(self._accounts)
         )
 
-    def _charged(self, charged: Charged, account: FundAccount | None, basis: Basis) -> Decimal:
+    def charge_commission(self, commission: Commission, tariffs: Sequence[Tariff]) -> list[Decimal]:
+        """Return each part's commission by its tariff. Only parts with one tariff are charged together."""
+        steps: dict[int, _Taken] = {}
+        for tariff in commission.tariffs:
+            places = [place for place, own in enumerate(tariffs) if own is tariff and place not in steps]
+            steps.update(self._charge_parts(commission_of(commission, tariff), places, None))
+        return self._take(steps[place] for place in range(len(tariffs)))
+
+    def _charge_parts(
+        self, charged: Charged, places: Sequence[int], taxed: Sequence[Decimal] | None
+    ) -> Iterator[tuple[int, "_Taken"]]:
+        """Yield the step of each of some parts. A charge on the block has a step of its own before them."""
+        for group in group_parts(charged.level, self._accounts, places):
+            is_whole_block = charged.level is Level.BLOCK and len(group) == len(self._accounts)
+            basis = Basis(
+                self.block_gross if is_whole_block else total(self.gross[place] for place in group),
+                total(self._quantities[place] for place in group),
+                total(taxed[place] for place in group) if taxed else Decimal(0),
+            )
+            whole = self._compute(charged, basis)
+            if charged.level is Level.BLOCK:
+                self._taken.append(whole)
+                yield from self._spread(charged, group, whole.rounded, plain(whole.rounded))
+            elif len(group) > 1:
+                text = f"{plain(whole.rounded)} ({whole.of}, {whole.rule})"
+                yield from self._spread(charged, group, whole.rounded, text)
+            else:
+                yield group[0], whole._replace(account=self._accounts[group[0]])
+
+    def _compute(self, charged: Charged, basis: Basis) -> "_Taken":
         exact, mode = charged.exact(basis), charged.rounding
         if charged.unit is None:
             value, rule = rounded(exact, self._decimals, mode), str(mode)
         else:
             value, rule = rounded_to_unit(exact, charged.unit, mode), f"{mode} to {plain(charged.unit)}"
-        return self._step(
-            charged.name, account, charged.text(basis), exact, value, rule=rule, charged=charged
-        )
+        return _build_step(charged, None, charged.text(basis), exact, value, rule)
 
-    def _on_block(self, charged: Charged, taxed: Decimal) -> list[Decimal]:
-        """Charge the block without its exempt funds, and spread that over the others."""
-        liable = [place for place, account in enumerate(self._accounts) if account.code not in charged.exempt]
-        if not liable:
-            return [self._exempt(charged, account) for account in self._accounts]
-        gross, quantities = ([each[place] for place in liable] for each in (self.gross, self._quantities))
-        base = self.block_gross if len(liable) == len(self._accounts) else total(gross)
-        whole = self._charged(charged, None, Basis(base, total(quantities), taxed))
+    def _spread(
+        self, charged: Charged, group: Sequence[int], whole: Decimal, text: str
+    ) -> Iterator[tuple[int, "_Taken"]]:
+        gross, quantities = ([each[place] for place in group] for each in (self.gross, self._quantities))
         by, remainder = charged.spread.by, charged.spread.remainder or self._remainder
         weights = gross if by is By.GROSS and any(gross) else quantities
         parts = spread(whole, weights, quantities, Decimal(1).scaleb(-self._decimals), remainder)
-        shares = dict(zip(liable, zip(weights, parts, strict=True), strict=True))
-        everything, rule, amounts = total(weights), f"spread by {by}, {remainder}", []
-        for place, account in enumerate(self._accounts):
-            if place not in shares:
-                amounts.append(self._exempt(charged, account))
-                continue
-            weight, part = shares[place]
+        everything, rule = total(weights), f"spread by {by}, {remainder}"
+        for place, weight, part in zip(group, weights, parts, strict=True):
             exact = EXACT.divide(EXACT.multiply(whole, weight), everything)
-            of = f"{plain(whole)} x {plain(weight)} / {plain(everything)}"
-            amounts.append(self._step(charged.name, account, of, exact, part, rule=rule, charged=charged))
-        return amounts
+            of = f"{text} x {plain(weight)} / {plain(everything)}"
+            yield place, _build_step(charged, self._accounts[place], of, exact, part, rule)
+
+    def _take(self, steps: Iterable["_Taken"]) -> list[Decimal]:
+        """Add one step for each part to the working, in the parts' order, and return their amounts."""
+        taken = list(steps)
+        self._taken += taken
+        return [step.rounded for step in taken]
 
     def accrued(self, accrual: Accrual) -> list[Decimal]:
         """Calculate each fund's accrued interest on its own face amount."""
@@ -152,10 +167,8 @@ class Sheet:
         value: Decimal,
         *,
         rule: str = "",
-        charged: Charged | None = None,
     ) -> Decimal:
-        kind, label = (charged.kind, charged.label) if charged is not None else (None, None)
-        self._taken.append(_Taken(account, name, kind, label, of, exact, value, str(rule)))
+        self._taken.append(_Taken(account, name, None, None, of, exact, value, str(rule)))
         return value
 
     def working(self) -> Working:
@@ -186,6 +199,12 @@ class _Taken(NamedTuple):
     exact: Decimal
     rounded: Decimal
     rule: str
+
+
+def _build_step(
+    charged: Charged, account: FundAccount | None, of: str, exact: Decimal, value: Decimal, rule: str = ""
+) -> _Taken:
+    return _Taken(account, charged.name, charged.kind, charged.label, of, exact, value, rule)
 
 
 def commission_of(commission: Commission, tariff: Tariff) -> Charged:
@@ -224,6 +243,7 @@ def tax_charged(tax: ConsumptionTax, rate: Decimal) -> Charged:
     """
     return Charged(
         name=StepName.CONSUMPTION_TAX,
+        exempt=tax.exempt_funds or (),
         level=tax.level,
         rounding=tax.rounding,
         spread=tax.spread,

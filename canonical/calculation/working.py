@@ -82,7 +82,8 @@ def tariff_text(tariff: Tariff, gross: Decimal, quantity: Decimal) -> str:
         told = _parts_text(band_of(tariff.bands, gross), gross, quantity)
     limits = "".join(_limits(tariff))
     less = f", less {plain(tariff.discount_percent)} %" if tariff.discount_percent else ""
-    return f"{told}{less}{limits}" if tariff.discounted is Discounted.FIRST else f"{told}{limits}{less}"
+    cap = "" if tariff.maximum_rate is None else f", capped at {plain(gross)} x {plain(tariff.maximum_rate)}"
+    return told + (less + limits if tariff.discounted is Discounted.FIRST else limits + less) + cap
 
 
 def fee_text(fee: FeeRule, gross: Decimal, quantity: Decimal) -> str:

@@ -82,7 +82,7 @@ class Aspect(StrEnum):
     DISCOUNT = "discount"  # applied, none
     DISCOUNTED = "discounted"  # first, last: before or after minimum and maximum
     TAX = "tax"  # added, included: the commission holds its tax; taken_out: the rate holds it
-    LEVEL = "level"  # fund, block
+    LEVEL = "level"  # fund, block, account
     DECIMALS = "decimals"
     ROUNDING_UNIT = "rounding_unit"  # an amount
     ROUNDING = "rounding"  # the modes of canonical/rules/rounding.py

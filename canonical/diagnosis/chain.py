@@ -85,8 +85,8 @@ class Chain:
     def causes(self) -> Iterator[Cause]:
         """All of them, in order."""
         yield from self._gross()
-        commissions = self._commission_steps()
-        found = self._computed("commission", commissions)
+        commissions = self._commission_steps(self._targets("commission"), 0)
+        found = self._commissions(commissions)
         yield from found
         if self._rules.consumption_tax.on_fees:
             yield from self._fees()
@@ -129,12 +129,30 @@ class Chain:
             "gross", self._reasons("gross", parted, (broker, investor), targets), (broker, investor)
         )
 
-    def _commission_steps(self) -> tuple[CommissionStep, CommissionStep]:
+    def _commission_steps(self, targets: Both, place: int) -> tuple[CommissionStep, CommissionStep]:
         broker, investor = (
-            CommissionStep(each, self._rules, self._sides.remainder, targets)
-            for each, targets in zip(self._inputs, self._targets("commission"), strict=True)
+            CommissionStep(each, self._rules, self._sides.remainder, own, place)
+            for each, own in zip(self._inputs, targets, strict=True)
         )
         return broker, investor
+
+    def _commissions(self, first: tuple[CommissionStep, CommissionStep]) -> list[Cause]:
+        """Diagnose the parts tariff by tariff, since a convention is a departure from one of them."""
+        tariffs = list(zip(first[0].tariff_numbers, first[1].tariff_numbers, strict=True))
+        groups: dict[tuple[int | None, int | None], list[tuple[int, Pair]]] = {}
+        for place, pair in self._of_funds("commission"):
+            groups.setdefault(tariffs[place], []).append((place, pair))
+        found: list[Cause] = []
+        for key, parted in groups.items():
+            broker, investor = (
+                [amount if own == key else None for amount, own in zip(amounts, tariffs, strict=True)]
+                for amounts in self._targets("commission")
+            )
+            steps = self._commission_steps((broker, investor), parted[0][0])
+            found += self._causes(
+                "commission", self._reasons("commission", parted, steps, (broker, investor)), steps
+            )
+        return found
 
     def _taxes(
         self, commissions: tuple[CommissionStep, CommissionStep], found: Sequence[Cause]

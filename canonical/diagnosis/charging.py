@@ -1,11 +1,12 @@
 """The conventions common to all charges: level, rounding, and spreading a block's charge over funds."""
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from decimal import Decimal
 
 from canonical.amounts import total
 from canonical.calculation.arithmetic import gross_of, rounded, spread
+from canonical.calculation.selection import group_parts
 from canonical.diagnosis.cause import Aspect
 from canonical.diagnosis.search import Figure, modes_beside
 from canonical.diagnosis.sides import Stated
@@ -96,13 +97,43 @@ class Inputs:
 
     def spread(self, whole: Decimal, how: Charging) -> Figure | None:
         """`whole`, rounded, in parts for the funds."""
+        return self.charge_groups(lambda _: whole, replace(how, level=Level.BLOCK), range(len(self.gross)))
+
+    def charge_groups(
+        self, exact: Callable[[list[int]], Decimal | None], how: Charging, liable: Sequence[int]
+    ) -> Figure | None:
+        """Charge the liable parts in the groups of a level, as the calculation does. The others pay nothing.
+
+        exact: the unrounded charge of one group.
+        """
         gross, quantity = _all(self.gross), _all(self.quantity)
         if not self.stated.complete or gross is None or quantity is None:
             return None
-        weights = gross if how.by is By.GROSS else quantity
-        unit = Decimal(1).scaleb(-how.decimals)
-        amount = rounded(whole, how.decimals, how.rounding)
-        return spread(amount, weights, quantity, unit, how.remainder).__getitem__
+        amounts, unit = [Decimal(0)] * len(gross), Decimal(1).scaleb(-how.decimals)
+        for group in group_parts(how.level, self.stated.accounts, liable):
+            if (whole := exact(group)) is None:
+                return None
+            sizes = [quantity[place] for place in group]
+            weights = [gross[place] for place in group] if how.by is By.GROSS else sizes
+            parts = spread(rounded(whole, how.decimals, how.rounding), weights, sizes, unit, how.remainder)
+            for place, part in zip(group, parts, strict=True):
+                amounts[place] = part
+        return amounts.__getitem__
+
+    def charge_together(
+        self, charge: Callable[[Decimal, Decimal], Decimal], how: Charging, liable: Sequence[int]
+    ) -> Figure | None:
+        """Apply a function of gross amount and quantity to each group of the liable parts."""
+
+        def exact(group: list[int]) -> Decimal | None:
+            gross, quantity = (
+                total(each[n] or Decimal(0) for n in group) for each in (self.gross, self.quantity)
+            )
+            is_whole_block = how.level is Level.BLOCK and len(group) == len(self.gross)
+            base = self.block_gross if is_whole_block else gross
+            return charge(base, quantity) if base is not None else None
+
+        return self.charge_groups(exact, how, liable)
 
 
 def _all(values: tuple[Decimal | None, ...]) -> list[Decimal] | None:

@@ -39,6 +39,7 @@ class ConsumptionTaxStep:
         self._rate = rate if isinstance(rate, Decimal) else None
         others = (rate.rate for rate in reversed(tax.rates) if rate.rate != self._rate)
         self._other_rates = tuple(dict.fromkeys(plain(rate) for rate in others))
+        self._exempt = [tax.exempts(account) for account in stated.accounts]
         self.alternatives = self._alternatives()
 
     @property
@@ -50,6 +51,7 @@ class ConsumptionTaxStep:
         other_base = _ON_COMMISSION if self._base == _ON_ALL else _ON_ALL
         return (
             (Aspect.CHARGED, self._missing),
+            *([(Aspect.EXEMPTION, "none")] if any(self._exempt) else []),
             *self._how.roundings(),
             *self._inputs.levels(self._how),
             *((Aspect.RATE, rate) for rate in self._other_rates),
@@ -65,6 +67,7 @@ class ConsumptionTaxStep:
             Aspect.RATE: plain(self._rate) if self._rate is not None else "",
             Aspect.BASE: self._base,
             Aspect.TAX: "added",
+            Aspect.EXEMPTION: "applied" if any(self._exempt) else "",
         }
         return own.get(aspect, "") or self._how.agreed(aspect)
 
@@ -79,17 +82,22 @@ class ConsumptionTaxStep:
         if how is None or rate is None or base is None:
             return None
         whole_rate = EXACT.add(Decimal(1), rate) if Aspect.TAX in choices else Decimal(1)
+        is_liable = [Aspect.EXEMPTION in choices or not one for one in self._exempt]
         if how.level is Level.FUND:
-            return on_each_fund(lambda fund: _part(base(fund), rate, whole_rate), how)
-        parts = [base(fund) for fund in range(len(self._inputs.stated.funds))]
-        known = [part for part in parts if part is not None]
-        whole = _part(total(known), rate, whole_rate)
-        return self._inputs.spread(whole, how) if whole is not None and len(known) == len(parts) else None
+            return on_each_fund(
+                lambda fund: _part(base(fund), rate, whole_rate) if is_liable[fund] else Decimal(0), how
+            )
+
+        def exact(group: list[int]) -> Decimal | None:
+            known = [part for part in map(base, group) if part is not None]
+            return _part(total(known), rate, whole_rate) if len(known) == len(group) else None
+
+        return self._inputs.charge_groups(exact, how, [fund for fund, one in enumerate(is_liable) if one])
 
     def _based(self, base: str, tax: str) -> Callable[[int], Decimal | None] | None:
         """What the tax is on, fund by fund."""
         if tax == "taken_out":
-            return self._commission.under(()) if base == _ON_COMMISSION else None
+            return self._commission.by_rules() if base == _ON_COMMISSION else None
         if base == "unrounded_commission":
             return self._commission.exact()
         return self._on_all if base == _ON_ALL else self._on_commission

@@ -127,7 +127,11 @@ _PHRASES: dict[Aspect, dict[str, str]] = {
         "included": "includes consumption tax",
         "taken_out": "takes consumption tax out of commission",
     },
-    Aspect.LEVEL: {"fund": "computes it fund by fund", "block": "computes it on the block and spreads it"},
+    Aspect.LEVEL: {
+        "fund": "computes it fund by fund",
+        "block": "computes it on the block and spreads it",
+        "account": "computes it on all of a fund's parts together",
+    },
     Aspect.ROUNDING: {
         "down": "truncates",
         "up": "rounds up",

@@ -5,7 +5,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from canonical.amounts import FeeKind, plain, total
-from canonical.calculation.arithmetic import EXACT, fee_of, rounded, rounded_to_unit, spread
+from canonical.calculation.arithmetic import EXACT, fee_of, rounded, rounded_to_unit
 from canonical.calculation.selection import fee_at_rate, fee_in_force
 from canonical.diagnosis.cause import Aspect
 from canonical.diagnosis.charging import Charging, Choices, Inputs, charging, on_each_fund
@@ -15,7 +15,7 @@ from canonical.diagnosis.search import Figure, Made, modes_beside
 from canonical.diagnosis.tariffs import Charge
 from canonical.rules.charges import FeeRule, FeeRules, Level
 from canonical.rules.scope import TradeFacts
-from canonical.rules.spread import By, Remainder
+from canonical.rules.spread import Remainder
 
 
 class FundFees(NamedTuple):
@@ -124,12 +124,8 @@ class FeeStep:
         charge = self._charge(fee, how, choices.get(Aspect.THRESHOLD, "above").partition(" ")[0])
         if how.level is Level.FUND:
             return on_each_fund(self._on_fund(fee, charge), how)
-        if any(self._is_exempt(fee, fund) for fund in range(len(self._inputs.gross))):
-            return self._among_liable(fee, charge, how)
-        gross, quantity = self._inputs.block_gross, self._inputs.total_quantity
-        if gross is None or quantity is None:
-            return None
-        return self._inputs.spread(charge(gross, quantity), how)
+        liable = [fund for fund in range(len(self._inputs.gross)) if not self._is_exempt(fee, fund)]
+        return self._inputs.charge_together(charge, how, liable)
 
     def _charge(self, fee: FeeRule, how: Charging, threshold: str) -> Charge:
         """Return a fee's function of gross and quantity. threshold: above, from, block or none."""
@@ -158,22 +154,6 @@ class FeeStep:
             return Decimal(0) if self._is_exempt(fee, fund) else charge(gross, quantity)
 
         return exact
-
-    def _among_liable(self, fee: FeeRule, charge: Charge, how: Charging) -> Figure | None:
-        """Charge the block without its exempt funds, and spread that over the others."""
-        inputs = self._inputs
-        if inputs.total_gross is None or inputs.total_quantity is None:
-            return None
-        liable = [fund for fund in range(len(inputs.gross)) if not self._is_exempt(fee, fund)]
-        if not liable:
-            return lambda _: Decimal(0)
-        gross, quantity = (
-            [each[n] or Decimal(0) for n in liable] for each in (inputs.gross, inputs.quantity)
-        )
-        whole = rounded(charge(total(gross), total(quantity)), how.decimals, how.rounding)
-        weights, unit = gross if how.by is By.GROSS else quantity, Decimal(1).scaleb(-how.decimals)
-        parts = dict(zip(liable, spread(whole, weights, quantity, unit, how.remainder), strict=True))
-        return lambda fund: parts.get(fund, Decimal(0))
 
     def _netted(self, rule: FeeRule, in_full: Figure, choices: Choices) -> Figure | None:
         """Accept a stated tax below the full one, if the fund's sales of the same day can explain it."""
@@ -210,7 +190,7 @@ class FeeStep:
 
     def _implied_rates(self, stated: FundFees) -> list[Made]:
         rule, *others = self._rules
-        if others or rule.per_share or rule.flat or rule.level is Level.BLOCK:
+        if others or rule.per_share or rule.flat or rule.level is not Level.FUND:
             return []
         pairs = [
             (fee, gross)

@@ -55,6 +55,7 @@ class Sides:
     remainder: the contract version's own, where a rule names none. calendar: None where none is known: no
     settlement date is explained then. executions: (quantity, price) each, where they are known.
     master: always None before matching/5, whose diagnoses must stay as they were attested.
+    has_part_formats: a fund's own order format selects its tariff, from matching/7 on; else the block's does.
     """
 
     broker: Values | None
@@ -65,6 +66,7 @@ class Sides:
     calendar: Calendar | None = None
     executions: tuple[tuple[Decimal, Decimal], ...] = ()
     master: MasterFacts | None = None
+    has_part_formats: bool = False
 
 
 class QuotedRate(NamedTuple):
@@ -100,7 +102,7 @@ class Figures:
 class Stated:
     """One side. decimals: of the currency's minor units. complete: its funds are its whole block.
 
-    factor: the side's own, else the counterparty's.
+    factor: the side's own, else the counterparty's. accounts, order_formats: of each of `funds`.
     """
 
     side: Side | None
@@ -115,6 +117,8 @@ class Stated:
     facts: TradeFacts = field(default_factory=TradeFacts)
     factor: Decimal | None = None
     days_accrued: int | None = None
+    accounts: tuple[str, ...] = ()
+    order_formats: tuple[OrderFormat | None, ...] = ()
 
     def principal(self, quantity: Decimal) -> Decimal:
         """Return the quantity that the price applies to."""
@@ -143,6 +147,10 @@ def stated_by_both(sides: Sides, funds: Sequence[FundSides]) -> tuple[Stated, St
             trade_date=side.trade_date,
             settlement_date=date.fromisoformat(settles) if settles else None,
         )
+        side = replace(side, accounts=tuple(fund.account for fund in funds))
+        if sides.has_part_formats:
+            formats = (_first((values,), "order_format") for values in own[1:])
+            side = replace(side, order_formats=tuple(OrderFormat(one) if one else None for one in formats))
         of_bond = Decimal(factor) if factor else None, int(days) if days else None
         prepared.append(replace(side, facts=facts, factor=of_bond[0], days_accrued=of_bond[1]))
     return prepared[0], prepared[1]
@@ -159,16 +167,19 @@ def stated(block: Values | None, funds: tuple[Values | None, ...], *, all_funds:
     currency = next(said, "")
     whole = figures(block) if block is not None else None
     parts = tuple(figures(each) if each is not None else None for each in funds)
+    order_format = OrderFormat(terms["order_format"]) if "order_format" in terms else None
     return Stated(
         side=Side(terms["side"]) if "side" in terms else None,
         trade_date=date.fromisoformat(terms["trade_date"]) if "trade_date" in terms else None,
-        order_format=OrderFormat(terms["order_format"]) if "order_format" in terms else None,
+        order_format=order_format,
         venue=terms.get("venue"),
         currency=currency,
         decimals=MINOR_UNITS.get(currency, 2),
         block=whole,
         funds=parts,
         complete=all_funds and _fills(whole, parts),
+        accounts=("",) * len(funds),
+        order_formats=(order_format,) * len(funds),
     )
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping
 from decimal import Decimal
 
+from canonical.amounts import plain
 from canonical.calculation.arithmetic import charge_of
 from canonical.diagnosis.cause import Aspect
 from canonical.rules.charges import Band, Bands, Discounted, Tariff
@@ -17,7 +18,14 @@ Charge = Callable[[Decimal, Decimal], Decimal]
 
 def name_of(tariff: Tariff) -> str:
     """For which orders a tariff is, as a choice's value: "algorithmic XTKS", "any any GB share GBP"."""
-    lists = (tariff.securities, tariff.kinds, tariff.venues, (tariff.currency,) if tariff.currency else ())
+    lists = (
+        tariff.securities,
+        tariff.kinds,
+        tariff.venues,
+        (tariff.currency,) if tariff.currency else (),
+        tariff.funds,
+        (f"<{plain(tariff.price_below)}",) if tariff.price_below else (),
+    )
     conditions = (code for codes in lists for code in (codes or ())[:CODES_NAMED_MAX])
     return " ".join((tariff.order_format or ANY, tariff.venue or ANY, *conditions))
 
@@ -31,8 +39,12 @@ def limit_departures(tariff: Tariff) -> Iterator[tuple[Aspect, str]]:
         yield Aspect.DISCOUNT, "none"
         if tariff.minimum is not None or tariff.maximum is not None:
             yield Aspect.DISCOUNTED, _other_order(tariff).value
-    if tariff.maximum is not None:
+    if _has_maximum(tariff):
         yield Aspect.MAXIMUM, "none"
+
+
+def _has_maximum(tariff: Tariff) -> bool:
+    return tariff.maximum is not None or tariff.maximum_rate is not None
 
 
 def band_departures(tariff: Tariff) -> Iterator[tuple[Aspect, str]]:
@@ -49,7 +61,7 @@ def agreed_in(tariff: Tariff, aspect: Aspect) -> str:
     return {
         Aspect.TARIFF: name_of(tariff),
         Aspect.MINIMUM: "applied" if tariff.minimum is not None else "none",
-        Aspect.MAXIMUM: "applied" if tariff.maximum is not None else "none",
+        Aspect.MAXIMUM: "applied" if _has_maximum(tariff) else "none",
         Aspect.DISCOUNT: "applied",
         Aspect.DISCOUNTED: tariff.discounted.value,
         Aspect.BANDS: tariff.applied.value,
@@ -79,7 +91,7 @@ def departed(tariff: Tariff, choices: Mapping[Aspect, str]) -> Tariff:
     if Aspect.MINIMUM in choices:
         changes["minimum"] = None
     if Aspect.MAXIMUM in choices:
-        changes["maximum"] = None
+        changes["maximum"] = changes["maximum_rate"] = None
     if Aspect.DISCOUNT in choices:
         changes["discount_percent"] = Decimal(0)
     if Aspect.DISCOUNTED in choices:
@@ -88,7 +100,13 @@ def departed(tariff: Tariff, choices: Mapping[Aspect, str]) -> Tariff:
         changes["applied"] = Bands(choices[Aspect.BANDS])
     if Aspect.RATE in choices:
         rate = Band.model_validate({"rate": Decimal(choices[Aspect.RATE])})
-        changes |= {"bands": (rate,), "minimum": None, "maximum": None, "discount_percent": Decimal(0)}
+        changes |= {
+            "bands": (rate,),
+            "minimum": None,
+            "maximum": None,
+            "maximum_rate": None,
+            "discount_percent": Decimal(0),
+        }
     return tariff.model_copy(update=changes) if changes else tariff
 
 

@@ -127,6 +127,11 @@ class Rules(Clause):
         """The cache of canonical.rules.reading."""
         return {}
 
+    @property
+    def names_order_format(self) -> bool:
+        """Whether the commission can depend on the order format."""
+        return self.commission is not None and any(one.order_format for one in self.commission.tariffs)
+
     def on(self, trade_date: date) -> "Rules":  # noqa: ARG002 - as versions of rules have it
         """These rules, for whatever trade date: see canonical.rules.versions."""
         return self

@@ -12,9 +12,9 @@ from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import Code, Mic
 from canonical.problems import Rule, violation
 from canonical.rules.clause import Clause
-from canonical.rules.figures import Amount, Fraction, Percent, PerUnit, PositiveAmount
+from canonical.rules.figures import Amount, Fraction, Percent, PerUnit, PositiveAmount, UnitPrice
 from canonical.rules.rounding import Mode
-from canonical.rules.scope import ScopedClause
+from canonical.rules.scope import ScopedClause, TradeFacts
 from canonical.rules.spread import Spread
 from canonical.trade import OrderFormat, Side
 
@@ -25,12 +25,15 @@ FEES_MAX = 20
 FEE_RATES_MAX = 40
 EXEMPT_FUNDS_MAX = 1000
 
+FundCodes = Annotated[tuple[Code, ...], Field(min_length=1, max_length=EXEMPT_FUNDS_MAX)]
+
 
 class Level(StrEnum):
-    """The level at which a charge is computed: each fund, or the block."""
+    """The level at which a charge is computed. A part is one fund's quantity at one price."""
 
-    FUND = "fund"  # on each fund's own amount
+    FUND = "fund"  # on each part's own amount
     BLOCK = "block"  # on the whole, and then spread
+    ACCOUNT = "account"  # on all parts of one fund (一口注文), and then spread; from matching/7 on
 
 
 class Bands(StrEnum):
@@ -66,7 +69,11 @@ class Tariff(ScopedClause):
 
     minimum, maximum: of the commission, on its level. discount_percent: off it. discounted: before or after
     minimum and maximum; a published table has the minimum hold after the discount (naito-sec.co.jp).
+    funds: the account codes that it is for. price_below: it is for parts at a lower price than this.
+    maximum_rate: of the gross amount. It is applied last, and so prevails over the minimum.
     """
+
+    SINCE_MATCHING_7: ClassVar[tuple[str, ...]] = ("funds", "price_below", "maximum_rate")
 
     order_format: OrderFormat | None = None
     venue: Mic | None = None
@@ -76,6 +83,9 @@ class Tariff(ScopedClause):
     maximum: Amount | None = None
     discount_percent: Percent = Decimal(0)
     discounted: Discounted = Discounted.LAST
+    funds: FundCodes | None = None
+    price_below: UnitPrice | None = None
+    maximum_rate: Fraction | None = None
 
     @model_validator(mode="after")
     def _orderly(self) -> "Tariff":
@@ -94,6 +104,12 @@ class Tariff(ScopedClause):
             raise violation(Rule.NOT_ALLOWED, "give either venue, or venues and except_venues")
         return self
 
+    def covers_part(self, facts: TradeFacts) -> bool:
+        """Return whether a part meets the conditions on fund and price."""
+        if self.funds is not None and facts.account not in self.funds:
+            return False
+        return self.price_below is None or (facts.price is not None and facts.price < self.price_below)
+
     @property
     def is_free(self) -> bool:
         """Whether the tariff charges nothing on any trade."""
@@ -106,7 +122,7 @@ def _assert_limits(minimum: Decimal | None, maximum: Decimal | None) -> None:
 
 
 class Commission(Clause):
-    """The commission rules. tariffs: the first that fits an order applies; without one, no calculation."""
+    """The commission rules. tariffs: the first that fits a part applies; without one, no calculation."""
 
     level: Level = Level.FUND
     rounding: Mode = Mode.DOWN
@@ -132,14 +148,21 @@ _JAPAN = (  # Consumption Tax Act; local consumption tax included
 class ConsumptionTax(ScopedClause):
     """The rules for consumption tax on commission and, with `on_fees`, on fees. rates: oldest first.
 
-    A trade that its conditions do not cover pays none.
+    A trade that its conditions do not cover pays none. Nor do `exempt_funds`, such as non-resident ones.
     """
+
+    SINCE_MATCHING_7: ClassVar[tuple[str, ...]] = ("exempt_funds",)
 
     level: Level = Level.FUND
     rounding: Mode = Mode.DOWN
     spread: Spread = Spread()
     on_fees: bool = False
     rates: Annotated[tuple[TaxRate, ...], Field(min_length=1, max_length=TAX_RATES_MAX)] = _JAPAN
+    exempt_funds: FundCodes | None = None
+
+    def exempts(self, account: str) -> bool:
+        """Return whether the fund with this account code pays no tax."""
+        return self.exempt_funds is not None and account in self.exempt_funds
 
     @model_validator(mode="after")
     def _orderly(self) -> "ConsumptionTax":
@@ -206,7 +229,7 @@ class FeeRule(ScopedClause):
     rounding: Mode = Mode.DOWN
     rounding_unit: PositiveAmount | None = None
     spread: Spread = Spread()
-    exempt_funds: Annotated[tuple[Code, ...], Field(min_length=1, max_length=EXEMPT_FUNDS_MAX)] | None = None
+    exempt_funds: FundCodes | None = None
     on_net_purchases: Annotated[bool | None, AfterValidator(true_or_absent)] = None
 
     @model_validator(mode="after")

@@ -23,6 +23,7 @@ class Clause(BaseModel):
     """The fields that need matching/5. They are None by default, so earlier documents keep their bytes."""
 
     SINCE_MATCHING_6: ClassVar[tuple[str, ...]] = ()
+    SINCE_MATCHING_7: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
     def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:

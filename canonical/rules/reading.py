@@ -136,6 +136,7 @@ def list_amounts(charge: Tariff | FeeRule) -> list[Decimal]:
     """List the absolute amounts of a tariff or fee, other than zero."""
     amounts = [charge.minimum, charge.maximum]
     if isinstance(charge, Tariff):
+        amounts.append(charge.price_below)
         amounts += (amount for one in charge.bands for amount in (one.above, one.flat, one.per_share))
     else:
         amounts += (amount for one in charge.rates or (charge,) for amount in (one.flat, one.per_share))

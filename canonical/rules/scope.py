@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import date
+from decimal import Decimal
 from typing import Annotated, ClassVar
 
 from pydantic import AfterValidator, Field, TypeAdapter
@@ -34,6 +35,7 @@ class TradeFacts:
     """The facts of a trade that select its rules; None where one is not known.
 
     security: its master data. face_amount: the trade's messages mark it as a bond.
+    account, price: of the part whose tariff is selected.
     """
 
     currency: str | None = None
@@ -43,6 +45,8 @@ class TradeFacts:
     face_amount: bool = False
     trade_date: date | None = None
     settlement_date: date | None = None
+    account: str | None = None
+    price: Decimal | None = None
 
     @property
     def is_bond(self) -> bool:

@@ -4,7 +4,9 @@ from collections.abc import Iterator
 
 from canonical.amounts import LATER_FEE_KINDS
 from canonical.rules import Rules
+from canonical.rules.charges import Level
 from canonical.rules.clause import Clause
+from canonical.trade import OrderFormat
 
 
 def list_matching5_settings(rules: Rules) -> tuple[str, ...]:
@@ -18,14 +20,19 @@ def list_matching6_settings(rules: Rules) -> tuple[str, ...]:
     return (*_find_settings(rules, "", "SINCE_MATCHING_6"), *kinds)
 
 
-def _find_settings(clause: Clause, path: str, since: str) -> Iterator[str]:
+def list_matching7_settings(rules: Rules) -> tuple[str, ...]:
+    """List the settings that need matching/7."""
+    return tuple(_find_settings(rules, "", "SINCE_MATCHING_7", (Level.ACCOUNT, OrderFormat.PROGRAM)))
+
+
+def _find_settings(clause: Clause, path: str, since: str, codes: tuple[object, ...] = ()) -> Iterator[str]:
     for name in type(clause).model_fields:
         value = getattr(clause, name)
-        if name in getattr(clause, since) and value is not None:
+        if (name in getattr(clause, since) and value is not None) or any(value is one for one in codes):
             yield path + name
         elif isinstance(value, Clause):
-            yield from _find_settings(value, f"{path}{name}.", since)
+            yield from _find_settings(value, f"{path}{name}.", since, codes)
         elif isinstance(value, tuple):
             for number, item in enumerate(value, start=1):
                 if isinstance(item, Clause):
-                    yield from _find_settings(item, f"{path}{name}[{number}].", since)
+                    yield from _find_settings(item, f"{path}{name}[{number}].", since, codes)

@@ -2,9 +2,14 @@
 
 from collections.abc import Iterator, Mapping
 
-from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS
+from canonical.contracts import CONTRACTS, WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS
+from canonical.contracts.facade import Feature, has_feature
 from canonical.rules import Rules
-from canonical.rules.versioned import list_matching5_settings, list_matching6_settings
+from canonical.rules.versioned import (
+    list_matching5_settings,
+    list_matching6_settings,
+    list_matching7_settings,
+)
 from node.consortium.network.act_descriptions import short_contract
 from node.consortium.network.act_votes import (
     ActivateContract,
@@ -59,11 +64,17 @@ def list_needed_features(act: Vote) -> Iterator[tuple[str, frozenset[str]]]:
             yield "kinds, coupons and English names of securities", WITH_BONDS
         case AdmitInstitution() if any(one.rules != _DEFAULT_RULES for one in act.relationships):
             for find, versions in (
+                (list_matching7_settings, list_versions_with(Feature.PART_TARIFFS)),
                 (list_matching6_settings, WITH_AGREED_TRADE),
                 (list_matching5_settings, WITH_BONDS),
             ):
                 if keys := [key for one in act.relationships for key in find(one.rules)]:
                     yield f"rules with {keys[0]}", versions
+
+
+def list_versions_with(feature: Feature) -> frozenset[str]:
+    """Return the names of the matching versions that have a feature."""
+    return frozenset(name for name in CONTRACTS if has_feature(name, feature))
 
 
 def check_feature(

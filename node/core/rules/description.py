@@ -62,6 +62,7 @@ REMAINDERS = {
 LEVELS = {
     Level.FUND: "on each fund's own amount",
     Level.BLOCK: "on the whole block trade, then spread over the funds",
+    Level.ACCOUNT: "on all of a fund's parts in the block together, then spread over them",
 }
 HEAD = ("broker", "investor", "version", "from_trade_date")
 
@@ -179,7 +180,11 @@ def describe_tariff(tariff: Tariff) -> str:
     limits = "".join(_limits(tariff))
     less = f"; less {format_number(tariff.discount_percent)} %" if tariff.discount_percent else ""
     charged = f"{bands}{less}{limits}" if tariff.discounted is Discounted.FIRST else f"{bands}{limits}{less}"
-    return f"{order} {where}: {charged}"
+    funds = f", for {', '.join(tariff.funds)}" if tariff.funds else ""
+    price = f", at a price below {format_number(tariff.price_below)}" if tariff.price_below else ""
+    if tariff.maximum_rate is not None:
+        charged += f"; never more than {format_rate(tariff.maximum_rate)} of the gross amount"
+    return f"{order} {where}{funds}{price}: {charged}"
 
 
 def _band(tariff: Tariff, place: int) -> str:
@@ -213,7 +218,7 @@ def _commission(commission: Commission | None) -> Iterator[RuleLine]:
         return
     yield "commission.level", LEVELS[commission.level]
     yield "commission.rounding", MODES[commission.rounding]
-    if commission.level is Level.BLOCK:
+    if commission.level is not Level.FUND:
         yield "commission.spread", describe_spread(commission.spread)
     for place, tariff in enumerate(commission.tariffs, start=1):
         yield f"commission.tariffs[{place}]", describe_tariff(tariff)
@@ -222,11 +227,13 @@ def _commission(commission: Commission | None) -> Iterator[RuleLine]:
 def _tax(tax: ConsumptionTax) -> Iterator[RuleLine]:
     yield "consumption_tax.level", LEVELS[tax.level]
     yield "consumption_tax.rounding", MODES[tax.rounding]
-    if tax.level is Level.BLOCK:
+    if tax.level is not Level.FUND:
         yield "consumption_tax.spread", describe_spread(tax.spread)
     yield "consumption_tax.on_fees", "on commission and fees" if tax.on_fees else "on commission only"
     rates = ", ".join(f"{plain(rate.rate * 100)} % from {rate.since}" for rate in tax.rates)
     yield "consumption_tax.rates", rates
+    if tax.exempt_funds:
+        yield "consumption_tax.exempt_funds", ", ".join(tax.exempt_funds)
     if tax.has_conditions:
         yield "consumption_tax", f"charged{describe_scope(tax)}; other trades pay none"
 
@@ -240,7 +247,7 @@ def _fees(fees: tuple[FeeRule, ...]) -> Iterator[RuleLine]:
         name = f"{fee.name}, {fee.kind}" if fee.name else fee.kind
         unit = f" to a multiple of {format_number(fee.rounding_unit)}" if fee.rounding_unit else ""
         mode = MODES[fee.rounding] + ("," if unit and "," in MODES[fee.rounding] else "")
-        spread = f", {describe_spread(fee.spread)}" if fee.level is Level.BLOCK else ""
+        spread = f", {describe_spread(fee.spread)}" if fee.level is not Level.FUND else ""
         text = f"{name} {on}{describe_scope(fee)}: {charged}; {LEVELS[fee.level]}, {mode}{unit}{spread}"
         exempt = f"; exempt funds: {', '.join(fee.exempt_funds)}" if fee.exempt_funds else ""
         netted = "; due on a day's net purchases, so a trade may bear less" if fee.on_net_purchases else ""

@@ -7,8 +7,9 @@ from canonical.amounts import plain
 from canonical.calculation.arithmetic import charge_of
 from canonical.rules import Resolution, Rules, Tolerance
 from canonical.rules.charges import Bands, Commission, ConsumptionTax, FeeRate, FeeRule, Level, Tariff
+from canonical.rules.reading import list_amounts
 from canonical.rules.scope import ISIN_CHARACTERS, ScopedClause
-from canonical.rules.tolerance import Holder
+from canonical.rules.tolerance import Code, Holder
 from node.core.rules.description import format_number, format_rate
 from node.core.rules.document import RulesDocument
 
@@ -17,6 +18,7 @@ RuleWarning = tuple[str, str]
 
 COMMISSION_RATE_MAX = Decimal("0.03")  # above any published commission table
 TAX_RATE_MAX = Decimal("0.25")  # above any country's consumption tax
+CAP_RATE_MAX = Decimal("0.25")  # a higher cap is probably a percentage
 PERCENT_MAX = 1
 _INSTRUCTED = ("trade_date", "settlement_date", "quantity", "currency", "net")
 
@@ -128,7 +130,14 @@ def _commission(rules: Rules) -> Iterator[RuleWarning]:
         yield from ((f"{here}{inner}", text) for inner, text in _tariff(tariff))
         if any(_covers(earlier, tariff) for earlier in tariffs[:place]):
             yield here, "this tariff is never used: an earlier one covers the same orders"
-    if not any(tariff.order_format is None and tariff.venue is None for tariff in tariffs):
+    if rules.names_order_format and rules.compare.block.order_format.code is Code.NUFM:
+        text = "if the firms state different order formats, the broker's then selects the tariff: compare it"
+        yield "compare.block.order_format", text
+    general = [tariff for tariff in tariffs if tariff.order_format is None and tariff.venue is None]
+    if general and all(tariff.funds or tariff.price_below for tariff in general):
+        text = "other funds and prices cannot be calculated: add a tariff without funds and price_below"
+        yield "commission.tariffs", text
+    if not general:
         text = (
             "an order that fits no tariff cannot be calculated: "
             "add a tariff without order_format and venue for all others"
@@ -137,6 +146,10 @@ def _commission(rules: Rules) -> Iterator[RuleWarning]:
 
 
 def _covers(earlier: Tariff, later: Tariff) -> bool:
+    if earlier.funds and not (later.funds and set(later.funds) <= set(earlier.funds)):
+        return False
+    if earlier.price_below and not (later.price_below and later.price_below <= earlier.price_below):
+        return False
     formats = earlier.order_format in (None, later.order_format)
     conditions = [(getattr(earlier, name), getattr(later, name)) for name in ScopedClause.SINCE_MATCHING_5]
     is_wider = all(one in (None, other) for one, other in conditions)
@@ -157,8 +170,12 @@ def _unscoped(rules: Rules) -> Iterator[RuleWarning]:
         text = 'this tax is charged in every market: if it is for Japan alone, add securities = ["JP"]'
         yield "consumption_tax", text
     for place, tariff in enumerate(tariffs, start=1):
-        amounts = (tariff.minimum, tariff.maximum, *(b.above or b.flat or b.per_share for b in tariff.bands))
-        if any(amounts) and tariff.currency is None and tariff.venue is None and tariff.venues is None:
+        if (
+            list_amounts(tariff)
+            and tariff.currency is None
+            and tariff.venue is None
+            and tariff.venues is None
+        ):
             text = "its amounts apply in every currency, whether pounds or yen: add `currency`"
             yield f"commission.tariffs[{place}]", text
     for place, fee in enumerate(rules.fees, start=1):
@@ -174,6 +191,11 @@ def _tariff(tariff: Tariff) -> Iterator[RuleWarning]:
         yield from ((f"{here}.flat", text) for text in _minor(band.flat, tariff.currency))
         if place:
             yield from ((here, text) for text in _falling(tariff, band.above))
+    if tariff.maximum_rate is not None and not 0 < tariff.maximum_rate <= CAP_RATE_MAX:
+        yield (
+            ".maximum_rate",
+            f"the cap is {format_rate(tariff.maximum_rate)}: check it, as 1 % is written 0.01",
+        )
     last = tariff.bands[-1]
     if len(tariff.bands) > 1 and last.rate and tariff.maximum is None:
         text = (

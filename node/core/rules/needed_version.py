@@ -1,8 +1,13 @@
 """A check that the active matching version supports what a rules document asks for."""
 
 from canonical.contracts import SPEAKING_FIRST, WITH_AGREED_TRADE, WITH_BONDS
+from canonical.contracts.facade import Feature, has_feature
 from canonical.rules import Rules
-from canonical.rules.versioned import list_matching5_settings, list_matching6_settings
+from canonical.rules.versioned import (
+    list_matching5_settings,
+    list_matching6_settings,
+    list_matching7_settings,
+)
 
 
 def find_version_problem(rules: Rules, contract: str | None) -> str | None:
@@ -11,7 +16,9 @@ def find_version_problem(rules: Rules, contract: str | None) -> str | None:
     contract: the name or id of the active version; None if matching is stopped.
     """
     name = (contract or "").partition(":")[0]
-    if name not in WITH_AGREED_TRADE and (keys := list_matching6_settings(rules)):
+    if not has_feature(name, Feature.PART_TARIFFS) and (keys := list_matching7_settings(rules)):
+        key, needed = keys[0], "matching/7"
+    elif name not in WITH_AGREED_TRADE and (keys := list_matching6_settings(rules)):
         key, needed = keys[0], min(WITH_AGREED_TRADE)
     elif name not in WITH_BONDS and (keys := list_matching5_settings(rules)):
         key, needed = keys[0], min(WITH_BONDS)

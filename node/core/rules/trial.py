@@ -57,6 +57,7 @@ class SampleFund(Canonical):
     ordered: Units | None = None
     price: UnitPrice | None = None
     accrued: SignedAmount | None = None
+    order_format: OrderFormat | None = None
 
 
 class RulesSampleTrade(Canonical):
@@ -196,6 +197,7 @@ def _deal_of(
             quantity=part,
             price=fund.price and fund.price.scaleb(shift),
             accrued=fund.accrued,
+            order_format=fund.order_format,
         )
         for fund, part in zip(trade.funds, parts, strict=True)
         if part

@@ -15,6 +15,7 @@ from canonical.contracts.matching.v6.context import REMAINDER
 from canonical.contracts.matching.v6.figures import (
     CHAINS,
     CONDITIONS,
+    ORDER_FORMAT,
     PAID_AMOUNT,
     PAID_CURRENCY,
     RATE,
@@ -23,6 +24,7 @@ from canonical.contracts.matching.v6.figures import (
     parse_settlement_amount,
 )
 from canonical.contracts.matching.v6.lifecycle import Phase
+from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.parts import Part, Parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
@@ -35,7 +37,7 @@ from canonical.rules import Rules
 from canonical.rules.compared import SETTLEMENT_FIELDS
 from canonical.rules.rounding import Mode
 from canonical.source import Source
-from canonical.trade import ExchangeRate, FundFigures, SettlementAmount
+from canonical.trade import ExchangeRate, FundFigures, OrderFormat, SettlementAmount
 
 _DEFAULT_CYCLE: Final = Rules().settlement
 _WORDING: Final = {
@@ -60,6 +62,8 @@ def calculate_trade(trade: Trade, *, is_requested: bool = False) -> Calculation 
     if (deal := _build_deal(trade, is_requested=is_requested)) is None:
         text = "the block or some of its allocations are missing: send them, then request the calculation"
         return (Problem(field="funds", rule=Rule.REQUIRED, text=text),)
+    if (problem := OrderFormats(trade).find_problem()) is not None:
+        return (problem,)
     found = calculate(deal, trade.rules, REMAINDER, find_calendar(trade), trade.context.entry.calendars)
     if not isinstance(found, Calculation):
         return tuple(one.model_copy(update={"text": reword(one.text)}) for one in found)
@@ -115,6 +119,13 @@ def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
         return None
     terms = stating.side.terms
     is_undisputed = all(side.terms.settlement_date == terms.settlement_date for side in trade.sides)
+    formats = OrderFormats(trade)
+    pairs = trade.pair_parts() if formats.is_used else []
+    chosen = {
+        (part.account, part.figures): formats.choose(pair)
+        for pair in pairs
+        if (part := pair[split is trade.investor])
+    }
     return Deal(
         side=terms.side,
         trade_date=terms.trade_date,
@@ -123,9 +134,12 @@ def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
         quantity=sum_quantities(split.parts),
         price=Decimal(block["price"]),
         venue=(trade.terms if stating is trade.broker else terms).market,
-        order_format=terms.order_format,
+        order_format=None if formats.is_used else terms.order_format,
         portions=tuple(
-            _build_portion(one, block["price"], is_bond=bond is not None) for one in flatten(split.parts)
+            _build_portion(
+                one, block["price"], chosen.get((one.account, one.figures)), is_bond=bond is not None
+            )
+            for one in flatten(split.parts)
         ),
         isin=terms.instrument.isin,
         security=security.model_copy(update={"coupon": None})
@@ -136,7 +150,7 @@ def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
     )
 
 
-def _build_portion(part: Part, average: str, *, is_bond: bool) -> Portion:
+def _build_portion(part: Part, average: str, order_format: OrderFormat | None, *, is_bond: bool) -> Portion:
     values = part.figures.values
     price, accrued = values.get("price", average), values.get("accrued", "")
     has_interest = accrued and " " not in accrued and (is_bond or accrued != "0")
@@ -145,6 +159,7 @@ def _build_portion(part: Part, average: str, *, is_bond: bool) -> Portion:
         quantity=Decimal(values["quantity"]),
         price=Decimal(price) if price != average else None,
         accrued=Decimal(accrued) if has_interest else None,
+        order_format=order_format,
     )
 
 
@@ -279,7 +294,12 @@ def build_adoption(
             if block and position.block and block["price"] != position.block["price"]
             else block
         )
-    lines = [_adopt_line(trade, position, fund) for fund in calculation.funds]
+    formats = OrderFormats(trade)
+    if formats.is_used:  # each line has its own
+        terms = terms.model_copy(update={"order_format": None})
+    lines = [
+        _adopt_order_format(trade, formats, _adopt_line(trade, position, fund)) for fund in calculation.funds
+    ]
     lines += (
         line
         for one in side.statements
@@ -289,6 +309,19 @@ def build_adoption(
     )
     return Statement(
         Header(source=source, terms=terms, block=block, funds=len(lines), links=side.links), tuple(lines)
+    )
+
+
+def _adopt_order_format(trade: Trade, formats: OrderFormats, line: Line) -> Line:
+    """Add the order format on which a calculated line rests, since the line replaces those that state it."""
+    if not formats.is_used:
+        return line
+    values = line.figures.values
+    ours, theirs = (
+        find_part(one.parts, line.account, values["price"]) for one in (trade.broker, trade.investor)
+    )
+    return line._replace(
+        figures=pack_figures(with_order_format(values, formats.choose((ours, theirs)), ORDER_FORMAT))
     )
 
 

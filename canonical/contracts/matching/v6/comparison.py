@@ -36,6 +36,7 @@ from canonical.contracts.matching.v6.figures import (
     get_net_currency,
     without_internals,
 )
+from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, flatten, get_either
 from canonical.contracts.matching.v6.record import build_record
 from canonical.contracts.matching.v6.side import TradeSide
@@ -52,6 +53,7 @@ from canonical.result import BlockState, Difference, FundState, Status, TradeSta
 from canonical.rules import Resolution
 from canonical.rules.compared import NUMBERS, TOTAL_FIELDS
 from canonical.source import Source
+from canonical.trade import OrderFormat
 
 BREAKS: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
 
@@ -101,6 +103,7 @@ class _Comparer:
         self.broker, self.investor = trade.broker, trade.investor
         self.calculation: Calculation | None = None
         self.calculated: Parts = {}
+        self.formats = OrderFormats(trade)
         self.problems: tuple[Problem, ...] = ()
         agreeing, compare = self.rules.agreeing, self.rules.compare
         self.unaffirmable: tuple[Problem, ...] = ()
@@ -110,6 +113,7 @@ class _Comparer:
         # Equal lines match without a closer look, unless a value is required or may stand in another message.
         self.trusts_equal_lines = not (
             compare.with_settlement.fund.asks_for_figures
+            or self.formats.of_blocks is None
             or any(map(trade.states, (PAID_CURRENCY, CONDITIONS, STEP_OUT)))
         )
 
@@ -167,7 +171,11 @@ class _Comparer:
         calculated = find_part(self.calculated, ours.account, ours.price) if self.calculated else None
         figures = calculated.figures.values if calculated is not None else {}
         broker, investor = self.trade.read_part(ours), self.trade.read_part(theirs)
-        found = (*compare_part(ours.account, broker, investor, self.rules, figures), *_iter_rejections(pair))
+        found = (
+            *compare_part(ours.account, broker, investor, self.rules, figures),
+            *self.formats.compare_part(pair),
+            *_iter_rejections(pair),
+        )
         if ours.statement is None:
             found = tuple(
                 _mark(one, Role.BROKER) if one.field in (*NUMBERS, "fees") else one for one in found
@@ -233,7 +241,13 @@ class _Comparer:
             ):
                 theirs |= {"price": ours["price"]}
             calculated = format_block(self.calculation.block) if self.calculation else {}
-            found = (*compare_block(ours, theirs, self.rules, calculated), *self._compare_totals())
+            found = tuple(compare_block(ours, theirs, self.rules, calculated))
+            if self.formats.is_used:
+                found = (
+                    *(one for one in found if one.field != "order_format"),
+                    *self.formats.compare_blocks(),
+                )
+            found += tuple(self._compare_totals())
         is_affirmed = (
             investor.side is None and broker.is_complete and all(one.status.is_matched for one in funds)
         )
@@ -305,13 +319,28 @@ class _Comparer:
         funds = tuple(
             FundSides(
                 account_of(get_either(pair).account).code,
-                *(trade.read_part(one) if one else None for one in pair),
+                *self._add_formats([one and trade.read_part(one) for one in pair], self.formats.read(pair)),
             )
             for pair in pair_positions(self.broker, investor)
         )
-        blocks = trade.read_block(self.broker), trade.read_block(investor)
+        blocks = self._add_formats(
+            [trade.read_block(self.broker), trade.read_block(investor)],
+            self.formats.of_blocks or (None, None),
+        )
         master = MasterFacts(trade.security, trade.context.entry.calendars)
-        return diagnose(Sides(*blocks, funds, self.rules, REMAINDER, find_calendar(trade), master=master))
+        sides = Sides(*blocks, funds, self.rules, REMAINDER, find_calendar(trade), master=master)
+        return diagnose(replace(sides, has_part_formats=self.formats.is_used))
+
+    def _add_formats(
+        self, stated: list[Values | None], formats: tuple[OrderFormat | None, OrderFormat | None]
+    ) -> tuple[Values | None, Values | None]:
+        """Give each party's values its own order format, or else the counterparty's."""
+        (ours, theirs), (broker, investor) = stated, formats
+        if not self.formats.is_used:
+            return ours, theirs
+        return ours and with_order_format(ours, broker or investor), theirs and with_order_format(
+            theirs, investor or broker
+        )
 
 
 def _list_consents(trade: Trade) -> list[Source]:

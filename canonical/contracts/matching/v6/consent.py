@@ -10,8 +10,9 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
-from canonical.contracts.matching.v6.figures import format_block, parse_conditions, parse_price
+from canonical.contracts.matching.v6.figures import ORDER_FORMAT, format_block, parse_conditions, parse_price
 from canonical.contracts.matching.v6.links import ORDER_LINKS
+from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.pairing import name_securities
 from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
@@ -66,7 +67,10 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
         for stated_by_broker, other in trade.stepped_out
         if other and not stated_by_broker and ours is trade.investor
     )
-    lines = tuple(_copy_line(trade, part, ours, terms) for part in parts)
+    formats = OrderFormats(trade)
+    if formats.is_used:  # each line has its own
+        terms = terms.model_copy(update={"order_format": None})
+    lines = tuple(_copy_line(trade, part, ours, terms, formats) for part in parts)
     affirmations = list(_carry_affirmations(own, lines, consent))
     kept = {one.source for one in affirmations}
     book.register.retire(*(one for one in list_in_force(own) if one not in kept))
@@ -173,7 +177,7 @@ def list_in_force(side: TradeSide) -> tuple[Source, ...]:
     return (*side.sources, *side.restatements, *(one.source for one in side.responses))
 
 
-def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms) -> Line:
+def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms, formats: OrderFormats) -> Line:
     values = part.figures.values
     if (
         part.statement is not None
@@ -184,6 +188,9 @@ def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms) -> 
     values = keep_own_details(
         values, trade.read_part(own) if own else {}, parse_conditions(trade.read_part(part))
     )
+    if formats.is_used:  # the requester's prevails; one that only the consenting party has stated is kept
+        stated = formats.read((own, part))[::-1] if consenting is trade.broker else formats.read((part, own))
+        values = with_order_format(values, stated[0] or stated[1], ORDER_FORMAT)
     return Line(part.account, pack_figures(values))
 
 

@@ -21,6 +21,7 @@ class Feature(Enum):
     LATER_REPORT = auto()
     SLICES_BY_PRICE = auto()
     CROSSING_REALLOCATION = auto()
+    PART_TARIFFS = auto()
 
 
 FIRST_VERSION: Final = {
@@ -44,6 +45,8 @@ FIRST_VERSION: Final = {
     Feature.SLICES_BY_PRICE: 7,
     # A confirmation that follows the investor's reallocation leaves the block's quantity as it is.
     Feature.CROSSING_REALLOCATION: 7,
+    # Each part selects its tariff by fund, price, and the order format that either party states.
+    Feature.PART_TARIFFS: 7,
 }
 """The first version with each feature."""
 

@@ -27,7 +27,7 @@ from canonical.trade import (
 
 PAID_CURRENCY, PAID_AMOUNT, RATE = "settlement_currency", "settlement_amount", "exchange_rate"
 CHAINS, CONDITIONS, STEP_OUT = "_chains", "_conditions", "_step_out"
-PRICE_DECIMALS = "_price_decimals"
+PRICE_DECIMALS, ORDER_FORMAT = "_price_decimals", "_order_format"
 _DISCLOSED, _DERIVED = "_disclosed", "_derived"
 _BIC_CHARACTERS: Final = 11
 
@@ -84,6 +84,8 @@ def format_line(part: Allocation | FundFigures) -> Line:
         values |= format_settlement(part.settlement)
     if part.step_out is not None:
         values[STEP_OUT] = part.step_out.broker or ""
+    if part.order_format is not None:
+        values[ORDER_FORMAT] = part.order_format.value
     return Line(account_key(part.account), pack_figures(values), part.reference)
 
 

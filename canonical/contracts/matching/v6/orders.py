@@ -323,7 +323,8 @@ def _has_price(book: Book, broker: TradeSide, side: TradeSide) -> bool:
 
 def _make_one_block(allocations: Sequence[TradeSide]) -> bool:
     """Return whether some allocations have one price, equal terms and different funds."""
-    if len({(one.get_figure("price"), one.terms) for one in allocations}) > 1:
+    unformatted = {"order_format": None}  # each fund may have its own
+    if len({(one.get_figure("price"), one.terms.model_copy(update=unformatted)) for one in allocations}) > 1:
         return False
     accounts = [account for one in allocations for account in sorted(one.accounts)]
     return len(set(accounts)) == len(accounts)

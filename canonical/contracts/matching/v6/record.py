@@ -18,6 +18,7 @@ from canonical.contracts.matching.v6.figures import (
     parse_fund,
     parse_price,
 )
+from canonical.contracts.matching.v6.order_formats import OrderFormats
 from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, get_either
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import Values, account_of, pack_figures
@@ -38,6 +39,11 @@ def build_record(
     currencies: dict[str, str] = {}
     known_terms: dict[tuple[Statement | None, ...], Terms] = {}
     has_extras = trade.states(PAID_CURRENCY) or trade.states(CONDITIONS)
+    formats, block_terms = OrderFormats(trade), trade.terms
+    if formats.is_used:  # the block records the format that all parts share; otherwise each part's figures do
+        block_terms = block_terms.model_copy(
+            update={"order_format": next(filter(None, formats.of_blocks or ()), None)}
+        )
     for (ours, theirs), state in matched:
         assert ours is not None, "a part matches only with the broker's figures"
         line, basis = _choose_tolerated(ours, theirs, state, calculated) or _choose_undisputed(ours, theirs)
@@ -47,6 +53,10 @@ def build_record(
         )
         terms = _with_own_date(terms, ours)
         figures = parse_fund(ours.account, line.figures.values, is_bond=terms.bond is not None)
+        if formats.is_used:
+            terms = terms.model_copy(update={"order_format": block_terms.order_format})
+            if formats.of_blocks is None:
+                figures = figures.model_copy(update={"order_format": formats.choose((ours, theirs))})
         stated = [trade.read_part(one) for one in (ours, theirs) if one] if has_extras else []
         for values in stated:
             if values.get(PAID_CURRENCY) not in (None, figures.net.currency):
@@ -72,7 +82,7 @@ def build_record(
         position=trade.context.entry.position,
         broker=trade.book.broker,
         investor=trade.book.investor,
-        terms=trade.terms,
+        terms=block_terms,
         block=parse_block((stating.block or {}) | _list_applying(block.differences)),
         funds=tuple(
             AgreedFund(account=account_of(key), parts=tuple(own), settlement_currency=currencies.get(key))

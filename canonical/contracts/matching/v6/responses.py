@@ -18,7 +18,8 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.disclosure import check_disclosed
-from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, ORDER_FORMAT, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
 from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.pairing import (
@@ -230,6 +231,8 @@ def accept_figures(
             terms = read_booked_terms(book, broker, investor).model_copy(
                 update={"matching_model": terms.matching_model, "security_terms": terms.security_terms}
             )
+            if book.has(Feature.PART_TARIFFS):  # OrderFormats lets an affirmed one prevail, part by part
+                terms = terms.model_copy(update={"order_format": one.header.terms.order_format})
             block = block and (read_booked_block(book, broker, broker.block) or block)
         adjustment = Adjustment(
             reason=Reason.AFFIRMED,
@@ -250,6 +253,8 @@ def _accept_line(own: Line, affirmed: Line, general: Conditions | None) -> Value
     """Return the affirmed values. An allocation takes only those that it states, and so gains no amounts."""
     ours, theirs = own.figures.values, affirmed.figures.values
     values = dict(theirs) if "net" in ours else {name: theirs.get(name, one) for name, one in ours.items()}
+    if ORDER_FORMAT in ours:
+        values.setdefault(ORDER_FORMAT, ours[ORDER_FORMAT])
     return keep_own_details(values, ours, overlay_conditions(general, parse_conditions(theirs)))
 
 

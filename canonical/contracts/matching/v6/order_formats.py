@@ -1,0 +1,127 @@
+"""Reads the order format of each part, on which its tariff may depend (Feature.PART_TARIFFS).
+
+Often only one firm's messages state the format, so either party's counts. Two different ones are a break.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from canonical.contracts.matching.v6.executions import list_reports
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.fields import compare_fields
+from canonical.contracts.matching.v6.figures import ORDER_FORMAT
+from canonical.contracts.matching.v6.parts import Part, PartPair, get_either
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.storage import Values, account_of
+from canonical.contracts.matching.v6.trade import Position, Trade
+from canonical.problems import Problem, Rule
+from canonical.result import Difference
+from canonical.rules.tolerance import EXACT, Code
+from canonical.trade import OrderFormat
+
+_FIELD: Final = "order_format"
+_Formats = tuple[OrderFormat | None, OrderFormat | None]
+
+
+class OrderFormats:
+    """The order formats that the two parties of one trade state.
+
+    is_used: the version has the feature, and some message states a format. Otherwise no part has one.
+    of_blocks: each party's format, the broker's first; None if a party's parts differ in it. Formats are then
+    compared and recorded part by part.
+    """
+
+    def __init__(self, trade: Trade) -> None:
+        self._trade = trade
+        self.is_used = trade.book.has(Feature.PART_TARIFFS) and (
+            trade.states(ORDER_FORMAT)
+            or any(one.terms.order_format for side in trade.sides for one in side.headers)
+        )
+        self.of_blocks: _Formats | None = (None, None)
+        if self.is_used:
+            self._by_source = {
+                one.source: one.terms.order_format for side in trade.sides for one in side.headers
+            }
+            self._of_orders = _list_order_formats(trade.broker.side)
+            self._general = (self._of_orders[0] if len(self._of_orders) == 1 else None, None)
+            broker, investor = self._collect(0, trade.broker), self._collect(1, trade.investor)
+            self.of_blocks = (broker.pop(), investor.pop()) if len(broker) == len(investor) == 1 else None
+
+    def _collect(self, party: int, position: Position) -> set[OrderFormat | None]:
+        """Collect the formats of a party's parts, and of those that it has yet to name."""
+        found = {self.read(pair)[party] for pair in self._trade.pair_parts() if pair[party] is not None}
+        return found if found and position.is_complete else found | {self._general[party]}
+
+    def read(self, pair: PartPair) -> _Formats:
+        """Return each party's format of a part. An affirmation accepts the broker's, like its amounts."""
+        if not self.is_used:
+            return None, None
+        ours, theirs = pair
+        broker, investor = self._read_stated(ours) or self._general[0], self._read_stated(theirs)
+        return (broker, broker) if broker and ours is not None and ours.is_affirmed else (broker, investor)
+
+    def _read_stated(self, part: Part | None) -> OrderFormat | None:
+        """Return the format in a part's lines, or else in the terms of their messages."""
+        if part is None or part.statement is None:
+            return None
+        for figures in (part.figures, part.allocation):
+            if figures is not None and ORDER_FORMAT in figures.names:
+                return OrderFormat(figures.values[ORDER_FORMAT])
+        return next(filter(None, map(self._by_source.get, reversed(part.sources))), None)
+
+    def choose(self, pair: PartPair) -> OrderFormat | None:
+        """Return the format that selects a part's tariff. Of two different ones, it is the broker's."""
+        broker, investor = self.read(pair)
+        return broker or investor
+
+    def find_problem(self) -> Problem | None:
+        """Return a problem if a block combines orders in different formats, and a part's own is unknown."""
+        if not self.is_used or len(self._of_orders) <= 1 or not self._trade.rules.names_order_format:
+            return None
+        for pair in self._trade.pair_parts():
+            broker, investor = self.read(pair)
+            is_possible = investor in self._of_orders or None in self._of_orders
+            if broker is None and (investor is None or not is_possible):
+                code = account_of(get_either(pair).account).code
+                formats = ", ".join(one or "none" for one in self._of_orders)
+                text = (
+                    f"the block's orders differ in format: state that of {code}, or allocate them separately"
+                )
+                return Problem(field=_FIELD, value=formats, rule=Rule.REQUIRED, text=text)
+        return None
+
+    def compare_blocks(self) -> Iterator[Difference]:
+        """Yield the difference between two parties that each have one format for the whole block."""
+        if self.of_blocks is not None:
+            yield from self._compare(self.of_blocks)
+
+    def compare_part(self, pair: PartPair) -> Iterator[Difference]:
+        """Yield the difference in a part's format, unless the block's covers it."""
+        if self.of_blocks is None:
+            yield from self._compare(self.read(pair))
+
+    def _compare(self, formats: _Formats) -> Iterator[Difference]:
+        rules = self._trade.rules
+        tolerance = rules.compare.block.order_format
+        if tolerance.code is Code.CPOP and all(formats) and rules.names_order_format:
+            tolerance = EXACT  # CPOP accepts any two values, but only one of them can select the tariff
+        broker, investor = (with_order_format({}, one) for one in formats)
+        return compare_fields({_FIELD: tolerance}, broker, investor, {})
+
+
+def _list_order_formats(broker: TradeSide | None) -> list[OrderFormat | None]:
+    """List the different formats in the broker's execution reports, or else give that of its last notice."""
+    headers = broker.headers if broker is not None else ()
+    reported = list(dict.fromkeys(one.terms.order_format for one in list_reports(headers)))
+    if any(reported):
+        return reported
+    # A notice that comes in one message with some funds speaks only for those.
+    with_funds = {one.source.raw for one in headers if one.funds and one.terms.order_format}
+    notices = (one for one in reversed(headers) if not one.funds and one.source.raw not in with_funds)
+    return [next((one.terms.order_format for one in notices if one.terms.order_format), None)]
+
+
+def with_order_format(values: Values, order_format: OrderFormat | None, name: str = _FIELD) -> Values:
+    """Return the values of a block or a line with another order format, or without any."""
+    others = {key: one for key, one in values.items() if key != name}
+    return others | {name: order_format.value} if order_format is not None else others
