@@ -40,8 +40,8 @@ from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentRequest, read_request
 from node.operations.enrolment.sample_run import SampleReport, infer_counterparty_codes, run_samples
 from node.operations.securities.importer import ImportOptions
-from node.pipeline.clients.tables.master_data import build_lookup
 from node.pipeline.settlement.ssi import SsiProposal
+from node.pipeline.tables.master_data import build_lookup
 from node.reporting.inspection.store_reader import load_current_state
 
 PROBLEMS_SHOWN_MAX = 20

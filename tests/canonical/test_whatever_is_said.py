@@ -25,7 +25,7 @@ from canonical.rules.charges import Level
 from canonical.security import AccrualConvention, Coupon, SecurityKind, SecurityTerms
 from canonical.submission import Submission
 from canonical.trade import FundFigures
-from node.pipeline.clients.known_fields import WITH_EARLIER_RELEASES, needs_newer_release
+from node.pipeline.compatibility.known_fields import WITH_EARLIER_RELEASES, needs_newer_release
 
 OUTCOME = TypeAdapter[AnyOutcome](AnyOutcome)
 EVENING = MORNING.replace(hour=18)

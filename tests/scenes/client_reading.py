@@ -5,9 +5,9 @@ from network_setup import client, network
 from canonical.contracts import NEWEST
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 
 def read(sender: str | Client, raw: bytes, contract: str = NEWEST) -> ParsedSubmission | DirectReply:

@@ -23,6 +23,10 @@ PACKAGES = {
         "publishing",
         "trade_notes",
         "funds",
+        "compatibility",
+        "terms",
+        "writers",
+        "tables",
         "clients",
         "outbound",
         "settlement",
@@ -61,7 +65,8 @@ SPEAKERS = (
     "node/trials/*",  # plays clients
     "node/onboarding/fix_tools/*",  # what people need of FIX
     "node/web/uploads/*",  # reads uploaded spreadsheets
-    "node/pipeline/clients/tables/*",  # the same, also from links
+    "node/pipeline/tables/*",  # the same, also from links
+    "node/pipeline/clients/table_client.py",
     *(  # share their vocabulary of headers and units
         f"node/onboarding/mapping_tools/{name}.py"
         for name in (

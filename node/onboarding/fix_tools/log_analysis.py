@@ -26,7 +26,7 @@ from node.onboarding.fix_tools.log_evidence import (
 from node.onboarding.fix_tools.recorded_log import read_fix_log
 from node.onboarding.fix_tools.trial_parser import TrialParser, TrialRejection
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.counterparty_codes import get_addressee
+from node.pipeline.terms.counterparty_codes import get_addressee
 from node.reporting.inspection.store_reader import load_current_state
 
 READ_MAX = 5_000  # client messages analysed: more add little, and take minutes

@@ -26,9 +26,9 @@ from node.onboarding.fix_tools.clients import FixClient
 from node.onboarding.fix_tools.sample_trade import SampleTrade
 from node.onboarding.fix_tools.secrets import HIDDEN
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 _PAUSE = datetime.timedelta(seconds=20)
 _OPENS = datetime.time(15, 40)

@@ -11,10 +11,10 @@ from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage, text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 _VALUES_MAX = 20  # values reported per rejection cause
 _OF_MASTER_DATA = (Rule.UNKNOWN_PARTY, Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACCOUNT, Rule.NOT_ALLOWED)

@@ -8,12 +8,12 @@ from typing import Final
 from adapters.formats.delimited.column_names import NAMES
 from adapters.formats.delimited.recogniser import ColumnGuess, locate_choices
 from adapters.layout import SampleColumn
-from node.pipeline.clients.tables.column_guess import (
+from node.pipeline.tables.column_guess import (
     FUND,
     SIDE,
     guess_columns,
 )
-from node.pipeline.clients.tables.meanings import name_field
+from node.pipeline.tables.meanings import name_field
 
 BROKER_SIDE, MINOR_PRICE, MAJOR_PRICE, PERCENT_PRICE = (
     "broker_side",

@@ -54,9 +54,8 @@ from node.onboarding.mapping_tools.value_forms import (
     find_date_order,
     holds_values,
 )
-from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
-from node.pipeline.clients.tables.action_codes import ActionCodes, infer_action_codes, infer_side_codes
-from node.pipeline.clients.tables.column_guess import (
+from node.pipeline.tables.action_codes import ActionCodes, infer_action_codes, infer_side_codes
+from node.pipeline.tables.column_guess import (
     ACTION,
     COUNTERPARTY,
     CURRENCY,
@@ -73,6 +72,7 @@ from node.pipeline.clients.tables.column_guess import (
     is_japan_code,
     is_lei,
 )
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 _FIGURES = (FUND + "commission", FUND + "net")
 _BOND_FIGURES = (FUND + "accrued", FUND + "net")  # bonds usually trade without commission

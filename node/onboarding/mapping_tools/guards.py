@@ -7,9 +7,9 @@ from adapters.layout import SampleColumn
 from adapters.mapping.currency import MINOR_PRICE_UNITS
 from adapters.mapping.field_checks import denies_trade
 from node.onboarding.mapping_tools.draft_text import DraftRule
-from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
-from node.pipeline.clients.tables.column_doubts import is_settlement_detail
-from node.pipeline.clients.tables.column_guess import has_word
+from node.pipeline.tables.column_doubts import is_settlement_detail
+from node.pipeline.tables.column_guess import has_word
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 _STATUS_WORDS = "status state cancel cancelled 状態 状況 ステータス 取消"
 

@@ -13,8 +13,8 @@ from adapters.mapping.rules import MappingFile
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.next_step import build_release, taking_back
 from node.consortium.setup.profiles import SettlementProfile
-from node.pipeline.clients.instruction_writer import InstructionWriter
-from node.pipeline.clients.standard_instructions import find_reader
+from node.pipeline.writers.instruction_writer import InstructionWriter
+from node.pipeline.writers.standard_instructions import find_reader
 
 _OF_INSTRUCTIONS: Final = frozenset(("function", "movement", "uti", "own", "other", "owner", "@parties"))
 _VARIED: Final = frozenset(("function", "movement", "quantity_type", "terms/side", "@"))

@@ -21,7 +21,7 @@ from node.onboarding.mapping_tools.selection import (
     list_shipped_mappings,
 )
 from node.onboarding.mapping_tools.trial import MappingTrialField, try_mappings
-from node.pipeline.clients.tables.column_guess import format_examples
+from node.pipeline.tables.column_guess import format_examples
 
 SCHEMA = "mapping.schema.json"
 

@@ -7,8 +7,8 @@ from typing import Final
 from adapters.layout import SampleColumn
 from adapters.mapping.currency import MINOR_PRICE_UNITS
 from node.onboarding.mapping_tools.column_choices import MAJOR_PRICE, MINOR_PRICE, PERCENT_PRICE, PRICE_UNITS
-from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
-from node.pipeline.clients.tables.column_guess import CURRENCY, FUND, find_named_currency, parse_numbers
+from node.pipeline.tables.column_guess import CURRENCY, FUND, find_named_currency, parse_numbers
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 _PRICE: Final = "block/price"
 _QUANTITIES: Final = (FUND + "quantity", "block/quantity")

@@ -47,9 +47,9 @@ from node.onboarding.mapping_tools.column_choices import (
     PERCENT_PRICE,
 )
 from node.onboarding.mapping_tools.signs import SIDE
-from node.pipeline.clients.tables.action_codes import infer_side_codes, is_action_word
-from node.pipeline.clients.tables.column_doubts import find_column_doubts, is_contract_name, is_known_product
-from node.pipeline.clients.tables.column_guess import (
+from node.pipeline.tables.action_codes import infer_side_codes, is_action_word
+from node.pipeline.tables.column_doubts import find_column_doubts, is_contract_name, is_known_product
+from node.pipeline.tables.column_guess import (
     ACTION,
     CURRENCY,
     FUND,
@@ -63,7 +63,7 @@ from node.pipeline.clients.tables.column_guess import (
     parse_numbers,
     states_side,
 )
-from node.pipeline.clients.tables.meanings import name_field
+from node.pipeline.tables.meanings import name_field
 
 PRICE: Final = "block/price"
 DATES: Final = ("terms/trade_date", "terms/settlement_date")

@@ -6,7 +6,7 @@ from typing import Any
 
 from adapters.formats.delimited.recogniser import ColumnGuess
 from adapters.layout import SampleColumn
-from node.pipeline.clients.tables.column_guess import FUND, SECURITY_CODES, SIDE
+from node.pipeline.tables.column_guess import FUND, SECURITY_CODES, SIDE
 
 ACCOUNT = FUND + "account/code"
 _LEADING = ("reference", *SECURITY_CODES)

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from decimal import Decimal
 
 from adapters.layout import SampleColumn
-from node.pipeline.clients.tables.action_codes import infer_side_codes
-from node.pipeline.clients.tables.column_guess import FUND, parse_numbers
+from node.pipeline.tables.action_codes import infer_side_codes
+from node.pipeline.tables.column_guess import FUND, parse_numbers
 
 SIDE, BESIDE_SIDE = "terms/side", "terms/@side"
 _QUANTITIES = (FUND + "quantity", "block/quantity")

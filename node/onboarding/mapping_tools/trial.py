@@ -40,12 +40,12 @@ from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import text_at
-from node.pipeline.clients.scale import is_scale_problem
-from node.pipeline.clients.self_check import check_consistency
-from node.pipeline.clients.trade_reader import read_trade
 from node.pipeline.inbound.multipart import locate_numbered_part
+from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.scale import is_scale_problem
+from node.pipeline.terms.self_check import check_consistency
+from node.pipeline.terms.trade_reader import read_trade
 
 _CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # placeholder LEIs
 

@@ -7,7 +7,7 @@ from adapters.formats.delimited.column_names import LONDON_CODES, is_named
 from adapters.layout import SampleColumn
 from adapters.mapping.human_input import infer_date_order
 from adapters.mapping.security_codes import detect_scheme
-from node.pipeline.clients.tables.column_guess import (
+from node.pipeline.tables.column_guess import (
     ISIN,
     SECURITY,
     TICKER,

@@ -16,7 +16,7 @@ from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.drafts import is_fix_log
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import clear_mapping_cache
-from node.pipeline.clients.tables.table_client import TableClient
+from node.pipeline.clients.table_client import TableClient
 
 _UNKNOWN = (Rule.UNKNOWN_PARTY, Rule.UNKNOWN_ACCOUNT, Rule.UNKNOWN_INSTRUMENT)
 _TRADES = {

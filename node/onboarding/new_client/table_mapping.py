@@ -20,19 +20,19 @@ from node.onboarding.mapping_tools.trial import (
     format_value,
 )
 from node.pipeline.clients.message_parser import MessageParser
-from node.pipeline.clients.tables.action_codes import infer_action_codes
-from node.pipeline.clients.tables.column_guess import ACTION
-from node.pipeline.clients.tables.limits import LINK_ROWS_MAX
-from node.pipeline.clients.tables.link_file import LinkFile, build_finding_problem, list_headings
-from node.pipeline.clients.tables.master_data import MasterDataLookup
-from node.pipeline.clients.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, SETTLEMENT_DATE, name_field
-from node.pipeline.clients.tables.proposals import has_no_effect, is_copy
-from node.pipeline.clients.tables.questions import Question, Scope
-from node.pipeline.clients.tables.reader import read_table
-from node.pipeline.clients.tables.sheets import locate_line
-from node.pipeline.clients.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
-from node.pipeline.clients.tables.table_client import TableClient, TableTrade
-from node.pipeline.clients.tables.units import AS_WRITTEN, MINOR, PER_TRADE
+from node.pipeline.clients.table_client import TableClient, TableTrade
+from node.pipeline.tables.action_codes import infer_action_codes
+from node.pipeline.tables.column_guess import ACTION
+from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.link_file import LinkFile, build_finding_problem, list_headings
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, SETTLEMENT_DATE, name_field
+from node.pipeline.tables.proposals import has_no_effect, is_copy
+from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.sheets import locate_line
+from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
+from node.pipeline.tables.units import AS_WRITTEN, MINOR, PER_TRADE
 
 _HEAD: Final = (
     'format = "delimited"\nmessage = "trades"\nanswer = ["result", "result_fund"]\nrefusal = ["refusal"]\n'

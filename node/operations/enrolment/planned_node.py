@@ -22,7 +22,7 @@ from node.onboarding.new_client.client_files import DRAFTS_FOLDER, REQUEST_SUFFI
 from node.onboarding.new_client.table_mapping import try_table
 from node.operations.enrolment.request import read_request
 from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.clients.tables.table_client import TableClient
+from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.records import FundChange, fold_code
 from node.pipeline.preview.dry_run import DryRun, scratch_run

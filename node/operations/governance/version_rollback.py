@@ -10,8 +10,8 @@ from canonical.contracts import CONTRACTS
 from canonical.contracts.facade import Half, Stating, says_more
 from canonical.message import Message
 from node.consortium.network.act import ActivateContract
-from node.pipeline.clients.known_charges import has_later_figures
-from node.pipeline.clients.known_settlement import has_chains_or_conditions
+from node.pipeline.compatibility.known_charges import has_later_figures
+from node.pipeline.compatibility.known_settlement import has_chains_or_conditions
 from node.pipeline.history.sides import find_pending_change, iter_open_sides, list_messages_in_force
 from node.reporting.inspection.store_reader import StoreReader
 

@@ -30,8 +30,8 @@ from canonical.trade import Terms
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.known_fields import without_as_stated
-from node.pipeline.clients.tables.table_client import TableClient
+from node.pipeline.clients.table_client import TableClient
+from node.pipeline.compatibility.known_fields import without_as_stated
 
 
 def build_client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:

@@ -48,14 +48,14 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.guests import GuestDirectory
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
-from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
-from node.pipeline.clients.as_stated import with_stated_values
-from node.pipeline.clients.counterparty_codes import get_addressee, with_counterparty_codes
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
-from node.pipeline.clients.instruction_address import address_instruction, describe_recipient, select_mappings
-from node.pipeline.clients.instruction_writer import Condition, check_profiles, write_instruction
-from node.pipeline.clients.native_copies import adjust_written, prepare_copy
 from node.pipeline.history.own_references import with_own_references
+from node.pipeline.terms.as_stated import with_stated_values
+from node.pipeline.terms.counterparty_codes import get_addressee, with_counterparty_codes
+from node.pipeline.writers.answer_prices import dump_differences, with_client_prices
+from node.pipeline.writers.instruction_address import address_instruction, describe_recipient, select_mappings
+from node.pipeline.writers.instruction_writer import Condition, check_profiles, write_instruction
+from node.pipeline.writers.native_copies import adjust_written, prepare_copy
 
 _IN_SHADOW = 'this network is a shadow and answers nobody: the client needs a link of kind "copies"'
 _IN_EARNEST = (

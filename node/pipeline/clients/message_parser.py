@@ -29,32 +29,32 @@ from node.consortium.network_state.rules_history import RulesHistory
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.directory import SecurityDirectory
 from node.core.base.lockstep import Steps, run_in_lockstep
-from node.pipeline.clients.as_stated import note_as_stated
-from node.pipeline.clients.bonds import WAS_PERCENT
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.departed_firms import check_counterparty
 from node.pipeline.clients.direct_replies import DirectReply, build_recorded_receipt, build_rejection
 from node.pipeline.clients.fingerprints import digest_item
-from node.pipeline.clients.known_fields import (
+from node.pipeline.clients.native_fields import find_native_field
+from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
+from node.pipeline.clients.orders import reject_order
+from node.pipeline.clients.own_parties import check_own_parties
+from node.pipeline.clients.stored_upload import digest_upload_source
+from node.pipeline.clients.table_client import TableClient
+from node.pipeline.clients.trust_bank import apply_sender_role
+from node.pipeline.compatibility.known_fields import (
     cancels_one_fund,
     fit_to_version,
     is_known_to_all,
     supports_bonds,
 )
-from node.pipeline.clients.minor_units import with_minor_unit_advice
-from node.pipeline.clients.native_fields import find_native_field
-from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
-from node.pipeline.clients.orders import reject_order
-from node.pipeline.clients.own_parties import check_own_parties
-from node.pipeline.clients.security_kind import KIND, detect_security_kind, mark_units
-from node.pipeline.clients.self_check import check_consistency
-from node.pipeline.clients.stored_upload import digest_upload_source
-from node.pipeline.clients.tables.table_client import TableClient
-from node.pipeline.clients.trade_reader import read_trade
-from node.pipeline.clients.trade_rules import select_trade_rules
-from node.pipeline.clients.trust_bank import apply_sender_role
 from node.pipeline.publishing.outbox import serialize_submission
+from node.pipeline.terms.as_stated import note_as_stated
+from node.pipeline.terms.bonds import WAS_PERCENT
+from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.minor_units import with_minor_unit_advice
+from node.pipeline.terms.security_kind import KIND, detect_security_kind, mark_units
+from node.pipeline.terms.self_check import check_consistency
+from node.pipeline.terms.trade_reader import read_trade
+from node.pipeline.terms.trade_rules import select_trade_rules
 
 _NO_DELEGATION = (
     "this service provider does not act for you: send it through another one that does, or have your "

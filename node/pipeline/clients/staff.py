@@ -23,9 +23,9 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.canonical_client import CanonicalClient
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.security_kind import KIND
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadMapping, unpack_upload
-from node.pipeline.clients.upload_defaults import with_upload_defaults
+from node.pipeline.terms.security_kind import KIND
+from node.pipeline.terms.upload_defaults import with_upload_defaults
 
 SHEETS_MAX = 50  # cached upload mappings
 _STAFF = "staff of "  # cannot clash: client names have no spaces

@@ -18,7 +18,11 @@ from canonical.rules.versions import RulesOn
 from canonical.submission import ReadSubmission, Submission, read_submission
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.clients.known_fields import has_unsupported_fields, is_known_to_all, needs_newer_release
+from node.pipeline.compatibility.known_fields import (
+    has_unsupported_fields,
+    is_known_to_all,
+    needs_newer_release,
+)
 from node.pipeline.contracts.attestation import (
     SerializedDecision,
     decision_digest,

@@ -14,9 +14,9 @@ from canonical.identifiers import Party
 from canonical.message import Message, Role, whole_reference
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.references import resolve_sent
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 
 def with_cited_relationship(

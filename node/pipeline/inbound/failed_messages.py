@@ -24,7 +24,7 @@ from node.pipeline.clients.message_parser import (
     decode_with_sources,
     reject_valid_message,
 )
-from node.pipeline.clients.tables.table_client import TableTrade
+from node.pipeline.clients.table_client import TableTrade
 from node.pipeline.history.message_state import is_processed
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.inbound.fast_path import UnchangedSubmission

@@ -29,8 +29,6 @@ from node.pipeline.clients.message_parser import (
     get_reference,
     text_at,
 )
-from node.pipeline.clients.tables.identity import IDENTITY
-from node.pipeline.clients.tables.link_changes import is_unnumbered
 from node.pipeline.history.message_state import WHOLE, is_processed, link_parts
 from node.pipeline.history.pending_submissions import has_pending_cancellation, list_fund_lines
 from node.pipeline.history.received_messages import (
@@ -49,10 +47,12 @@ from node.pipeline.inbound.multipart import RESENT, digest_parts, list_missing_p
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import build_status_reply
+from node.pipeline.inbound.steps.link_changes import is_unnumbered
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 from node.pipeline.outbound.after_consent import CONSENTS
 from node.pipeline.publishing.outbox import serialize_submission
+from node.pipeline.tables.identity import IDENTITY
 
 SentItem = TradeItem | UnchangedSubmission
 

@@ -46,7 +46,6 @@ from node.core.store.replicated_rows import stop_recording
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, StoreError, fetch_all, open_store
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import ClientsWithStaff
 from node.pipeline.contracts.copies import find_released_copies
@@ -81,6 +80,7 @@ from node.pipeline.settlement.ssi import (
     next_decision_number,
     split_details,
 )
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 from node.pipeline.trade_notes.user_action import UserAction, queue_user_action
 from node.pipeline.trade_view.dry_run import build_consent

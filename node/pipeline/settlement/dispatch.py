@@ -22,7 +22,6 @@ from canonical.settlement.quantity_type import KindDoubt, decide_quantity_type
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.read_back import UnfitError
 from node.pipeline.outbound.deliveries import DeliveryRouter, find_source
 from node.pipeline.publishing.outbox import find_key_day
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt, is_dismissed
@@ -60,6 +59,7 @@ from node.pipeline.settlement.in_transit import would_overtake
 from node.pipeline.settlement.quarantine import is_in_quarantine
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.ssi_enrichment import may_be_settled_manually
+from node.pipeline.writers.read_back import UnfitError
 
 _PLACE: Final = "JJSDJPJT"
 _BANK: Final = "AAAAJPJT"

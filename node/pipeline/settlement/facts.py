@@ -21,7 +21,7 @@ from canonical.settlement.quantity_type import KindEvidence
 from canonical.submission import Submission
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, instruction_table, outcome_table
-from node.pipeline.clients.known_fields import is_known_to_all
+from node.pipeline.compatibility.known_fields import is_known_to_all
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.generations import find_uti_scope
 from node.pipeline.outbound.deliveries import DeliveryRouter

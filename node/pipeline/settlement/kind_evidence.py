@@ -22,10 +22,10 @@ from node.consortium.securities.directory import SecurityDirectory
 from node.core.store import decrypted_table, raw_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import decode_with_sources, find_mapping
-from node.pipeline.clients.security_kind import KIND, detect_security_kind, iter_prices
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.clients.staff import build_staff_client, staff_name
 from node.pipeline.history.message_state import find_senders
+from node.pipeline.terms.security_kind import KIND, detect_security_kind, iter_prices
 
 _FACE = (KindStatement.FACE_AMOUNT, KindStatement.PERCENT_OF_FACE)
 _FILES_KEPT = 4  # cached decoded files: a file's trades are mostly agreed in a row

@@ -10,7 +10,8 @@ from adapters.formats.delimited.recogniser import IGNORED, SUGGESTIVE, ColumnFie
 from adapters.layout import SampleColumn
 from adapters.mapping.market_names import find_country
 from canonical.settlement.participants import is_bic
-from node.pipeline.clients.tables.ssi_headings import (
+from node.pipeline.settlement.ssi_input import COLUMNS
+from node.pipeline.tables.ssi_headings import (
     ACCOUNT_AT_AGENT,
     BANK_ACCOUNTS,
     BIC,
@@ -18,7 +19,6 @@ from node.pipeline.clients.tables.ssi_headings import (
     LABELS,
     PARTIES,
 )
-from node.pipeline.settlement.ssi_input import COLUMNS
 
 _DEPOSITORIES: Final = {
     **dict.fromkeys(("jasdec", "ほふり", "保振", "証券保管振替機構"), "JJSDJPJT"),

@@ -30,15 +30,15 @@ from node.core.base.list_files import (
     read_list_rows,
     recognise_list,
 )
-from node.pipeline.clients.tables.ssi_headings import (
+from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
+from node.pipeline.settlement.ssi_input import CHAIN, CLEAR, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
+from node.pipeline.tables.ssi_headings import (
     ACCOUNT_AT_AGENT,
     ACCOUNT_AT_GLOBAL,
     BANK_ACCOUNTS,
     FREE_TEXT,
     SECURITIES_ACCOUNT,
 )
-from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
-from node.pipeline.settlement.ssi_input import CHAIN, CLEAR, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
 
 _SCOPES: Final = {"account": "fund", "market": "market", "currency": "currency"}
 _EVERY: Final = re.compile(

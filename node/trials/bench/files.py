@@ -24,11 +24,11 @@ from node.core.base.output_model import OutputModel
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, Store, fetch_all
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import remove_all
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.trials.bench.options import BenchOptions
 from node.trials.bench.report import BenchTable, Figures, Report, Section
 from node.trials.bench.rounds import own_process, take_turns

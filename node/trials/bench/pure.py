@@ -16,10 +16,10 @@ from node.core.ledger.block import Block, open_block, sign_block
 from node.core.ledger.entry import SealedEntry, decode_entry, encode_entry
 from node.core.ledger.tree import append, entry_leaf, memory_tree, root
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.contracts.attestation import build_attestation, read_attestation
 from node.pipeline.contracts.identity import contract_id
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.trials.bench.rounds import time_per_item
 from node.trials.bench.scene import DAY, SP, BenchNetwork, build_clients
 

@@ -12,7 +12,6 @@ from pydantic import ConfigDict, Field
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query, see_other
 from adapters.messages import CodedText, render
 from canonical.identifiers import AccountScheme, FundAccount
-from node.pipeline.clients.code_lookup import try_validate
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.checks import check_change, find_obstacle, read_current
 from node.pipeline.funds.custodians import select_holders
@@ -22,6 +21,7 @@ from node.pipeline.funds.shared_lists import list_outdated_providers
 from node.pipeline.settlement.ssi import find_change
 from node.pipeline.settlement.ssi_input import CHAIN
 from node.pipeline.settlement.ssi_readers import supports_chains
+from node.pipeline.terms.code_lookup import try_validate
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
 from node.web.action_handlers.protocol import PREVIEWED, ActionStatus

@@ -15,11 +15,11 @@ from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.problems import Problem
 from node.pipeline.clients.rejection_log import latest_rejection
 from node.pipeline.clients.staff import staff_name
-from node.pipeline.clients.tables.column_guess import format_examples
-from node.pipeline.clients.tables.findings import Finding
-from node.pipeline.clients.tables.meanings import IGNORED, QUANTITY_OF, label_of
-from node.pipeline.clients.tables.questions import Question, Scope
-from node.pipeline.clients.tables.summary import FundSummary, Total, UploadedTrade, sum_by_side
+from node.pipeline.tables.column_guess import format_examples
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.meanings import IGNORED, QUANTITY_OF, label_of
+from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.summary import FundSummary, Total, UploadedTrade, sum_by_side
 from node.reporting.breaks.japanese_problems import translate_problem
 from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.inspection.store_reader import StoreReader

@@ -8,10 +8,10 @@ from typing import Final
 
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.clients.tables.limits import BYTES_MAX, ROWS_MAX
-from node.pipeline.clients.tables.meanings import label_of
-from node.pipeline.clients.tables.questions import Scope
 from node.pipeline.funds.directory import include_private_funds
+from node.pipeline.tables.limits import BYTES_MAX, ROWS_MAX
+from node.pipeline.tables.meanings import label_of
+from node.pipeline.tables.questions import Scope
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus

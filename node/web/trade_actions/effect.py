@@ -32,7 +32,6 @@ from canonical.submission import Submission
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
 from node.core.store.archive_table import count_entries
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
@@ -41,6 +40,7 @@ from node.pipeline.history.pending_submissions import has_pending_cancellation, 
 from node.pipeline.inbound.steps.consent import is_consent
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.trade_view.dry_run import MatchRun, PredictedResult, try_messages
 from node.pipeline.trade_view.sides import PendingChange, read_sides
 from node.pipeline.trade_view.trade_ids import find_halves

@@ -12,7 +12,7 @@ from canonical.rules import Rules
 from canonical.settlement.agreed import AgreedFund, add_settlement_details
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store.archive_table import count_entries
-from node.pipeline.clients.known_fields import is_known_to_all
+from node.pipeline.compatibility.known_fields import is_known_to_all
 from node.pipeline.history.agreed_trades import states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results

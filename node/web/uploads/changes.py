@@ -20,28 +20,28 @@ from node.core.store.archive_table import count_entries
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
-from node.pipeline.clients.tables.column_guess import COUNTERPARTY
-from node.pipeline.clients.tables.drafts import Draft
-from node.pipeline.clients.tables.earlier_trades import (
+from node.pipeline.history.own_references import is_generated
+from node.pipeline.history.pending_submissions import iter_pending_submissions
+from node.pipeline.history.versions import Messages
+from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.earlier_trades import (
     Relation,
     Verdict,
     build_cancellation,
     build_version,
     judge_rows,
 )
-from node.pipeline.clients.tables.findings import Finding
-from node.pipeline.clients.tables.identity import RowIdentity
-from node.pipeline.clients.tables.layout import Layout
-from node.pipeline.clients.tables.questions import Question, Scope, options_of
-from node.pipeline.clients.tables.sent_trades import SentTrade, SentTrades
-from node.pipeline.clients.tables.summary import UploadedTrade, summarise
-from node.pipeline.clients.tables.unread import CANCEL, SKIP
-from node.pipeline.clients.upload_defaults import generate_reference
-from node.pipeline.history.own_references import is_generated
-from node.pipeline.history.pending_submissions import iter_pending_submissions
-from node.pipeline.history.versions import Messages
-from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
-from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.identity import RowIdentity
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.questions import Question, Scope, options_of
+from node.pipeline.tables.sent_trades import SentTrade, SentTrades
+from node.pipeline.tables.summary import UploadedTrade, summarise
+from node.pipeline.tables.unread import CANCEL, SKIP
+from node.pipeline.terms.upload_defaults import generate_reference
 from node.reporting.inspection.store_reader import StoreReader
 
 

@@ -4,7 +4,7 @@ import csv
 from io import StringIO
 from typing import Final
 
-from node.pipeline.clients.tables.limits import BYTES_MAX
+from node.pipeline.tables.limits import BYTES_MAX
 from node.web.uploads.preview import Upload
 
 NAME: Final = "typed.csv"

@@ -8,9 +8,9 @@ from statistics import median_low
 from typing import Final
 
 from canonical.message import Role
-from node.pipeline.clients.tables.findings import Finding
-from node.pipeline.clients.tables.master_data import MasterDataLookup
-from node.pipeline.clients.tables.summary import UploadedTrade
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.summary import UploadedTrade
 from node.reporting.trade_index.trades import IndexedTrade
 
 RECENT_DAYS: Final = 30

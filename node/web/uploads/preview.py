@@ -16,12 +16,12 @@ from canonical.encoding import canonical_bytes
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.staff import encode_staff_messages
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
-from node.pipeline.clients.tables.findings import Finding
-from node.pipeline.clients.tables.layout import Layout
-from node.pipeline.clients.tables.master_data import build_lookup
-from node.pipeline.clients.tables.questions import Question, Questionnaire, Scope
-from node.pipeline.clients.tables.reader import read_table, read_trades
-from node.pipeline.clients.tables.units import PERCENT
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.questions import Question, Questionnaire, Scope
+from node.pipeline.tables.reader import read_table, read_trades
+from node.pipeline.tables.units import PERCENT
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.uploads.changes import ChangeFinder, Outcome, PreviewedTrade
 from node.web.uploads.saved_layouts import LayoutFolder

@@ -7,10 +7,10 @@ from typing import Any, Final
 from adapters.formats.delimited.table import column_letter
 from canonical.message import Role
 from node.consortium.network.network_file import Network
-from node.pipeline.clients.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
-from node.pipeline.clients.tables.limits import ROWS_MAX
-from node.pipeline.clients.tables.master_data import MasterDataLookup
-from node.pipeline.clients.tables.meanings import (
+from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.limits import ROWS_MAX
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.meanings import (
     ACCOUNT,
     COMMISSION,
     NET,

@@ -8,10 +8,10 @@ from typing import Final
 from canonical.calculation.arithmetic import EXACT, gross_of
 from canonical.currencies import MINOR_UNITS
 from canonical.rules.rounding import Mode
-from node.pipeline.clients.tables.column_guess import CURRENCY
-from node.pipeline.clients.tables.drafts import Draft
-from node.pipeline.clients.tables.layout import Layout
-from node.pipeline.clients.tables.meanings import (
+from node.pipeline.tables.column_guess import CURRENCY
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
     AMOUNTS,
     BLOCK_QUANTITY,
     FACTOR,
@@ -19,7 +19,7 @@ from node.pipeline.clients.tables.meanings import (
     QUANTITY,
     QUANTITY_OF,
 )
-from node.pipeline.clients.tables.units import OF_BLOCK, PERCENT
+from node.pipeline.tables.units import OF_BLOCK, PERCENT
 
 _ROWS_MAX: Final = 4
 

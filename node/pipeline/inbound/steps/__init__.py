@@ -1,6 +1,8 @@
 """Rewrites that interpret a client's message in the light of earlier messages.
 
 rewrites                  runs all rewrites in order
+link_changes              applies the rows of a client's table to the trades that it sent before
+repeated_amendments       recognises an outdated amendment from the ledger
 counterparty              finds the counterparty of a message that names none
 own_fund                  resolves an asset manager's own name for a fund
 block_names               links blocks that both parties name alike; detects funds added to an allocation

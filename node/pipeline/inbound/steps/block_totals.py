@@ -18,7 +18,7 @@ from canonical.message import Cancellation, Confirmation, ExecutionNotice, Messa
 from canonical.rules.rounding import PriceRounding
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
-from node.pipeline.clients.known_fields import supports_bonds
+from node.pipeline.compatibility.known_fields import supports_bonds
 from node.pipeline.history.by_reference import has_funds, has_same_parties, pair_key
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.history.references import resolve_sent

@@ -14,9 +14,6 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.permissions import get_access_rights
-from node.pipeline.clients.repeated_amendments import check_repeated_amendment
-from node.pipeline.clients.tables.identity import IDENTITY
-from node.pipeline.clients.tables.link_changes import apply_table_rows
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.short_references import expand_aliases
@@ -43,11 +40,14 @@ from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
 from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.implied_block import with_implied_block
+from node.pipeline.inbound.steps.link_changes import apply_table_rows
 from node.pipeline.inbound.steps.part_answers import answer_whole_request
+from node.pipeline.inbound.steps.repeated_amendments import check_repeated_amendment
 from node.pipeline.inbound.steps.repeated_confirmation import check_repeated_date
 from node.pipeline.inbound.steps.reuploads import cite_standing_version, may_reuse_reference, rewrite_reupload
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
+from node.pipeline.tables.identity import IDENTITY
 
 
 class RewriteContext(NamedTuple):

@@ -16,7 +16,6 @@ from canonical.message import Kind, Role, whole_reference
 from canonical.problems import Problem, Rule
 from node.core.store.part_table import list_held
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import try_validate
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage, text_at
@@ -26,6 +25,7 @@ from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, 
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
+from node.pipeline.terms.code_lookup import try_validate
 
 TradeItem = ParsedSubmission | DirectReply | UnresolvedMessage
 

@@ -4,7 +4,7 @@ import pytest
 from trades import message
 
 from canonical.message import Message
-from node.pipeline.clients.known_fields import is_known_to_all, with_known_fields
+from node.pipeline.compatibility.known_fields import is_known_to_all, with_known_fields
 
 FUND = "F1 30000 settlement_place=JJSDJPJT investor_account=1234567"
 

@@ -14,9 +14,9 @@ from adapters.formats.fix.dictionary import get_installed_path, load
 from canonical.calendar import Calendar
 from canonical.result import Difference
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import Item, MessageParser, ParsedSubmission
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 HEADER = "49=CLIENT|56=YAKUJO|34=2|52=20261113-02:00:00|"
 DATES = "75=20261113|64=20261117|60=20261113-01:00:00|"

@@ -14,10 +14,10 @@ from adapters.link import OversizedInput
 from adapters.mapping.file import MappingError
 from node.consortium.setup.settings import SettingsError, load_settings
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.links import build_links
 from node.pipeline.clients.message_parser import MessageParser
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.web.api.service import http_settings
 
 NODE = """

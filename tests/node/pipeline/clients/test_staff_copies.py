@@ -11,8 +11,8 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import load_valid_settings
 from node.consortium.setup.trial import make_trial
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 CLIENTS = Path(__file__).parents[4] / "conf" / "clients"
 NAMES = ("broker-xml", "manager-cp932", "manager-fixed-width", "manager-json")

@@ -24,9 +24,9 @@ from node.core.keys.keyring import KeyRing
 from node.core.store.store import STORE_FILE, StoreError
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.guests import admission
 from node.pipeline.guests.checks import check_updates
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 SPONSORING = GuestSettings(sponsors=(BROKER,))
 

@@ -16,11 +16,11 @@ from canonical.answer import AnswerStatus
 from node.core.store.seal import seal_path
 from node.core.store.store import STORE_FILE, open_store
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.inbound.part_records import extract_cancellation
 from node.pipeline.inbound.steps.correction import cancel_recorded, without_rejected_references
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 FILL = execution("E-1", "10000", ordered="30000", left="20000")
 PARSER = MessageParser(MasterDataIndex(network()))

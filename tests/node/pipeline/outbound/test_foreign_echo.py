@@ -19,9 +19,9 @@ from canonical.result import Difference, Source, Status
 from canonical.submission import SUBMISSION, Submission, read_submission
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.publishing.outbox import OwnSubmissionCache
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 # The samples' own codes, as those of the scene.
 CODES = {

@@ -10,8 +10,8 @@ from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.instruction import Movement, QuantityType
 from canonical.settlement.next_step import taking_back
 from canonical.trade import SettlementSide
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 READS = {
     "mt": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},

@@ -26,12 +26,12 @@ from canonical.settlement.next_step import build_release, list_changes, taking_b
 from canonical.settlement.participants import build_side, compare_sides
 from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.known_fields import fit_to_version, has_unsupported_fields
 from node.pipeline.clients.message_parser import MessageParser
-from node.pipeline.clients.settlement_read_back import list_unwritten
+from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
 from node.pipeline.settlement.ssi_enrichment import with_accounts
 from node.pipeline.settlement.ssi_input import SsiFieldsError, parse_ssi
+from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.writers.settlement_read_back import list_unwritten
 
 fix, mt, iso = (partial(getattr(stated_messages, one), version="matching/6") for one in ("fix", "mt", "iso"))
 GLOBAL = {"agent": "SUBCHKHH", "custodian": "GLOBGB2L", "custodian_account": "OMNI", "account": "A1"}

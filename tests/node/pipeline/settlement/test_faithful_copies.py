@@ -23,8 +23,8 @@ from canonical.release.parties import check_annotations
 from canonical.settlement.annotations import StatedAnnotation, read_annotations
 from canonical.settlement.instruction import Movement
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 CONFIRMATION = MT515.replace("FUND-0071", "F1")
 

@@ -17,9 +17,9 @@ from canonical.settlement.instruction import Movement, QuantityType, SettlementI
 from canonical.settlement.lifecycle import TRANSITIONS, State, progress_of
 from canonical.settlement.reconciliation import with_discrepancies, with_tolerance
 from canonical.trade import SettlementSide
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
 from node.pipeline.clients.network_reports import ParsedNetworkReport
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 CUSTODIANS = {
     "mt": custodian_of("mt", {"MT548": "MT548", **{f"MT{n}": "MT545" for n in range(544, 548)}}),

@@ -29,7 +29,7 @@ from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, Movement, QuantityType
 from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.read_back import ReadBackError
+from node.pipeline.writers.read_back import ReadBackError
 
 F1 = FundAccount(code="F1")
 

@@ -21,7 +21,7 @@ from canonical.trade import SettlementSide, TransactionType
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.read_back import ReadBackError
+from node.pipeline.writers.read_back import ReadBackError
 
 SALE = instruction(Movement.DELIVER)  # 115,575.00 less 57.79
 

@@ -8,8 +8,8 @@ from one_fund_trade import allocation
 
 from canonical.settlement.annotations import read_annotations
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser
+from node.pipeline.terms.code_lookup import MasterDataIndex
 
 CONFIRMATION = (TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin").read_bytes()
 AGENT = b":95R::DEAG/JASDEC/1234567"

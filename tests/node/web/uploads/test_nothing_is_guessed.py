@@ -17,8 +17,8 @@ from openpyxl.styles import Font
 from uploading import NETWORK, answered, confirmed, empty_view, errors, open_topics, sent
 
 from adapters.clock import current_time
-from node.pipeline.clients.tables.master_data import MasterDataLookup
-from node.pipeline.clients.tables.questions import Question
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.questions import Question
 from node.web.page.renderer import get_translator
 from node.web.uploads.plausibility import find_warnings
 from node.web.uploads.preview import Preview, Upload, preview_upload

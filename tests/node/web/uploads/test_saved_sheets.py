@@ -17,10 +17,10 @@ from uploading import NETWORK, confirmed, errors, open_topics, read, sent
 from adapters.formats.delimited.cell_values import read_date
 from canonical.message import AllocationInstruction, Confirmation, ExecutionNotice, InvestorCalculation
 from canonical.problems import Problem, Rule
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.clients.stored_upload import unpack_upload
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.reporting.breaks.japanese_problems import translate_problem
 from node.web.page.renderer import get_translator
 from node.web.page.upload_preview import describe

@@ -18,10 +18,10 @@ from node.consortium.securities.trade_market import choose_countries, find_settl
 from node.consortium.setup.package_data import shared_folder
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.web.uploads.preview import Upload, preview_upload
 
 APPLE, IBM, TESLA, VODAFONE = "US0378331005", "US4592001014", "US88160R1014", "GB00BH4HKS39"

@@ -1,0 +1,176 @@
+"""A client whose files are read like uploads. Its mappings write the answers and copies."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import BinaryIO
+
+from typing_extensions import override
+
+from adapters.clock import current_time
+from adapters.format import NativeMessage
+from adapters.formats.delimited.table import Table
+from adapters.mapping.mapping import LEFT, Completer, MappingResult
+from adapters.sections import FileSurvey
+from canonical.contracts import NEWEST
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem
+from canonical.settlement.quantity_type import KindStatement
+from canonical.submission import Submission
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import ClientSettings
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.fingerprints import digest_item
+from node.pipeline.tables.column_guess import EARLIER
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange
+from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.link_file import LinkFile, build_finding_problem
+from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.meanings import REFERENCE
+from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.sheets import locate_line
+from node.pipeline.tables.units import PERCENT
+from node.pipeline.terms.security_kind import KIND
+
+
+class TableClient(Client):
+    """A client whose inbound mapping has [table]."""
+
+    def __init__(self, settings: ClientSettings, network: Network, provider_bic: str | None) -> None:
+        super().__init__(settings, network, provider_bic)
+        self._network = network
+        self._native, self._name = next(iter(settings.reads.items()))
+
+    @override
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
+        """Split a file into trades without the node's present master data, as reports do."""
+        return self.read_file(raw, self._network, NEWEST)
+
+    def read_file(
+        self, raw: bytes, state: NetworkState | Network, contract: str | None, digest: str = ""
+    ) -> tuple[NativeMessage, ...]:
+        """Read a file's trades. Rows without a number may belong to any trade, so one error rejects all.
+
+        digest: the file's, by which a rebooking finds the answer to its cancellation.
+        """
+        known = build_lookup(state, self.institution.lei, contract, codes=self.settings.counterparties)
+        table, mapping = read_table(raw, known, LINK_ROWS_MAX), self.mapping(self._name)
+        if not isinstance(table, Table):
+            return self._reject([build_finding_problem(one) for one in table])
+        assert mapping.table is not None
+        today = current_time(self._zone).date()
+        file = LinkFile(table, raw, known, mapping.table, headings=mapping.layout["columns"], today=today)
+        if not file.drafts:
+            return self._reject(file.problems or [build_finding_problem(Finding("no_table"))])
+        titles = repr(
+            [one.text for one in file.layout.notes if one.states_terms or one.codes or one.status_word]
+        )
+        trades = tuple(
+            TableTrade(
+                self._native,
+                {"@rows": cells, "@titles": titles},
+                line=locate_line("", one.line)[1],
+                file=file,
+                draft=one,
+                result=file.read(one),
+            )
+            for one, cells in sorted(file.iter_last_versions(), key=lambda last: last[0].line)
+        )
+        if any(one.result.problems and REFERENCE not in one.draft.terms for one in trades):
+            return self._reject([problem for one in trades for problem in one.result.problems])
+        return tuple(_order_changes_first(file, trades, digest))
+
+    def _reject(self, problems: Sequence[Problem]) -> tuple[NativeMessage]:
+        return (NativeMessage("", {}, tuple(dict.fromkeys(problems))[:PROBLEMS_PER_MESSAGE_MAX]),)
+
+    @override
+    def survey(self, file: BinaryIO) -> FileSurvey:
+        """Return no sections: titles and totals concern the whole file."""
+        return FileSurvey()
+
+    @override
+    def read(
+        self,
+        name: str,
+        parts: Sequence[NativeMessage],
+        given: Mapping[str, str],
+        complete: Completer = LEFT,
+        head: NativeMessage | None = None,
+    ) -> MappingResult:
+        """Return what was read with the file."""
+        [trade] = parts
+        assert isinstance(trade, TableTrade)
+        return trade.result
+
+    @override
+    def locate_problems(
+        self, name: str, parts: Sequence[NativeMessage], given: Mapping[str, str], problems: Sequence[Problem]
+    ) -> tuple[Problem, ...]:
+        """Return the problems, each pointing at its cell."""
+        [trade] = parts
+        assert isinstance(trade, TableTrade)
+        return tuple(trade.file.describe(trade.draft.locate(trade.file.layout, one)) for one in problems)
+
+    @override
+    def echo(self, name: str, *parts: NativeMessage) -> dict[str, str]:
+        """Add the rows' identity and, for the settlement instruction, that a price was in percent."""
+        echo = super().echo(name, *parts)
+        if not isinstance(trade := parts[0], TableTrade):
+            return echo
+        is_bond, rows = trade.draft.rows[0].price_unit == PERCENT, trade.file.identities[trade.draft.line]
+        rows = rows.model_copy(update={"changes": trade.changes})
+        kind = {KIND: KindStatement.PERCENT_OF_FACE.value} if is_bond else {}
+        return echo | kind | {IDENTITY: rows.model_dump_json(exclude_defaults=True)}
+
+    @override
+    def foreign_echo(
+        self, submission: Submission, cancelled: Submission | None = None
+    ) -> tuple[str, dict[str, str]] | None:
+        """Return the only mapping: its answers repeat no cell."""
+        return self._name, {"@message": self._native}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TableTrade(NativeMessage):
+    """The rows of one trade, which are already read."""
+
+    file: LinkFile
+    draft: Draft
+    result: MappingResult
+    changes: tuple[FileChange, ...] = ()
+
+
+def _order_changes_first(file: LinkFile, trades: Sequence[TableTrade], digest: str) -> Iterator[TableTrade]:
+    """Yield each trade with the changes that it may rebook, after them unless it is changed itself."""
+    keys = {one.draft.line: _list_rebooking_keys(file, one.draft) for one in trades}
+    changing = {one.draft.line for one in trades if file.may_change(one.draft)}
+    changed = {key for line in changing for key in keys[line]}
+
+    def is_deferred(trade: TableTrade) -> bool:
+        draft = trade.draft
+        return not (draft.line in changing or draft.successor or changed.isdisjoint(keys[draft.line]))
+
+    above = defaultdict[object, list[FileChange]](list)
+    for number, trade in enumerate(sorted(trades, key=is_deferred)):
+        draft = trade.draft
+        changes = {one for key in keys[draft.line] for one in above[key][: SIBLINGS_MAX + 1]}
+        yield trade if draft.cancels else replace(trade, changes=tuple(sorted(changes)))
+        for key in keys[draft.line] if draft.line in changing and not draft.successor else ():
+            above[key].append(
+                FileChange(
+                    trade.line or 0,
+                    digest_item(digest, number),
+                    draft.target,
+                    file.identities[draft.line].start,
+                )
+            )
+
+
+def _list_rebooking_keys(file: LinkFile, draft: Draft) -> list[object]:
+    """List what a rebooking shares with its trade, even if it corrects security, side or trade date."""
+    own = file.identities[draft.line].figures
+    cited = draft.rows[0].values.get(EARLIER, draft.reference)
+    shared = (("order", own.order), (own.quantity, own.price, *sorted(own.funds)))
+    return [own.position, cited, *(one for one in shared if all(one))]

@@ -1,0 +1,241 @@
+"""Acts on the verdict about a trade from a link's table. Where the page asks, a link rejects."""
+
+import json
+import sqlite3
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from hashlib import sha256
+from itertools import product
+from typing import Final
+
+from adapters.messages import CodedText
+from canonical.answer import AnswerStatus
+from canonical.message import Cancellation, Role
+from canonical.problems import Problem
+from canonical.result import Source
+from canonical.submission import Submission
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_status_answer
+from node.pipeline.clients.message_parser import ParsedSubmission
+from node.pipeline.history.message_state import MessageState, find_state, list_local_echoes
+from node.pipeline.history.pending_submissions import find_pending_cancellations, find_similar_unnumbered
+from node.pipeline.history.references import ResolvedReference, State, resolve
+from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
+from node.pipeline.tables.earlier_trades import (
+    Relation,
+    Verdict,
+    build_cancellation,
+    build_version,
+    judge_rows,
+)
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange, RowIdentity
+from node.pipeline.tables.link_file import build_finding_problem
+from node.pipeline.tables.rows import NEW
+from node.pipeline.tables.sent_trades import SentTrades
+from node.pipeline.tables.summary import summarise
+from node.pipeline.tables.unread import CANCEL
+
+_REJECTIONS: Final = {
+    Relation.UNCHANGED: "number_used",
+    Relation.DIFFERS: "number_used",
+    Relation.SUPERSEDED: "other_version",
+    Relation.OTHER_VERSION: "other_version",
+    Relation.REVIVES: "was_cancelled",
+    Relation.ALLOCATED: "allocation_used",
+    Relation.OVERLAPS: "maybe_repeated",
+    Relation.MAY_CANCEL: "cancels_again",
+    Relation.UNKNOWN: "nothing_to_change",
+}
+_UNSUBMITTED: Final = (State.REJECTED, State.CANCELLED, State.REPLACED)
+
+
+def is_unnumbered(echo: Mapping[str, str]) -> bool:
+    """Tell whether a message is a table's trade without a number, whose resend may be a further trade."""
+    return IDENTITY in echo and not json.loads(echo[IDENTITY]).get("is_numbered", True)
+
+
+def apply_table_rows(
+    connection: sqlite3.Connection,
+    client: Client,
+    ready: ParsedSubmission,
+    said: Submission,
+    record: Callable[[SupersededMessage], None],
+) -> Submission | Problem | DirectReply:
+    """Return the one submission that makes a trade stand as its rows state it, or else the answer to them."""
+    if IDENTITY not in ready.echo:
+        return said
+    rows = RowIdentity.model_validate_json(ready.echo[IDENTITY])
+    found = _LinkTrade(connection, client, ready, said, rows).apply(record)
+    if isinstance(found, Finding):
+        return build_finding_problem(replace(found, line=rows.line), str(found.values.get("heading", "row")))
+    return found
+
+
+class _LinkTrade:
+    """The last version of a trade in a link's file."""
+
+    def __init__(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        ready: ParsedSubmission,
+        said: Submission,
+        rows: RowIdentity,
+    ) -> None:
+        self._connection, self._client, self._ready, self._said = connection, client, ready, said
+        self._rows, self._first = rows, said.messages[0]
+        first, own = self._first, client.institution
+        # A waiting message that these rows have ended has passed on its own target.
+        target = first.cancels if isinstance(first, Cancellation) else first.replaces
+        rows.targets = tuple(dict.fromkeys((*rows.targets, target or first.reference)))
+        if rows.is_numbered and not rows.is_change:  # a rejected correction may come back unmarked
+            rows.targets = tuple(
+                one.reference for one in self._resolve(first.reference).iter_corrected(first)
+            )
+        self._sent = SentTrades(
+            connection,
+            own,
+            (first.investor if own.role is Role.BROKER else first.broker).lei or "",
+            lambda one: find_similar_unnumbered(connection, own.lei, one.isin, one.price, one.order),
+            is_upload=False,
+        )
+
+    def apply(self, record: Callable[[SupersededMessage], None]) -> Submission | Finding | DirectReply:
+        rows, said, name = self._rows, self._said, self._first.reference
+        if rows.is_superseded:
+            return self._answer(AnswerStatus.RECEIVED, "upload_superseded")
+        verdict = judge_rows(self._sent, rows, name, summarise(said.messages, self._sent.own.role))
+        for note in self._iter_unapplied(verdict) if rows.action == CANCEL else ():
+            record(note)
+        return self._act(verdict)
+
+    def _act(self, verdict: Verdict) -> Submission | Finding | DirectReply:
+        rows, said, free = self._rows, self._said, self._sent.find_versions(self._first.reference).free
+        is_identified = rows.is_numbered or rows.figures.allocation_ids
+        match verdict.relation:
+            case Relation.CORRECTS:
+                return replace(said, messages=build_version(said.messages, free, verdict.trades[0]))
+            case Relation.CANCELS if rows.is_numbered or not rows.history or not self._was_withdrawn():
+                return replace(said, messages=(build_cancellation(self._sent, free, verdict.trades[0]),))
+            case Relation.CANCELS:
+                return Finding("cancels_again")
+            case Relation.UNKNOWN | Relation.WITHDRAWN if self._changes_unsubmitted():
+                return self._check_changes() or said  # the decision table takes over
+            case Relation.WITHDRAWN:
+                return self._answer(AnswerStatus.CANCELLED, "upload_withdrawn")
+            case Relation.CANCELLED:
+                return self._answer(AnswerStatus.RECEIVED, "upload_cancelled_before")
+            case Relation.UNCHANGED if rows.is_change or (is_identified and not rows.has_unread):
+                return self._answer(AnswerStatus.RECEIVED, "upload_unchanged")
+            case Relation.NEW | Relation.RESEMBLES | Relation.REBOOKS | Relation.REVIVES:
+                new = replace(said, messages=build_version(said.messages, free, None))
+                return self._check_changes() or self._check_position() or self._check_revival(verdict) or new
+            case _:
+                return self._reject(verdict)
+
+    def _reject(self, verdict: Verdict) -> Finding:
+        if verdict.error:
+            return verdict.error
+        code, name = _REJECTIONS[verdict.relation], self._first.reference
+        if code == "number_used" and not self._rows.is_numbered:
+            code = "maybe_repeated"
+        if verdict.relation in (Relation.ALLOCATED, Relation.OVERLAPS):
+            name = verdict.trades[0].reference
+        return Finding(code, values={"stated": name})
+
+    def _changes_unsubmitted(self) -> bool:
+        """Tell whether the rows cite a trade that was rejected, or that ended while it waited."""
+        chain = list(self._resolve(self._rows.targets[-1]).iter_corrected())
+        if not self._rows.is_numbered or any(one.submitted for one in chain):
+            return False
+        echoes = list_local_echoes(self._connection, self._client.name, chain[-1].reference, IDENTITY)
+        starts = {RowIdentity.model_validate_json(one).start for one in echoes}
+        return (not starts or NEW in starts) and any(map(chain[0].is_in, _UNSUBMITTED))
+
+    def _check_changes(self) -> Finding | None:
+        """Reject a new trade that would stand beside one that it was to replace."""
+        if len(self._rows.changes) > SIBLINGS_MAX:
+            return Finding("too_many_changes", values={"limit": SIBLINGS_MAX})
+        for change in self._rows.changes:
+            if find_state(self._connection, change.source, self._client.name) in (
+                MessageState.UNKNOWN,
+                MessageState.ANSWERED,
+            ):
+                if (cited := self._resolve(change.target)).submitted or not cited.is_in(State.CANCELLED):
+                    return Finding("change_rejected", values={"line": str(change.line)})
+        return None
+
+    def _check_revival(self, verdict: Verdict) -> Finding | None:
+        """Reject a cancelled trade's figures, unless they rebook a trade that the file has just cancelled."""
+        rows = self._rows
+        if verdict.relation is not Relation.REVIVES and (rows.is_rebooked or not self._was_withdrawn()):
+            return None
+        if not rows.is_numbered and any(map(self._is_fresh_cancellation, rows.changes)):
+            return None
+        return self._reject(Verdict(Relation.REVIVES))
+
+    def _check_position(self) -> Finding | None:
+        """Reject a new trade beside one that stands although the client has tried to cancel funds of it."""
+        rows = self._rows
+        for note in (one for name in self._name_position() for one in self._resolve(name).records):
+            current = self._sent.find_current(note.outline.target)
+            if current and current.reference == note.outline.target:
+                is_apart = current.figures.funds.keys().isdisjoint(rows.figures.funds)
+                if not (is_apart and any(map(self._is_fresh_cancellation, rows.changes))):
+                    return Finding("cancellation_open", values={"stated": note.by})
+        return None
+
+    def _name_position(self) -> list[str]:
+        """Name the rows' position, and each fund's share: a rebooking may correct side or trade date."""
+        own = self._rows.figures
+        shares = (self._digest(own.isin, own.price, code, one.quantity) for code, one in own.funds.items())
+        return [self._digest(own.position), *shares]
+
+    def _was_withdrawn(self) -> bool:
+        """Tell whether a cancellation of these figures has arrived that never reached the ledger."""
+        name = self._digest(self._first.reference, self._rows.expected[-1].model_dump_json())
+        return bool(self._resolve(name).records)
+
+    def _iter_unapplied(self, verdict: Verdict) -> Iterator[SupersededMessage]:
+        """Yield the records of a cancellation that does not reach the ledger, for the rows of later files.
+
+        They are named by digests, so that the trade's number stays free for a rebooking.
+        """
+        rows, own, found = self._rows, self._rows.figures, list[tuple[str, str]]()
+        if verdict.relation in (Relation.WITHDRAWN, Relation.UNKNOWN):
+            versions = product((rows.targets[0], rows.targets[-1]), rows.expected)
+            found += (
+                (self._digest(name, one.model_dump_json()), "") for name, one in versions if one.quantity
+            )
+        for trade in verdict.trades if verdict.relation is Relation.INVALID else ():
+            is_part = own.is_part_of([trade.figures]) and len(own.funds) < len(trade.figures.funds)
+            if is_part or (len(verdict.trades) > 1 and trade.figures.is_part_of([own])):
+                found += ((name, trade.reference) for name in self._name_position())
+        for name, target in found:
+            if all(one.outline.target != target for one in self._resolve(name).records):
+                outline = MessageOutline(
+                    reference=name, kinds=(self._first.kind,), trade_date=own.trade_date, target=target
+                )
+                yield SupersededMessage(
+                    source=self._digest(name, target),
+                    outline=outline,
+                    by=self._first.reference,
+                    is_cancelled=True,
+                )
+
+    def _digest(self, *facts: object) -> str:
+        return sha256(json.dumps([self._sent.counterparty, *facts], default=str).encode()).hexdigest()
+
+    def _is_fresh_cancellation(self, change: FileChange) -> bool:
+        queued = find_pending_cancellations(self._connection, self._said.sender)
+        return change.start == CANCEL and any(one.source == change.source for one in queued)
+
+    def _resolve(self, reference: str) -> ResolvedReference:
+        return resolve(self._connection, self._client.sender, reference)
+
+    def _answer(self, status: AnswerStatus, code: str) -> DirectReply:
+        first, ready = self._first, self._ready
+        to = Source(author=self._sent.own.role, kind=first.kind, reference=first.reference, raw=ready.source)
+        answer = build_status_answer(to, status, CodedText(code), self._rows.figures.trade_date)
+        return DirectReply(ready.name, ready.echo, answer, MessageState.RECORDED)

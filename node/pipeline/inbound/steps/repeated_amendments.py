@@ -1,0 +1,25 @@
+"""Recognises an outdated amendment from the ledger, since only one provider has its fingerprint."""
+
+import sqlite3
+
+from adapters.bounded_problem import build_problem
+from adapters.messages import CodedText
+from canonical.message import Role
+from canonical.problems import Problem, Rule
+from canonical.submission import Submission
+from node.pipeline.history.versions import find_own_versions
+from node.pipeline.tables.summary import summarise
+
+
+def check_repeated_amendment(connection: sqlite3.Connection, said: Submission) -> Submission | Problem:
+    """Reject an amendment under its trade's own reference if it states one that has been replaced since."""
+    first = said.messages[0]
+    if first.replaces != first.reference:
+        return said
+    role = Role.BROKER if said.sender == first.broker.lei else Role.INVESTOR
+    sent = find_own_versions(connection, said, first.reference).sent
+    stated, amendments = summarise(said.messages, role), [summarise(one, role) for one in sent[1:]]
+    if stated is None or stated not in amendments or stated == amendments[-1]:
+        return said
+    text = CodedText("waiting_overwritten", by=first.reference)
+    return build_problem(field="message", rule=Rule.NOT_ALLOWED, text=text)

@@ -1,0 +1,141 @@
+"""Identify unlabelled numeric columns and their notation by how they add up to the net amount."""
+
+from collections.abc import Mapping, Sequence
+from decimal import Decimal
+from itertools import permutations
+from typing import Final
+
+from adapters.formats.delimited.cell_values import read_number
+from adapters.formats.delimited.column_names import (
+    AMOUNT_WORDS,
+    FEE_KINDS,
+    FEE_WORDS,
+    has_only_words,
+    simplify_name,
+)
+from adapters.formats.delimited.grid import GridRow
+from adapters.layout import SampleColumn
+from node.pipeline.tables.column_guess import has_word, is_number, parse_numbers
+from node.pipeline.tables.meanings import (
+    ACCRUED,
+    CHARGES,
+    COMMISSION,
+    GROSS,
+    NET,
+    PRICE,
+    QUANTITY,
+    TAX,
+)
+
+_ORDER: Final = (QUANTITY, PRICE, COMMISSION, TAX, NET)
+_OTHER_FEE: Final = "fund/fees[kind=other]"
+_VAGUE: Final = {COMMISSION: "costs", ACCRUED: "interest", _OTHER_FEE: f"{FEE_WORDS} {FEE_KINDS}"}
+_CENT: Final = Decimal("0.01")
+_COLUMNS_MAX: Final = 8  # all combinations are tried
+_TAX_MAX: Final = Decimal("0.2")  # as a fraction of the commission
+
+
+def infer_amount_columns(
+    free: Sequence[SampleColumn], found: Mapping[str, SampleColumn]
+) -> dict[str, SampleColumn]:
+    """Find the quantity, price, commission, tax and net among unassigned columns; empty if uncertain."""
+    known = {to: column for to, column in found.items() if to in _ORDER}
+    open_ones = [to for to in _ORDER if to not in known]
+    figures = [one for one in free if any(one.values) and all(is_number(v) for v in one.values if v)]
+    if NET in known or COMMISSION in known or not len(open_ones) <= len(figures) <= _COLUMNS_MAX:
+        return {}
+    for chosen in permutations(figures, len(open_ones)):
+        every = {**known, **dict(zip(open_ones, chosen, strict=True))}
+        rows = list(zip(*(parse_numbers(every[to]) for to in _ORDER), strict=True))
+        if all(_adds_up(*row) for row in rows) and _tells_price(rows):
+            return {to: every[to] for to in open_ones}
+    return {}
+
+
+def prove_amount_columns(
+    free: Sequence[SampleColumn], read: Sequence[tuple[str, SampleColumn]]
+) -> dict[str, str]:
+    """Return the meanings, by place, that the sums of all rows give columns such as "Amount" and "Fees"."""
+    found, proved = dict(read), dict[str, str]()
+    free = [one for one in free if any(parse_numbers(one))]
+    totals = [one for one in free if _has_only(one, f"{AMOUNT_WORDS} local")]
+    parts = [
+        (to, one)
+        for to, words in _VAGUE.items()
+        for one in free
+        if one not in totals and _has_only(one, words) and (to == _OTHER_FEE or to not in found)
+    ]
+    has_charges = any(to in CHARGES for to, _ in (*read, *parts))
+    for column in totals:
+        fitting = {to for to in (GROSS, NET) if _is_balanced([*read, *parts, (to, column)], to)}
+        if not fitting and _is_balanced([*read, (NET, column)], NET):
+            fitting = {NET}  # the unread fees are part of the commission
+        if GROSS in fitting and GROSS in proved.values():
+            continue  # it may be the gross amount again, in the account's currency
+        fitting -= found.keys()
+        if len(fitting) == 1 or (fitting and not has_charges):
+            proved[column.place] = to = GROSS if GROSS in fitting else NET
+            found[to] = column
+    if NET in found and _is_balanced([*read, *parts, (NET, found[NET])], NET):
+        has_commission = COMMISSION in found or COMMISSION in dict(parts)  # else a fee may be the commission
+        proved |= {one.place: to for to, one in parts if to != _OTHER_FEE or has_commission}
+    return proved
+
+
+def _has_only(column: SampleColumn, known: str) -> bool:
+    words, letters = simplify_name(column.name)
+    return bool(letters) and has_only_words(words, known)
+
+
+def is_net_amount(column: SampleColumn, read: Sequence[tuple[str, SampleColumn]]) -> bool:
+    """Tell whether the sums prove that a heading such as "Trade Amount" means net, and not gross."""
+    others = [(to, one) for to, one in read if one is not column]
+    if NET in dict(others) or has_word(column.name, "gross brutto brut principal"):
+        return False
+    return _is_balanced([*others, (NET, column)], NET) and not _is_balanced(read, GROSS)
+
+
+def _is_balanced(read: Sequence[tuple[str, SampleColumn]], meaning: str) -> bool:
+    """Tell whether quantity x price gives the gross amount or, with interest and charges, the net."""
+    found = dict(read)
+    result = GROSS if meaning == GROSS else NET
+    if not found.keys() >= {QUANTITY, PRICE, result}:
+        return False
+    for cells in zip(*(parse_numbers(one) for _, one in read), strict=True):
+        pairs = [(to, abs(cell)) for (to, _), cell in zip(read, cells, strict=True)]
+        row = dict(pairs)
+        if not row[QUANTITY] and not row[PRICE]:  # a dividend, or other cash
+            continue
+        if all(_compute_gap(pairs, result, unit) >= _CENT for unit in (1, 100)):
+            return False
+    return True
+
+
+def is_row_balanced(row: GridRow, meanings: Mapping[int, str], mark: str, unit: int = 1) -> bool:
+    """Tell whether a row adds up with a decimal mark: exactly, or to the cent if `unit` divides its price."""
+    numbers = ((to, read_number(row.cells[index], mark)) for index, to in meanings.items())
+    pairs = [(to, abs(one.value)) for to, one in numbers if one and one.value]
+    results = (to for to in (GROSS, NET) if dict(pairs).keys() >= {QUANTITY, PRICE, to})
+    gaps = (_compute_gap(pairs, to, unit) for to in results)
+    return any(gap < _CENT if unit > 1 else not gap for gap in gaps)
+
+
+def _compute_gap(pairs: Sequence[tuple[str, Decimal]], result: str, unit: int) -> Decimal:
+    """Return the part of a gross or net amount that the other figures do not explain, on either side."""
+    row, charges = dict(pairs), sum(cell for to, cell in pairs if to in CHARGES and result == NET)
+    paid = row[result] - (row.get(ACCRUED, 0) if result == NET else 0)
+    return abs(abs(paid - row[QUANTITY] * row[PRICE] / unit) - charges)
+
+
+def _adds_up(quantity: Decimal, price: Decimal, commission: Decimal, tax: Decimal, net: Decimal) -> bool:
+    gross = quantity * price
+    is_charge = 0 < tax <= commission * _TAX_MAX and commission < gross
+    return is_charge and abs(abs(net - gross) - commission - tax) < 1
+
+
+def _tells_price(rows: Sequence[tuple[Decimal, ...]]) -> bool:
+    """Return whether the price is distinguishable from the quantity: it has decimals, or varies less."""
+    quantities, prices = ([row[place] for row in rows] for place in (0, 1))
+    is_whole = all(one == one.to_integral_value() for one in quantities)
+    has_decimals = any(one != one.to_integral_value() for one in prices)
+    return is_whole and (has_decimals or len(set(prices)) < len(set(quantities)))

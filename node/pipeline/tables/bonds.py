@@ -1,0 +1,89 @@
+"""Reads what an upload states of bonds: prices in percent, factor, days and negative accrued interest."""
+
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Any, Final
+
+from adapters.formats.delimited.cell_values import read_thirty_seconds
+from adapters.formats.delimited.grid import GridCell
+from adapters.mapping.paths import Tree
+from canonical.settlement.instruction import QuantityType
+from node.consortium.securities.resolver import StatedFacts, may_be_debt
+from node.pipeline.tables.column_guess import CURRENCY, SECURITY
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    ACCRUED,
+    AMOUNTS,
+    BLOCK_QUANTITY,
+    DAYS_ACCRUED,
+    FACTOR,
+    GROSS,
+    NET,
+    PRICE,
+    QUANTITY,
+)
+from node.pipeline.tables.questions import Option, Question, Scope, options_of
+from node.pipeline.tables.units import PERCENT, is_hundredth
+from node.pipeline.terms.bonds import PriceEvidence
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
+
+_UNITS: Final = (Option(str(PERCENT), "answer_price_unit_percent"), Option("1", "answer_price_unit_unit"))
+
+
+def ask_price_unit(layout: Layout, values: Mapping[str, Any], cell: GridCell) -> Decimal:
+    """Return the factor for a row's price. Percent belongs to the security: a column may also hold shares."""
+    index, isin = layout.columns[PRICE][0], values.get(SECURITY, "")
+    factor, kind = layout.units[index].factor, layout.known.kind_of(isin)
+    if factor not in (1, PERCENT) or (factor == PERCENT and layout.hints(index).is_percent) or not isin:
+        return factor
+    if kind is not None and kind.is_bond and factor == 1:
+        return Decimal(layout.form.ask(Question("bond_price_unit", "", _UNITS, Scope.LAYOUT, str(PERCENT))))
+    is_in_32nds = read_thirty_seconds(cell.text) is not None
+    securities = layout.known.directory.securities
+    is_in_units = securities.find_quantity_type(isin) is QuantityType.UNITS
+    is_debt = not is_in_units and may_be_debt(securities, isin, StatedFacts())
+    if kind is not None or not (is_debt or layout.suggests_bonds or factor == PERCENT or is_in_32nds):
+        return factor
+    product = values.get(QUANTITY, values.get(BLOCK_QUANTITY, 0)) * values[PRICE]
+    is_shown = is_hundredth(values.get(GROSS, values.get(NET, 0)), product)
+    may_be_pence = values.get(CURRENCY) in QUOTED_IN_MINOR_UNITS and not values.get(ACCRUED)
+    proposed = str(PERCENT) if is_in_32nds or (is_shown and not may_be_pence) else ""
+    question = Question("price_unit", layout.known.describe_security(isin), _UNITS, proposed=proposed)
+    return Decimal(layout.form.ask(question) or 1)
+
+
+def bond_terms(layout: Layout, terms: Mapping[str, Any], price_unit: Decimal) -> Tree | None:
+    """Return a trade's bond terms; None if nothing says that it is a bond. terms: its values by meaning."""
+    factor, days = terms.get(FACTOR), terms.get(DAYS_ACCRUED)
+    kind = layout.known.kind_of(terms[SECURITY])
+    if kind is not None:
+        is_bond = kind.is_bond
+    else:  # dividing by 100 may also have been chosen for pence
+        may_be_pence = terms[CURRENCY] in QUOTED_IN_MINOR_UNITS and ACCRUED not in layout.columns
+        is_bond = price_unit == PERCENT and not may_be_pence
+    if not is_bond and factor in (None, 1) and not days:
+        return None
+    stated = {"factor": None if factor == 1 else factor, "days_accrued": None if days is None else int(days)}
+    return {name: value for name, value in stated.items() if value is not None}
+
+
+def price_evidence(document: Tree, price_unit: Decimal) -> PriceEvidence:
+    """Tell the completion of a message that its prices are per unit by now, so that it infers nothing."""
+    is_bond = "bond" in document["terms"]
+    in_percent = is_bond and price_unit == PERCENT
+    return PriceEvidence(in_percent=in_percent, per_unit=not in_percent, is_face=is_bond or None)
+
+
+def may_deduct_interest(values: Mapping[str, Any]) -> bool:
+    """Tell whether a row's signs allow negative accrued interest. Some sheets negate all that is paid."""
+    return bool(values.get(ACCRUED)) and any(values.get(name, 0) < 0 for name in AMOUNTS)
+
+
+def confirms_deduction(layout: Layout, values: Mapping[str, Any]) -> bool:
+    """Tell whether a minus marks ex-dividend interest in a row without a net amount that could show it."""
+    if NET in values or [name for name in AMOUNTS if values.get(name, 0) < 0] != [ACCRUED]:
+        return False
+    if not layout.known.supports_bonds:
+        return False
+    question = Question("deducted_interest", "", options_of("deducted_interest", "yes", "no"), Scope.FILE)
+    return values.get(DAYS_ACCRUED, 0) < 0 or layout.form.ask(question) == "yes"

@@ -1,0 +1,258 @@
+"""Works out a row's commission, tax and net amount, and checks the amounts that it states against them."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from typing import Any, Final, NamedTuple
+
+from adapters.mapping.paths import Tree
+from canonical.amounts import total
+from canonical.calculation.arithmetic import EXACT, gross_of, rounded
+from canonical.currencies import MINOR_UNITS
+from canonical.fund_amounts import add_up_net
+from canonical.message import Role
+from canonical.trade import Side
+from node.pipeline.tables.bonds import confirms_deduction, may_deduct_interest
+from node.pipeline.tables.column_guess import CURRENCY, SECURITY
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import NO_TAX, TAX_INCLUDED, Layout
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    ACCRUED,
+    AMOUNTS,
+    COMMISSION,
+    FACTOR,
+    FEES,
+    GROSS,
+    NET,
+    PRICE,
+    SETTLEMENT_AMOUNT,
+    SIDE,
+    TAX,
+    label_of,
+)
+from node.pipeline.tables.questions import Question, Scope, options_of
+from node.pipeline.tables.rows import Row
+from node.pipeline.tables.units import PERCENT
+from node.pipeline.terms.trade_rules import TradeRules
+
+_ZERO: Final = Decimal(0)
+_EXACT_DECIMALS: Final = 2  # a price with fewer is taken as exact; with more, as a rounded average
+_UNSTATED_CHARGES_MAX: Final = Decimal("0.05")  # of the gross amount
+
+
+class RowBasis(NamedTuple):
+    """The basis of a row's amounts. quantity: the row's. terms: the trade's values by meaning.
+
+    is_sent: the amounts are sent, and not only checked.
+    """
+
+    quantity: Decimal
+    terms: Mapping[str, Any]
+    covering: TradeRules
+    is_sent: bool
+
+    @property
+    def current_quantity(self) -> Decimal:
+        """The quantity that the price applies to: a bond's face amount times its factor."""
+        return EXACT.multiply(self.quantity, self.terms.get(FACTOR) or 1)
+
+    @property
+    def decimals(self) -> int:
+        """The decimals of the currency."""
+        return MINOR_UNITS[self.terms[CURRENCY]]
+
+    def tax_on(self, commission: Decimal) -> Decimal:
+        """Return the consumption tax on a commission, by the rules of the two sides."""
+        rules = self.covering.rules.consumption_tax
+        return rounded(EXACT.multiply(commission, self.tax_rate), self.decimals, rules.rounding)
+
+    @property
+    def tax_rate(self) -> Decimal:
+        """The rate of consumption tax on this trade: zero abroad."""
+        return self.covering.tax_rate or _ZERO
+
+
+def sends_amounts(layout: Layout, funds: Sequence[tuple[Row, RowBasis]], *, is_bond: bool) -> bool:
+    """Tell whether the layout has each fund's commission. Ask before anything else is left unsent.
+
+    A broker's message names funds only together with their amounts. Bonds are mostly traded without
+    commission, so their accrued interest is enough.
+    """
+    by_fund = ACCOUNT in layout.columns or (
+        layout.known.own.role is Role.INVESTOR and not layout.fund_columns
+    )
+    has_interest = is_bond and layout.known.supports_bonds and ACCRUED in layout.columns
+    if by_fund and (COMMISSION in layout.columns or has_interest or _is_free_of_commission(layout, funds)):
+        return True
+    meanings = [name for name in (*AMOUNTS, SETTLEMENT_AMOUNT) if name != GROSS]
+    meanings += [ACCOUNT] if layout.known.own.role is Role.BROKER else []
+    unsent = [layout.table.names[index] for name in meanings for index in layout.columns.get(name, ())]
+    if unsent:
+        names = ", ".join(" / ".join(one) for one in unsent)
+        layout.form.ask(Question("unsent_amounts", names, options_of("unsent_amounts", "confirm")))
+    return False
+
+
+def _is_free_of_commission(layout: Layout, funds: Sequence[tuple[Row, RowBasis]]) -> bool:
+    """Tell whether the commission column is empty throughout, and the net amounts prove it to be zero."""
+    return layout.has_empty_commission and all(
+        NET in row.values and _is_net_explained(row, one) for row, one in funds
+    )
+
+
+def _is_net_explained(row: Row, figures: RowBasis) -> bool:
+    stated = {one: abs(row.values[one]) for one in AMOUNTS if one in row.values}
+    net = _add_up(figures, {GROSS: figures.current_quantity * figures.terms[PRICE], **stated})
+    return bool(abs(abs(net) - stated[NET]) < Decimal(1).scaleb(-figures.decimals))
+
+
+def check_amounts(
+    layout: Layout, row: Row, figures: RowBasis, errors: list[Finding], warnings: list[Finding]
+) -> Tree:
+    """Return a row's amounts as those of a canonical fund, and add a finding for each that does not fit."""
+    _fill_blank_charges(layout, row, figures)
+    stated = {name: abs(value) for name in AMOUNTS if (value := row.values.get(name)) is not None}
+    is_deducted = confirms_deduction(layout, row.values)
+    found = _check_cells(layout, row, is_deducted=is_deducted)
+    if COMMISSION in stated:
+        stated |= _split_tax(layout, figures, stated)
+    elif figures.is_sent:
+        stated = {COMMISSION: _ZERO, TAX: _ZERO, **stated}
+    computed = gross_of(
+        figures.current_quantity, figures.terms[PRICE], figures.decimals, figures.covering.rules.gross
+    )
+    net = _add_up(figures, {GROSS: computed, **stated})
+    if may_deduct_interest(row.values):
+        less = _add_up(figures, {GROSS: computed, **stated, ACCRUED: -stated[ACCRUED]})
+        if is_deducted or (NET in stated and abs(stated[NET] - abs(less)) < abs(stated[NET] - abs(net))):
+            net, stated[ACCRUED] = less, -stated[ACCRUED]
+    checks = [(GROSS, computed)] if GROSS in stated else []
+    checks += [(NET, abs(net))] if NET in stated else []
+    for name, expected in checks if not found else ():
+        finding = Finding(
+            f"{label_of(name).removeprefix('means_fund_')}_differs",
+            row.line,
+            layout.column(name),
+            {"stated": stated[name], "expected": expected},
+        )
+        usual, most = _tolerances(row, figures, name, stated)
+        if abs(stated[name] - expected) > usual:
+            # Amounts that are sent get the release check's bound, once they are in a valid message.
+            is_error = abs(stated[name] - expected) > most and not (figures.is_sent and most)
+            (found if is_error else warnings).append(finding)
+    errors += found
+    stated[NET] = stated[NET].copy_sign(net) if NET in stated else net
+    return _as_canonical(stated, figures.terms[CURRENCY])
+
+
+def _fill_blank_charges(layout: Layout, row: Row, figures: RowBasis) -> None:
+    """Read an empty commission or tax as zero, if the net amount proves that or the user says so."""
+    for name in (one for one in (COMMISSION, TAX) if one in layout.columns and one not in row.values):
+        if NET in row.values:
+            is_zero = _is_net_explained(row, figures)
+        else:
+            heading = " / ".join(layout.table.names[layout.columns[name][0]])
+            question = Question("blank_charge", heading, options_of("blank_charge", "zero", "missing"))
+            is_zero = layout.form.ask(question) == "zero"
+        if is_zero:
+            row.values[name] = _ZERO
+
+
+def check_derivable(layout: Layout, row: Row, figures: RowBasis, *, is_bond: bool) -> Iterator[Finding]:
+    """Yield an error for a row without a net amount, if its tax or interest is not known."""
+    if NET in row.values or NET in layout.columns:
+        return
+    is_open = figures.covering.tax_rate is None or figures.covering.unusable
+    if (
+        is_open
+        and row.values.get(COMMISSION)
+        and TAX not in row.values
+        and _ask_tax(layout, figures) != NO_TAX
+    ):
+        yield Finding("tax_unknown", row.line, layout.column(COMMISSION))
+    if is_bond and ACCRUED not in layout.columns:
+        yield Finding("interest_unknown", row.line)
+
+
+def _add_up(figures: RowBasis, amounts: Mapping[str, Decimal]) -> Decimal:
+    """Return the net amount that a row's amounts give."""
+    by_name = dict[str, Decimal]()
+    for meaning, amount in amounts.items():
+        name = AMOUNTS[meaning].name
+        by_name[name] = total((by_name.get(name, _ZERO), amount))
+    return add_up_net(Side(figures.terms[SIDE]), by_name)
+
+
+def _check_cells(layout: Layout, row: Row, *, is_deducted: bool) -> list[Finding]:
+    """Find empty amounts, which may have been forgotten, and a minus that no net amount explains."""
+    found = []
+    for name in (COMMISSION, TAX, NET):
+        if name in layout.columns and name not in row.values:
+            found.append(Finding("missing_amount", row.line, layout.column(name)))
+    for name in AMOUNTS if NET not in row.values and not is_deducted else ():
+        if name != GROSS and row.values.get(name, 0) < 0 and (name == ACCRUED or not _is_cost(layout, name)):
+            found.append(Finding("negative", row.line, layout.column(name)))
+    return found
+
+
+def _is_cost(layout: Layout, meaning: str) -> bool:
+    """Ask whether a minus marks what the fund pays. Beside positive charges, it is a rebate or a reversal."""
+    question = Question("negative_charges", "", options_of("negative_charges", "yes", "no"), Scope.FILE)
+    return layout.positive_meanings.isdisjoint((meaning, COMMISSION)) and layout.form.ask(question) == "yes"
+
+
+def _ask_tax(layout: Layout, figures: RowBasis, *, is_added: bool = False) -> str:
+    """Return how a row's commission is taxed. A market without the tax needs no answer."""
+    if TAX not in layout.columns and figures.covering.tax_rate == 0 and not figures.covering.unusable:
+        return NO_TAX
+    return layout.tax_treatment(
+        f"({figures.terms[SECURITY][:2]}, {figures.terms[CURRENCY]})", is_added=is_added
+    )
+
+
+def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
+    """Return the commission without tax, and the tax."""
+    commission = stated[COMMISSION]
+    taxed = {
+        GROSS: figures.current_quantity * figures.terms[PRICE],
+        TAX: figures.tax_on(commission),
+        **stated,
+    }
+    is_added = taxed[TAX] > 1 and _add_up(figures, taxed) == stated.get(NET)  # one yen may be rounding
+    treatment = _ask_tax(layout, figures, is_added=is_added)
+    if treatment != TAX_INCLUDED:
+        return {TAX: stated.get(TAX, _ZERO if treatment == NO_TAX else taxed[TAX])}
+    if TAX in stated:
+        return {COMMISSION: commission - stated[TAX]}
+    unit = Decimal(1).scaleb(-figures.decimals)
+    tax = figures.tax_on(EXACT.divide(commission, 1 + figures.tax_rate))
+    tax = next((one for one in (tax, tax - unit, tax + unit) if figures.tax_on(commission - one) == one), tax)
+    return {COMMISSION: commission - tax, TAX: tax}
+
+
+def _tolerances(
+    row: Row, figures: RowBasis, name: str, stated: Mapping[str, Decimal]
+) -> tuple[Decimal, Decimal]:
+    """Return by how much an amount may differ without a word, and with a warning.
+
+    The price in the file may be a rounded average, so the amounts may follow from one with more decimals.
+    """
+    if name == NET and COMMISSION not in stated:
+        unstated = figures.current_quantity * figures.terms[PRICE] * _UNSTATED_CHARGES_MAX
+        return unstated, unstated
+    if name == NET and GROSS in stated:
+        return _ZERO, _ZERO
+    unit = row.price_unit.scaleb(-2 * row.in_minor_unit)
+    exponent = (figures.terms[PRICE] / unit).normalize().as_tuple().exponent
+    decimals = max(0, -int(exponent))
+    half = figures.current_quantity * min(unit, Decimal(1)) / 2
+    least = Decimal(1).scaleb(-figures.decimals)
+    exact = _EXACT_DECIMALS + (row.price_unit == PERCENT)
+    return least + half.scaleb(-max(decimals, exact)), least + half.scaleb(-decimals)
+
+
+def _as_canonical(amounts: Mapping[str, Decimal], currency: str) -> Tree:
+    money = {name: {"amount": amount, "currency": currency} for name, amount in amounts.items()}
+    fund: Tree = {name.removeprefix("fund/"): one for name, one in money.items() if name not in FEES}
+    fees = [{"kind": kind, "charge": money[name]} for name, kind in FEES.items() if amounts.get(name)]
+    return {**fund, "fees": fees} if fees else fund

@@ -1,0 +1,236 @@
+"""Find the columns of a trade table whose meaning is not proved, for uploads and drafted mappings alike.
+
+A meaning is proved if it explains every word of the heading, and no rival column says something else.
+A column may stay unread if it says nothing new about side, currency, security, market, product or
+settlement. A word that these lists lack therefore costs a question, and never a wrong trade.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final
+
+from adapters.formats.delimited.column_names import (
+    NAMES,
+    PEOPLE,
+    SIDE_OR_OTHER,
+    VAGUE_NAMES,
+    expand_words,
+    find_meaning,
+    is_identifier_name,
+    is_named,
+    simplify_name,
+)
+from adapters.formats.delimited.hints import is_ordinary_status
+from adapters.formats.delimited.recogniser import measure_share
+from adapters.layout import SampleColumn
+from adapters.mapping.security_codes import detect_scheme
+from node.consortium.securities.descriptions import read_product
+from node.consortium.securities.markets import list_countries, split_vendor_code
+from node.pipeline.tables.column_guess import (
+    ACTION,
+    BUY,
+    COUNTERPARTY,
+    CURRENCY,
+    FITS,
+    FUND,
+    IGNORED,
+    MARKET,
+    SECURITY,
+    SECURITY_NAME,
+    SELL,
+    SIDE,
+    UNNAMED,
+    VENUE,
+    find_side_word,
+    has_word,
+    is_blank,
+    is_isin,
+    is_number,
+    parse_numbers,
+    states_side,
+)
+from node.pipeline.tables.ssi_headings import HEADINGS
+
+_ACCOUNT, _QUANTITY = FUND + "account/code", FUND + "quantity"
+_FAMILIES: Final = {"broker": COUNTERPARTY, "investor": COUNTERPARTY, VENUE: MARKET}
+_GENERIC_WORDS: Final = """
+    code id no number name of the trade traded trading deal transaction execution executed executing fill
+    order コード 番号 名称 名 約定 取引 執行 現地
+"""
+_PLAIN_WORDS: Final = {
+    SIDE: f"{SIDE_OR_OTHER} {NAMES[ACTION]} b s buy sell or indicator flag way description fund client 方向"
+    " category event",
+    SECURITY: "primary local asset product value bbg reuters bond share issue",
+    CURRENCY: "price local per share iso",
+    MARKET: "last mkt place iso",
+    COUNTERPARTY: "bic lei short firm party 顧客 会社",
+    _ACCOUNT: "short allocation client sub",
+    "terms/trade_date": "date day time local on at 日 時",
+    "terms/settlement_date": "date day settlement value contractual expected local on 受渡 決済 日",
+}
+"""The words that leave a meaning as it is, besides its own names. Figures are checked with their units."""
+_LOOKED_UP: Final = (SECURITY, _ACCOUNT, MARKET)
+_SINGLE: Final = (SIDE, CURRENCY, _QUANTITY, "block/price", "terms/trade_date", "terms/settlement_date")
+_MARKET_WORDS: Final = "exchange exch market mkt venue mic listing country 市場 取引所"
+_CONTRACT_WORDS: Final = "strike putcall callput option swap cfd derivative synthetic repo 限月 行使"
+_PARTY_WORDS: Final = "broker brkr dealer counterparty cpty contra 証券会社 相手"
+_SETTLEMENT_WORDS: Final = "custodian custody safekeeping pset depository agent ssi iban bic swift 保管 受託"
+_ACCOUNT_WORDS: Final = "account acct ac 口座"
+_OF_ANY_TRADE: Final = "account account_name fund_name market currency security since owner"
+_SSI_NAMES: Final = " ".join(
+    f"{one.replace('_', '')} {names}" for one, names in HEADINGS.items() if one not in _OF_ANY_TRADE.split()
+)
+_RUNNING_WORDS: Final = "cum cumqty cumulative 累計"
+_FILL_WORDS: Final = "execid executionid fillid lastqty lastshares 約定番号"
+_UNFILLED_WORDS: Final = "leaves remaining unfilled 残 未約定"
+_OTHER_CLASS: Final = re.compile(
+    r"(?i:suffix|sfx|share.?class|\b(?:series|pre?f|pfd|prefer\w+"
+    r"|warrants?|rights?|gdr|convertible)\b)|優先|予約権"
+)
+_CONTRACT_DETAIL: Final = re.compile(r"(?i:cfd|swap)|^[^%]*\d[^%]*$")
+_NO: Final = re.compile(r"(?i:n|no|false|none|n/a|[0.]+)")
+_CASH_PRODUCT: Final = re.compile(
+    r"(?i:(?:(?:cash|common|ordinary|ord|listed|domestic|foreign|equity|equities|stocks?|shares?|etfs?|etp|reit"
+    r"|security|aktien?|com|eqty|e)\b[ /-]*)+)|(?:国内|外国|米国|普通|現物)?株式?"
+)
+_MOST: Final = 0.5
+
+
+def find_column_doubts(
+    columns: Sequence[SampleColumn], meanings: Mapping[str, str], is_fund: Callable[[str], object]
+) -> dict[str, str]:
+    """Return the reason for each column that a person must assign, by place. meanings: by place too."""
+    filled = [one for one in columns if not all(map(is_blank, one.values))]
+    unread = [one for one in filled if meanings.get(one.place, IGNORED) == IGNORED]
+    read = [(_get_family(meanings[one.place]), one) for one in filled if one not in unread]
+    doubts = {
+        one.place: f"may state {topic}, and is not read"
+        for one in unread
+        if (topic := _find_topic(one, read, is_fund))
+    }
+    for family, column in read:
+        others = (to for to, one in read if one is not column)
+        is_alone = not any(to == family or (family, to) == (SECURITY, SECURITY_NAME) for to in others)
+        words = list_qualifiers(column.name, family)
+        is_opaque = words == expand_words(column.name)
+        if words and not (is_opaque and is_alone and family in _LOOKED_UP):
+            doubts[column.place] = f"is read as {family}, but '{' '.join(words)}' may make it something else"
+        if family.endswith("quantity") and has_word(column.name, _RUNNING_WORDS):
+            if any(has_word(one.name, _FILL_WORDS) for one in filled):
+                doubts[column.place] = "may be a running total, so that an order's fills would count twice"
+        for rival in _list_rivals(column, family, unread):
+            doubts[column.place] = f"is read as {family}, but '{rival.name}' says otherwise"
+    return doubts
+
+
+def _get_family(meaning: str) -> str:
+    return SECURITY if meaning.startswith(SECURITY) else _FAMILIES.get(meaning, meaning)
+
+
+def list_qualifiers(heading: str, family: str) -> list[str]:
+    """List the words of a heading that a meaning does not explain: "base" in "Base Currency"."""
+    names = [names for to, names in NAMES.items() if _get_family(to) == family]
+    if family not in _PLAIN_WORDS or UNNAMED.fullmatch(heading):
+        return []
+    if is_named(heading, *names, _PLAIN_WORDS[family]):
+        return []
+    known = " ".join((*names, _GENERIC_WORDS, _PLAIN_WORDS[family])).split()
+    unspaced = "|".join(sorted((one for one in known if not one.isascii()), key=len, reverse=True))
+    return [one for one in expand_words(re.sub(unspaced, " ", simplify_name(heading)[0])) if one not in known]
+
+
+def _list_rivals(column: SampleColumn, family: str, unread: Sequence[SampleColumn]) -> Iterator[SampleColumn]:
+    """Yield the unread columns that have as good a claim to a meaning, and other values."""
+    for one in unread if family in _SINGLE else ():
+        is_alike = find_meaning(one.name) == family and not is_named(one.name, VAGUE_NAMES)
+        if is_alike and _mostly(one, FITS[family]) and not _repeats(one, column):
+            yield one
+        elif family == _QUANTITY and has_word(one.name, _UNFILLED_WORDS) and any(parse_numbers(one)):
+            if len(expand_words(column.name)) == 1 and "約定" not in column.name:  # it may be the order's
+                yield one
+
+
+def _find_topic(
+    column: SampleColumn, read: Sequence[tuple[str, SampleColumn]], is_fund: Callable[[str], object]
+) -> str:
+    """Return what an unread column may say about its trade; empty if nothing."""
+    values = {one for one in column.values if not is_blank(one) and not _NO.fullmatch(one)}
+    if not values or has_word(column.name, PEOPLE) or any(_repeats(column, one) for _, one in read):
+        return ""
+    families = {to for to, _ in read}
+    has_isin = any(to == SECURITY and all(map(is_isin, one.values)) for to, one in read)
+    is_placed = (has_isin and CURRENCY in families) or any(
+        to == MARKET and all(map(list_countries, one.values)) for to, one in read
+    )
+    names_market = has_word(column.name, _MARKET_WORDS) and not _mostly(column, is_number)
+    names_code = _get_family(find_meaning(column.name)) == SECURITY and not is_named(column.name, VAGUE_NAMES)
+    names_party = COUNTERPARTY not in families and bool(
+        has_word(column.name, _PARTY_WORDS)
+        and not find_meaning(column.name)
+        and not is_identifier_name(column.name)
+    )
+    topics = {
+        "the side": all(map(states_side, values)),
+        "the fund": (find_meaning(column.name) == _ACCOUNT or not _mostly(column, is_number))
+        and _mostly(column, is_fund),
+        "the counterparty": names_party
+        or any(
+            {find_meaning(column.name), find_meaning(one.name)} == {"broker", COUNTERPARTY} for _, one in read
+        ),
+        "a settlement detail that differs from the SSI": is_settlement_detail(column),
+        "the class of shares": not has_isin and any(map(_OTHER_CLASS.search, (column.name, *values))),
+        "a currency": _mostly(column, FITS[CURRENCY]),
+        "a security": _mostly(column, is_isin)
+        or (not has_isin and (names_code or _mostly(column, _is_code))),
+        "the market": not is_placed and (names_market or _mostly(column, _is_place)),
+        "the product": has_word(column.name, _CONTRACT_WORDS)
+        or any(read_product(one) == "derivative" or (read_product(one) and not has_isin) for one in values),
+    }
+    return next((topic for topic, is_stated in topics.items() if is_stated), "")
+
+
+def is_settlement_detail(column: SampleColumn) -> bool:
+    """Tell whether an unread column may name a settlement party, a place or a further account."""
+    is_numbered = any(map(str.isdecimal, "".join(column.values))) and not has_word(
+        column.name, "name type 名"
+    )
+    return (
+        is_named(column.name, _SSI_NAMES)
+        or (has_word(column.name, _SETTLEMENT_WORDS) and not find_meaning(column.name))
+        or (has_word(column.name, _ACCOUNT_WORDS) and is_numbered)
+    )
+
+
+def is_known_product(text: str) -> bool:
+    """Tell whether a type is an ordinary share's, or one that the security resolver judges."""
+    return bool(
+        is_blank(text) or read_product(text) or is_ordinary_status(text) or _CASH_PRODUCT.fullmatch(text)
+    )
+
+
+def is_contract_name(text: str) -> bool:
+    """Tell whether a security's name is a derivative's, unlike "Future plc" or a callable bond's."""
+    return read_product(text) == "derivative" and _CONTRACT_DETAIL.search(text) is not None
+
+
+def _is_code(text: str) -> bool:
+    is_checked = not text.isdecimal() and detect_scheme(text) in ("cusip", "sedol")
+    return is_checked or split_vendor_code(text.removesuffix(" Equity")) is not None
+
+
+def _is_place(text: str) -> bool:
+    return len(text) > 1 and bool(list_countries(text))
+
+
+def _mostly(column: SampleColumn, test: Callable[[str], object]) -> bool:
+    return measure_share(column, test) >= _MOST
+
+
+def _repeats(column: SampleColumn, other: SampleColumn) -> bool:
+    pairs = zip(column.values, other.values, strict=False)
+    return all(is_blank(one) or _fold(one) == _fold(own) for one, own in pairs)
+
+
+def _fold(text: str) -> str:
+    word = find_side_word(text)
+    return BUY[0] if word in BUY else SELL[0] if word in SELL else text

@@ -1,0 +1,194 @@
+"""Settles the currency of an upload's rows from all that states one: cells, formats, headers and titles."""
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from adapters.formats.delimited.cell_values import is_blank, read_number
+from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.hints import DOLLAR, PENCE, SEVERAL, find_format_hints, find_hints
+from adapters.mapping.currency import MINOR_PRICE_UNITS
+from canonical.currencies import MINOR_UNITS
+from canonical.problems import shortened
+from canonical.security import SecurityKind
+from node.pipeline.tables.column_guess import CURRENCY
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    AMOUNTS,
+    GROSS,
+    NET,
+    PRICE,
+    SETTLEMENT_AMOUNT,
+    SETTLEMENT_CURRENCY,
+    is_quantity,
+)
+from node.pipeline.tables.questions import Option, Question, Scope, options_of
+from node.pipeline.tables.units import AS_WRITTEN, MINOR
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
+
+_COMMON: Final = ("JPY", "USD", "EUR", "GBP")
+_ONE_CURRENCY: Final = {"JP": "JPY", "US": "USD"}  # other countries' ISINs are traded in several
+_PRICE_WORD: Final = re.compile(r"price|kurs|単価|価格", re.IGNORECASE)
+_OPTIONS: Final = tuple(Option(code, "", code) for code in dict.fromkeys((*_COMMON, *sorted(MINOR_UNITS))))
+
+
+def currency_of(layout: Layout, row: GridRow, isin: str, listed: str) -> str | Finding:
+    """Return a row's currency, or the cell that contradicts it.
+
+    A row that states none has `listed`, its security's, or else is asked about.
+    """
+    stated = [(index, _major(layout, index, code)) for index, code in _stated_in(layout, row)]
+    titles = {note.hints.currency: note.text for note in layout.notes if note.hints.currency}
+    exact = [(index, code) for index, code in stated if code not in (DOLLAR, SEVERAL)]
+    for index, code in exact:
+        if code not in MINOR_UNITS:
+            return Finding("pence" if code in MINOR_PRICE_UNITS else "unknown_currency", row.line, index)
+    is_stated_minor = _states_minor_unit(layout, row)
+    in_minor_unit = is_stated_minor or layout.units[layout.columns[PRICE][0]].is_minor
+    of_price = (code for index, code in _stated_in(layout, row) if layout.meanings[index] == PRICE)
+    if (PENCE in titles and not exact and not in_minor_unit) or (
+        is_stated_minor and any(code in MINOR_UNITS for code in of_price)
+    ):
+        return Finding("pence", row.line, layout.column(PRICE))
+    if in_minor_unit:
+        titles = {MINOR_PRICE_UNITS.get(code, code): text for code, text in titles.items()}
+    currency = exact[0][1] if exact else ""
+    if not currency:
+        marks = {*titles, *(code for _, code in stated)}
+        if SETTLEMENT_AMOUNT not in layout.columns and settlement_currency_of(layout, row) not in (
+            "",
+            listed,
+        ):
+            listed = ""  # the row's only currency may be that of its price
+        currency = _choose(layout, marks, next(iter(titles.values()), ""), isin, listed)
+    elif titles and currency not in titles:
+        options = (Option(currency, "answer_currency_of_rows", currency),)
+        example = shortened(next(iter(titles.values())))
+        evidence = " ".join(sorted(titles))
+        layout.form.ask(Question("currency_conflict", currency, options, example=example, evidence=evidence))
+    for index, code in stated:
+        if currency and code not in (currency, SEVERAL) and not (code == DOLLAR and currency[2] == "D"):
+            return Finding("two_currencies", row.line, index, {"first": currency, "second": code})
+    return currency
+
+
+def find_stated_currency(layout: Layout, row: GridRow) -> str:
+    """Return the first currency that a row's cells, formats or headers name; else empty."""
+    stated = (_major(layout, index, code) for index, code in _stated_in(layout, row))
+    return next((code for code in stated if code in MINOR_UNITS), "")
+
+
+def ask_currency_of_code(layout: Layout, code: str) -> str:
+    """Ask for the currency that tells the securities with one code apart."""
+    return layout.form.ask(Question("currency_of_code", code, _OPTIONS))
+
+
+def is_price_in_minor_unit(layout: Layout, row: GridRow, currency: str, *, is_bond: bool) -> bool:
+    """Tell whether a row's price is in pence or cents. One column may hold the prices of several markets."""
+    if _states_minor_unit(layout, row):
+        return True
+    if is_bond or not currency:
+        return False
+    is_chosen, is_usual = layout.units[layout.columns[PRICE][0]].is_minor, currency in QUOTED_IN_MINOR_UNITS
+    if is_chosen == is_usual or (is_usual and _shows_price_unit(layout, row)):
+        return is_chosen
+    options = (Option(AS_WRITTEN, "", currency), *options_of("price_unit", MINOR))
+    return layout.form.ask(Question("price_unit", currency, options)) == MINOR
+
+
+def _shows_price_unit(layout: Layout, row: GridRow) -> bool:
+    """Tell whether a price has its own currency, or an amount checks it. Pence often stand beside "GBP"."""
+    stating = {layout.meanings[index] for index, _ in _stated_in(layout, row)}
+    titles = [note for note in layout.notes if note.hints.currency]
+    if PRICE in stating or any(one.hints.currency == PENCE or _PRICE_WORD.search(one.text) for one in titles):
+        return True
+    if stating and not layout.currency_texts.isdisjoint(MINOR_PRICE_UNITS):  # the file marks its pence
+        return True
+    amounts = (row.cells[index] for meaning in (GROSS, NET) for index in layout.columns.get(meaning, ()))
+    return bool(stating or titles) and not all(is_blank(cell.text) for cell in amounts)
+
+
+def _states_minor_unit(layout: Layout, row: GridRow) -> bool:
+    codes = (code for index, code in _stated_in(layout, row) if layout.meanings[index] in (CURRENCY, PRICE))
+    return any(code in MINOR_PRICE_UNITS for code in codes)
+
+
+def settlement_currency_of(layout: Layout, row: GridRow) -> str | Finding:
+    """Return the settlement currency that a row states, in its own column or beside the amount."""
+    stated = []
+    if (index := layout.column(SETTLEMENT_CURRENCY)) is not None and not is_blank(
+        text := row.cells[index].text
+    ):
+        stated.append((index, _read_code(text)))
+    if (index := layout.column(SETTLEMENT_AMOUNT)) is not None and not is_blank(row.cells[index].text):
+        stated += (
+            (index, code) for code in _beside_number(layout, row, index) if code not in (DOLLAR, SEVERAL)
+        )
+    for index, code in stated:
+        if code not in MINOR_UNITS:
+            return Finding("pence" if code in MINOR_PRICE_UNITS else "unknown_currency", row.line, index)
+        if code != stated[0][1]:
+            return Finding("two_currencies", row.line, index, {"first": stated[0][1], "second": code})
+    return stated[0][1] if stated else ""
+
+
+def _major(layout: Layout, index: int, code: str) -> str:
+    """Return the currency of a minor unit, in a column that may name one."""
+    may_be_minor = layout.meanings[index] in (CURRENCY, PRICE) or layout.units[index].is_minor
+    return MINOR_PRICE_UNITS.get(code, code) if may_be_minor else code
+
+
+def _read_code(text: str) -> str:
+    """Read a currency's code or name. GBp is never capitalised: it means pence."""
+    code = text if text in MINOR_PRICE_UNITS else text.upper()
+    return code if code in MINOR_UNITS or code in MINOR_PRICE_UNITS else find_hints(text).currency or text
+
+
+def _beside_number(layout: Layout, row: GridRow, index: int) -> Iterator[str]:
+    cell = row.cells[index]
+    number = read_number(cell, layout.decimal_mark)
+    own = (number.currency if number else "", find_format_hints(cell.number_format).currency)
+    return filter(None, (layout.hints(index).currency, *own))
+
+
+def _stated_in(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
+    """Yield each currency that a row's cells, their formats or their headers state, with the column."""
+    if (index := layout.column(CURRENCY)) is not None and (text := row.cells[index].text):
+        yield index, _read_code(text)
+    for index, meaning in layout.meanings.items():
+        if row.cells[index].text and (meaning == PRICE or meaning in AMOUNTS or is_quantity(meaning)):
+            yield from ((index, code) for code in _beside_number(layout, row, index))
+
+
+def _choose(layout: Layout, marks: set[str], title: str, isin: str, listed: str) -> str:
+    """Return the currency of a row that has only marks of one: the listing's if they fit, else the answer."""
+    if listed and marks <= {listed, DOLLAR if listed.endswith("D") else listed}:
+        return layout.form.known_answer(Question("currency_of_country", isin, _OPTIONS)) or listed
+    home = _ONE_CURRENCY.get(isin[:2])
+    by_country = home and layout.known.kind_of(isin) is not SecurityKind.CORPORATE_BOND
+    currency = _ask(layout, marks, title, isin[:2] if by_country else isin)
+    if by_country and currency not in ("", home):  # a foreign currency is never a whole country's
+        return _ask(layout, marks, title, isin)
+    return currency
+
+
+def _ask(layout: Layout, marks: set[str], title: str, country: str) -> str:
+    """Ask once for each way in which a layout states its currency; if in none, for each security.
+
+    country: the ISIN, or its first letters where one answer covers the country.
+    """
+    if len(marks) == 1 and (code := min(marks)) in MINOR_UNITS:
+        question = Question("currency", "", _OPTIONS, Scope.LAYOUT, code, shortened(title), code)
+        if question.key in layout.form.saved and _ONE_CURRENCY.get(country[:2], code) != code:
+            # The title may have been confirmed for another market.
+            question = Question("currency_of_country", country, _OPTIONS, evidence=code)
+        return layout.form.ask(question)
+    if marks:
+        evidence = " ".join((*sorted(marks), country))
+        example = shortened(title) or min(marks)
+        return layout.form.ask(Question("currency", "", _OPTIONS, example=example, evidence=evidence))
+    if not country:  # the security is unknown, which is the row's error
+        return ""
+    proposed = "JPY" if country == "JP" else ""
+    return layout.form.ask(Question("currency_of_country", country, _OPTIONS, Scope.LAYOUT, proposed))

@@ -1,0 +1,373 @@
+"""Groups an upload's rows into trades, and builds each trade's canonical messages."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from datetime import date
+from decimal import Decimal
+from typing import Any, Final, cast
+
+from adapters.mapping.canonical_errors import validate_document
+from adapters.mapping.free_text import sanitize_remark
+from adapters.mapping.paths import Tree
+from canonical.amounts import total
+from canonical.message import CLASSES, Confirmation, InvestorCalculation, Kind, Message, Role
+from canonical.problems import Problem
+from canonical.release.arithmetic import find_amount_error
+from canonical.rules import Rules
+from canonical.trade import Figure
+from node.pipeline.tables.bonds import bond_terms, price_evidence
+from node.pipeline.tables.charges import RowBasis, check_amounts, check_derivable, sends_amounts
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
+from node.pipeline.tables.conversions import other_currency, read_conversion
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    BLOCK_QUANTITY,
+    EXCHANGE_RATE,
+    GROSS,
+    NET,
+    OF_TRADE,
+    ORDER,
+    PRICE,
+    QUANTITY,
+    QUANTITY_OF,
+    REFERENCE,
+    REMARKS,
+    SETTLEMENT_AMOUNT,
+    SETTLEMENT_DATE,
+    SIDE,
+    TAX,
+    TRADE_DATE,
+    label_of,
+)
+from node.pipeline.tables.questions import Question, Scope, options_of
+from node.pipeline.tables.rates import apply_rates
+from node.pipeline.tables.row_groups import iter_versions
+from node.pipeline.tables.rows import NEW, Row, describe_place
+from node.pipeline.tables.units import OF_BLOCK
+from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.terms.defaults import DefaultsFiller
+from node.pipeline.terms.mapped_figures import get_amount, mark_derived
+from node.pipeline.terms.trade_rules import TradeRules, select_trade_rules
+from node.pipeline.terms.upload_defaults import generate_reference
+
+_REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
+KINDS: Final = {
+    Role.INVESTOR: (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION),
+    Role.BROKER: (Kind.EXECUTION_NOTICE, Kind.CONFIRMATION),
+}
+_DERIVABLE: Final = {GROSS: Figure.GROSS, TAX: Figure.CONSUMPTION_TAX, NET: Figure.NET}
+_EXPLAINED: Final = ("price", "factor", "settlement_date")  # the validation finds the other problems again
+_AMOUNT_FINDINGS: Final = {
+    "gross": ("gross_differs", GROSS),
+    "net": ("net_differs", NET),
+    "settlement_amount": ("conversion_differs", SETTLEMENT_AMOUNT),
+}
+_MEANING_OF_FIELD: Final = {
+    **{"account": ACCOUNT, "instrument": SECURITY, "broker": COUNTERPARTY, "investor": COUNTERPARTY},
+    **{"price": PRICE, "links": ORDER, "reference": REFERENCE, "remarks": REMARKS},
+}
+
+
+@dataclass(slots=True)
+class Draft:
+    """A `Version` of a trade. terms: the values that its rows share, by meaning.
+
+    shares: each fund's row, code and quantity. messages: empty where there is an error.
+    removed: the rows of a correction that give a fund the quantity 0. successor: the file's next version.
+    """
+
+    rows: list[Row]
+    line: int
+    follows: int = 0
+    terms: dict[str, Any] = field(default_factory=dict)
+    shares: list[tuple[Row, str, Decimal]] = field(default_factory=list)
+    reference: str = ""
+    messages: tuple[Message, ...] = ()
+    errors: list[Finding] = field(default_factory=list)
+    warnings: list[Finding] = field(default_factory=list)
+    removed: list[Row] = field(default_factory=list[Row])
+    successor: "Draft | None" = field(default=None, repr=False, compare=False)
+
+    @property
+    def target(self) -> str:
+        """The reference of the trade that the rows change, if they change one."""
+        return str(self.terms.get(EARLIER, self.reference))
+
+    @property
+    def cancels(self) -> bool:
+        """Whether the rows cancel a trade."""
+        return self.terms.get(ACTION) == CANCEL
+
+    @property
+    def sources(self) -> list[Row]:
+        """The rows, after their block row if they have one."""
+        return [*{row.block.line: row.block for row in self.rows if row.block}.values(), *self.rows]
+
+    def locate(self, layout: Layout, problem: Problem) -> Finding:
+        """Turn a problem at a canonical place into a finding at the cell that the value came from."""
+        name, *steps = problem.path.replace("/", ".").split(".")
+        row, meaning = self.rows[0], _MEANING_OF_FIELD.get(name, "")
+        if name in ("allocations", "funds") and steps[:1] and steps[0].isdecimal():
+            row, code, _ = self.shares[int(steps[0])]
+            inner = "".join(steps[1:2])
+            meaning = {"account": ACCOUNT, "price": PRICE}.get(inner, f"fund/{inner}")
+            meaning = EXCHANGE_RATE if "rate" in steps else meaning
+            meaning = (
+                QUANTITY_OF + code if layout.fund_columns and meaning in (ACCOUNT, QUANTITY) else meaning
+            )
+        elif name in ("terms", "block") and steps:
+            meaning = _MEANING_OF_FIELD.get(steps[0], f"{name}/{steps[0]}")
+            meaning = "/".join((name, *steps)) if steps[0] == "bond" else meaning
+        return Finding("", row.line, layout.column(meaning), problem=problem)
+
+
+def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
+    """Return the trades in the order of their first rows."""
+    drafts = [Draft(*one) for one in iter_versions(layout, rows)]
+    for draft in drafts:
+        _merge_terms(layout, draft)
+        _collect_shares(layout, draft)
+    if _are_ratios(layout, drafts):
+        for draft in drafts:
+            _apply_ratios(layout, draft)
+    seen = Counter[str]()
+    cancelled = {one.terms.get(EARLIER, one.terms.get(REFERENCE)) for one in drafts if one.cancels}
+    for draft in drafts:
+        if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:
+            del draft.terms[EARLIER]  # a rebooking is a trade of its own
+        draft.reference, layout.form.line = draft.terms.get(REFERENCE, ""), draft.line
+        if not (draft.cancels and draft.reference and _states_no_trade(layout, draft)):
+            _complete(layout, draft, seen)
+        elif COUNTERPARTY not in draft.terms and not draft.errors:
+            draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
+    return drafts
+
+
+def _merge_terms(layout: Layout, draft: Draft) -> None:
+    for row in draft.rows:
+        draft.errors += row.errors
+        for meaning in OF_TRADE:
+            value = row.values.get(meaning)
+            if value is not None and draft.terms.setdefault(meaning, value) != value:
+                values = {"line": str(draft.line)}
+                draft.errors.append(Finding("differs_in_trade", row.line, layout.column(meaning), values))
+        if REFERENCE in layout.columns and REFERENCE not in row.values:
+            draft.errors += _missing(layout, row, REFERENCE)
+
+
+def _collect_shares(layout: Layout, draft: Draft) -> None:
+    kept = [row for row in draft.rows if row.values.get(QUANTITY) != 0]
+    if kept and (draft.terms[ACTION] == AMEND or EARLIER in draft.terms):
+        draft.removed += (row for row in draft.rows if row.values.get(QUANTITY) == 0)
+        draft.rows = kept
+    for row in draft.rows:
+        for code in layout.fund_columns.values():
+            if quantity := row.values.get(QUANTITY_OF + code):
+                draft.shares.append((row, code, quantity))
+        if ACCOUNT in row.values and QUANTITY in row.values:
+            draft.shares.append((row, row.values[ACCOUNT], row.values[QUANTITY]))
+
+
+def _are_ratios(layout: Layout, drafts: Sequence[Draft]) -> bool:
+    """Ask whether the funds' figures are ratios, where they add up to 1 or 100 and not to the block."""
+    if any(unit.basis == OF_BLOCK for unit in layout.units.values()):
+        return True
+    for draft in drafts:
+        figures = [quantity for _, _, quantity in draft.shares]
+        block = draft.terms.get(BLOCK_QUANTITY)
+        if block and total(figures) in (1, 100) and total(figures) != block:
+            example = f"{' + '.join(f'{one.normalize():f}' for one in figures[:5])} / {block.normalize():,f}"
+            question = Question("ratios", "", options_of("ratios", "quantities", "ratios"), example=example)
+            return layout.form.ask(question) == "ratios"
+    return layout.form.known_answer(Question("ratios", "", ())) == "ratios" and (
+        layout.form.ask(Question("ratios", "", options_of("ratios", "quantities", "ratios"))) == "ratios"
+    )
+
+
+def _apply_ratios(layout: Layout, draft: Draft) -> None:
+    whole, block = total(ratio for _, _, ratio in draft.shares), draft.terms.get(BLOCK_QUANTITY)
+    if block is None or whole not in (1, 100):
+        draft.errors.append(Finding("bad_ratios", draft.line, layout.column(BLOCK_QUANTITY)))
+        return
+    draft.shares = [(row, code, block * ratio / whole) for row, code, ratio in draft.shares]
+
+
+def _states_no_trade(layout: Layout, draft: Draft) -> bool:
+    """Tell whether a cancellation omits terms, or is one row without a fund."""
+    is_block = ACCOUNT in layout.columns and len(draft.rows) == 1 and ACCOUNT not in draft.rows[0].values
+    return is_block or not all(map(draft.terms.get, (SECURITY, SIDE, PRICE, TRADE_DATE)))
+
+
+def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:
+    """Yield a finding for an empty cell, unless a cell with its meaning has one already."""
+    index = layout.column(meaning)
+    if not any(index is None or error.column in layout.columns[meaning] for error in row.errors):
+        yield Finding("missing", row.line, index, {"meaning": label_of(meaning)})
+
+
+def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
+    """Check that the rows describe a whole trade, and build its messages."""
+    has_funds = layout.known.own.role is Role.INVESTOR or ACCOUNT in layout.columns
+    for meaning in _REQUIRED:
+        if meaning not in draft.terms and not (meaning == CURRENCY and draft.errors):
+            draft.errors += _missing(layout, draft.rows[0], meaning)
+    for row in draft.rows if not layout.fund_columns else ():
+        needed = (ACCOUNT, QUANTITY) if has_funds else () if BLOCK_QUANTITY in row.values else (QUANTITY,)
+        draft.errors += (
+            one for name in needed if name not in row.values for one in _missing(layout, row, name)
+        )
+    quantity = None if draft.errors else _block_quantity(layout, draft)
+    if quantity is None:
+        return
+    document = _document(layout, draft, quantity)
+    rules = select_trade_rules(layout.known.directory, document)
+    if "settlement_date" not in document["terms"] and (rules.unusable or not rules.has_cycle):
+        _ask_settlement_date(layout, document["terms"])
+    _add_shares(layout, draft, document, rules)
+    evidence = price_evidence(document, draft.rows[0].price_unit)
+    problems = DefaultsFiller(layout.known.directory)(document, evidence=evidence)
+    draft.errors += (draft.locate(layout, one) for one in problems if one.path.endswith(_EXPLAINED))
+    document["reference"] = draft.reference = draft.reference or _name_trade(layout, draft, document, seen)
+    if not draft.errors:
+        draft.messages = _validate(layout, draft, document)
+        _check_arithmetic(layout, draft, rules.rules)
+
+
+def _name_trade(layout: Layout, draft: Draft, document: Tree, seen: Counter[str]) -> str:
+    """Generate a reference. The page asks about equal blocks; on a link, funds and order tell them apart."""
+    funds = sorted(f"{code} {row.values.get(ALLOCATION_ID, '')}".strip() for row, code, _ in draft.shares)
+    block, detail = generate_reference(document), f"{funds} {draft.terms.get(ORDER)} "
+    key, detail = (block, "") if layout.form.is_attended else (f"{block}{detail}{draft.cancels}", detail)
+    seen[key] += 1
+    return generate_reference(document, detail if seen[key] == 1 else f"{detail}{seen[key]}")
+
+
+def _ask_settlement_date(layout: Layout, terms: Tree) -> None:
+    """Ask for the settlement date of a security and trade date that no known cycle covers."""
+    is_asked = any(one.topic == "settlement_date" and not one.subject for one in layout.form.open)
+    if is_asked or not layout.form.is_attended or not all(layout.meanings.values()):
+        return
+    subject = f"{terms['instrument']['isin']} {terms['trade_date']}"
+    if answer := layout.form.ask(Question("settlement_date", subject, (), Scope.FILE, example=subject)):
+        terms["settlement_date"] = date.fromisoformat(answer)
+
+
+def _block_quantity(layout: Layout, draft: Draft) -> Decimal | None:
+    """Return the trade's quantity; None, with an error, where its rows do not agree on one."""
+    stated: Decimal | None = draft.terms.get(BLOCK_QUANTITY)
+    if not draft.shares and not layout.fund_columns and len(draft.rows) > 1:
+        draft.errors.append(Finding("number_twice", draft.rows[1].line, layout.column(REFERENCE)))
+        return None
+    parts = [quantity for _, _, quantity in draft.shares] or [draft.rows[0].values.get(QUANTITY, Decimal(0))]
+    summed = total(parts)
+    if not summed and (layout.fund_columns or not stated):
+        draft.errors.append(Finding("no_quantity", draft.line))
+        return None
+    if stated is not None and summed and stated != summed:
+        values = {"stated": stated.normalize() + 0, "sum": summed.normalize() + 0}
+        draft.errors.append(Finding("funds_differ", draft.line, layout.column(BLOCK_QUANTITY), values))
+        return None
+    codes = set[str]()
+    for row, code, _ in draft.shares:
+        if code in codes:
+            draft.errors.append(Finding("fund_twice", row.line, layout.column(ACCOUNT), {"fund": code}))
+        codes.add(code)
+    return summed or stated
+
+
+def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
+    terms, known = draft.terms, layout.known
+    optional = {"settlement_date": terms.get(SETTLEMENT_DATE)}
+    bond = bond_terms(layout, terms, draft.rows[0].price_unit)
+    document: Tree = {
+        known.own.role.value: {"lei": known.own.lei},
+        known.other.value: {"lei": terms[COUNTERPARTY]},
+        "terms": {
+            "side": terms[SIDE],
+            **describe_place(layout, draft.rows[0], terms),
+            "trade_date": terms[TRADE_DATE],
+            **{name: value for name, value in optional.items() if value},
+            **({"bond": bond} if bond is not None else {}),
+        },
+        "block": {"quantity": quantity, "price": {"value": terms[PRICE], "currency": terms[CURRENCY]}},
+    }
+    if ORDER in terms:
+        document["links"] = [{"kind": "client_order", "value": terms[ORDER]}]
+    if remarks := sanitize_remark(" ".join(dict.fromkeys(row.values[REMARKS] for row in draft.sources))):
+        document["remarks"] = remarks
+    return document
+
+
+def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules) -> None:
+    """Add the allocations and the funds' amounts. Amounts that cannot be sent are checked all the same."""
+    shares = list[Tree]()
+    for row, code, quantity in draft.shares:
+        reference = {"reference": row.values[ALLOCATION_ID]} if ALLOCATION_ID in row.values else {}
+        shares.append({"account": {"code": code}, "quantity": quantity, **reference})
+    if layout.known.own.role is Role.INVESTOR:
+        currencies = (other_currency(row) for row, _, _ in draft.shares)
+        document["allocations"] = [
+            {**one, "settlement_currency": currency} for one, currency in zip(shares, currencies, strict=True)
+        ]
+    amounts, funds = list[Tree](), list[tuple[Row, RowBasis]]()
+    for row in draft.rows:
+        own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
+        funds.append(
+            (row, RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent=False))
+        )
+    if draft.cancels:  # its amounts only tell which version it means
+        apply_rates(layout, funds, [], [])
+        return
+    is_sent = sends_amounts(layout, funds, is_bond="bond" in document["terms"])
+    funds = [(row, one._replace(is_sent=is_sent)) for row, one in funds]
+    apply_rates(layout, funds, draft.errors, draft.warnings)
+    for row, figures in funds:
+        found = check_amounts(layout, row, figures, draft.errors, draft.warnings)
+        if is_sent:
+            draft.errors += check_derivable(layout, row, figures, is_bond="bond" in document["terms"])
+            found |= read_conversion(layout, row, found["net"], draft.errors)
+            unstated = (one for name, one in _DERIVABLE.items() if name not in row.values)
+            mark_derived(
+                found, *(one for one in unstated if layout.known.is_itemised and get_amount(found, one))
+            )
+        elif other_currency(row) and layout.known.own.role is Role.BROKER:
+            draft.warnings.append(Finding("currency_unsent", row.line))
+        amounts.append(found)
+    if is_sent:
+        price = document["block"]["price"]
+        document["funds"] = [
+            {**one, "price": price, **more} for one, more in zip(shares, amounts, strict=True)
+        ]
+
+
+def _validate(layout: Layout, draft: Draft, document: Tree) -> tuple[Message, ...]:
+    messages, problems = list[Message](), dict[tuple[str, str], Problem]()
+    for kind in KINDS[layout.known.own.role][: 1 + ("funds" in document)]:
+        own = {name: value for name, value in document.items() if name in CLASSES[kind].model_fields}
+        faults = list(validate_document(kind, own))
+        for place, rule, text in faults:
+            path = place.replace("/", ".")
+            problems[path.replace("funds.", "allocations."), text] = Problem(
+                field=path, path=path, rule=rule, text=text
+            )
+        if not faults:
+            messages.append(cast("Message", CLASSES[kind].model_validate(own)))
+    draft.errors += (draft.locate(layout, problem) for problem in problems.values())
+    return () if problems else tuple(messages)
+
+
+def _check_arithmetic(layout: Layout, draft: Draft, rules: Rules) -> None:
+    """Reject the amounts for which the release check would hold an instruction."""
+    for message in (one for one in draft.messages if isinstance(one, Confirmation | InvestorCalculation)):
+        for (row, _, _), fund in zip(draft.shares, message.funds, strict=True):
+            if error := find_amount_error(fund, message.terms, rules.average_price.decimals):
+                code, meaning = _AMOUNT_FINDINGS[error.field]
+                cell = (row.line, layout.column(meaning))
+                values = {"stated": abs(error.stated), "expected": abs(error.expected)}
+                draft.errors.append(Finding(code, *cell, values))
+                draft.warnings = [one for one in draft.warnings if (one.line, one.column) != cell]
+                draft.messages = ()

@@ -1,0 +1,247 @@
+"""Joins the versions of each trade in a file, and collects the evidence of which earlier trade they mean.
+
+A file may tell a trade's history. Only the last version counts, so that a change is never applied by half.
+"""
+
+import re
+from collections import defaultdict, deque
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from pydantic import BaseModel
+
+from adapters.formats.delimited.cell_values import is_date
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import ACCOUNT, ALLOCATION_ID, IGNORED, ORDER, REFERENCE
+from node.pipeline.tables.questions import Question, options_of
+from node.pipeline.tables.rows import NEW
+from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.unread import AMEND, CANCEL, iter_unread_cells
+
+IDENTITY: Final = "@identity"
+"""The echo key of a RowIdentity."""
+SIBLINGS_MAX: Final = 100
+_WORD: Final = re.compile(r"[A-Za-z0-9]+(?:[-_/.:][A-Za-z0-9]+)*")
+_REFERENCE: Final = re.compile(r"(?!\d{1,2}$)\S{2,64}")  # shorter numbers are counters and codes
+
+
+class FileChange(NamedTuple):
+    """A cancellation, correction or reversal in a link's file. source: the digest of its message."""
+
+    line: int
+    source: str
+    target: str
+    start: str
+
+
+class RowIdentity(BaseModel):
+    """The facts of a trade's rows that its messages lack, for the comparison with earlier trades.
+
+    history: the versions that the file states above these rows, oldest first; start: the first row's action.
+    targets: the references under which the trade may have been sent.
+    is_rebooked: the file has cancelled the trade and booked it again.
+    is_unclear: the file leaves open whether its cancellation comes before or after its new rows.
+    is_superseded: a later row with another number makes these rows void.
+    siblings: the references of the file's similar trades without a number; equal_count: the equal ones.
+    mentions: unread words that may be references, with their headings. has_unread: a skipped cell is filled.
+    changes: the changes in a link's file that these rows may rebook.
+    """
+
+    line: int | None = None
+    figures: TradeFigures = TradeFigures()
+    action: str = NEW
+    start: str = NEW
+    history: tuple[TradeFigures, ...] = ()
+    targets: tuple[str, ...] = ()
+    is_numbered: bool = True
+    is_rebooked: bool = False
+    is_unclear: bool = False
+    is_superseded: bool = False
+    has_errors: bool = False
+    siblings: tuple[str, ...] = ()
+    equal_count: int = 0
+    mentions: dict[str, str] = {}
+    has_unread: bool = False
+    changes: tuple[FileChange, ...] = ()
+
+    @property
+    def expected(self) -> tuple[TradeFigures, ...]:
+        """The versions that a change may find in force."""
+        return self.history or (self.figures,)
+
+    @property
+    def is_change(self) -> bool:
+        """Whether the rows correct, cancel or rebook a trade."""
+        return self.action != NEW or bool(self.history)
+
+    @property
+    def is_file_cumulative(self) -> bool:
+        """Whether the rows may rebook a trade that their file states too, which shows that the file grows."""
+        return any(one.start == NEW for one in self.changes)
+
+    def describes(self, trade: TradeFigures, *, is_exact: bool = True) -> bool:
+        """Tell whether a trade has the figures and IDs of an expected version."""
+        return any(_is_same(one, trade, is_exact=is_exact) for one in self.expected)
+
+    def may_cite(self, word: str, isin: str) -> bool:
+        """Tell whether a mention means the trade with that reference. Digits can be equal by chance."""
+        return not word.isdecimal() or isin == self.figures.isin
+
+
+def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIdentity]:
+    """Return each draft's identity by its line. A trade that mentions another of the file is asked about."""
+    found = {one.line: _identify(layout, one) for one in drafts}
+    by_line = {one.line: one for one in drafts}
+    above = defaultdict[object, deque[Draft]](lambda: deque(maxlen=SIBLINGS_MAX))
+    numbered = {one.reference: one.terms.get(SECURITY, "") for one in drafts if REFERENCE in one.terms}
+    for draft in drafts:
+        rows, layout.form.line = found[draft.line], draft.line
+        keys = _list_keys(draft, rows)
+        candidates = [one for key in keys for one in reversed(above[key]) if not one.successor]
+        if old := by_line.get(draft.follows) or _find_predecessor(draft, candidates, found):
+            _join(old, draft, found)
+        elif draft.cancels and not rows.is_numbered:
+            stated = (found[one.line].figures for one in candidates if not one.cancels)
+            if any(rows.figures.is_part_of([one], is_exact=False) for one in stated):
+                draft.errors.append(Finding("cancels_other_trade", draft.line))
+        for key in keys:
+            above[key].append(draft)
+        for word, heading in rows.mentions.items():
+            is_cited = word in numbered and rows.may_cite(word, numbered[word])
+            if is_cited and layout.form.ask(_build_question(heading, word)) == "matters":
+                values = {"heading": heading, "stated": word}
+                draft.errors.append(Finding("mentions", draft.line, values=values))
+    last = dict[int, Draft]()
+    for draft in reversed(drafts):
+        rows, later = found[draft.line], draft.successor
+        end = last[draft.line] = last.get(later.line, later) if later else draft
+        # A trade's first number stays in use, so that later files can cite it.
+        is_first = not draft.cancels and draft.target == draft.reference
+        rows.is_superseded = bool(later) and not end.errors and (end.cancels or not is_first)
+        rows.has_errors = bool(draft.errors)
+        if not rows.is_numbered:
+            alike = {
+                one.line: one for key in _list_keys(draft, rows) for one in above[key] if not one.cancels
+            }
+            _note_siblings(draft, rows, [(one, found[line].figures) for line, one in alike.items()])
+    return found
+
+
+def _note_siblings(draft: Draft, rows: RowIdentity, alike: Sequence[tuple[Draft, TradeFigures]]) -> None:
+    """Note the similar trades. Cancellations go first, so for other rows their trades should be gone."""
+    if rows.action == CANCEL:
+        rows.equal_count = sum(
+            _is_same(rows.expected[-1], figures)
+            for one, figures in alike
+            if not one.successor or one.line > draft.line
+        )
+    kept = (one for one, _ in alike if rows.action == CANCEL or not (one.successor and one.successor.cancels))
+    rows.siblings = tuple(sorted({one.reference for one in kept}.difference(rows.targets)))
+
+
+def _identify(layout: Layout, draft: Draft) -> RowIdentity:
+    skipped = (row.source.cells[at].text for row in draft.sources for at in layout.columns.get(IGNORED, ()))
+    action = AMEND if draft.target != draft.reference and not draft.cancels else draft.terms[ACTION]
+    return RowIdentity(
+        line=draft.line,
+        figures=TradeFigures.from_draft(layout, draft),
+        action=action,
+        start=action,
+        targets=(draft.target,),
+        is_numbered=REFERENCE in draft.terms or EARLIER in draft.terms,
+        mentions=dict(_iter_mentions(layout, draft)),
+        has_unread=any(one and not is_date(one) for one in skipped),
+    )
+
+
+def _list_keys(draft: Draft, rows: RowIdentity) -> list[object]:
+    """List the keys that a draft shares with other versions of its trade, and with similar trades."""
+    party, own = draft.terms.get(COUNTERPARTY), rows.figures
+    if rows.is_numbered:
+        return [(party, one) for one in dict.fromkeys((draft.target, draft.reference))]
+    shared = (
+        own.price,
+        own.order,
+        (own.quantity,),
+        *((code, one.quantity) for code, one in own.funds.items()),
+    )
+    keys = (*sorted(own.allocation_ids), *((own.position, one) for one in shared if one))
+    return [(party, one) for one in keys]
+
+
+def _find_predecessor(draft: Draft, above: Sequence[Draft], found: dict[int, RowIdentity]) -> Draft | None:
+    """Return the draft that a later one corrects, cancels or rebooks. above: the latest first."""
+    rows = found[draft.line]
+    if rows.action == NEW:
+        own = (one for one in above if rows.is_numbered and one.reference == one.target == draft.reference)
+        return next((one for one in own if one.cancels), None)
+    stated = [(one, found[one.line].figures) for one in above if not (one.cancels and draft.cancels)]
+    if rows.is_numbered:
+        return stated[0][0] if stated else None
+    if rows.action == AMEND:
+        meant = {one.line: one for one, figures in stated if _shares_id(rows.figures, figures)}
+        standing = [one for one in meant.values() if not one.cancels] or list(meant.values())
+        return standing[0] if len(standing) == 1 else None
+    fitting = (
+        one
+        for is_exact in (True, False)
+        for one, figures in stated
+        if _is_same(rows.figures, figures, is_exact=is_exact)
+    )
+    return next(fitting, None)
+
+
+def _is_same(stated: TradeFigures, other: TradeFigures, *, is_exact: bool = True) -> bool:
+    return stated.describes(other, is_exact=is_exact) and not stated.has_other_ids(other)
+
+
+def _shares_id(one: TradeFigures, other: TradeFigures) -> bool:
+    """Tell whether two trades have an allocation ID in common or, without such IDs, their order."""
+    if one.allocation_ids and other.allocation_ids:
+        return one.isin == other.isin and not one.allocation_ids.isdisjoint(other.allocation_ids)
+    return bool(one.order) and one.order == other.order and not one.funds.keys().isdisjoint(other.funds)
+
+
+def _join(old: Draft, new: Draft, found: dict[int, RowIdentity]) -> None:
+    """Make a draft the next version of another, and check it against that one."""
+    before, rows = found[old.line], found[new.line]
+    if new.cancels and not rows.figures.describes(before.figures, is_exact=False):
+        if new.reference != old.reference:
+            return  # it may mean a version from another file
+        if before.is_change or rows.figures.is_part_of([before.figures], is_exact=False):
+            new.errors.append(Finding("cancels_other_trade", new.line))
+        else:  # the rebooking may stand above its cancellation
+            old, new, before, rows = new, old, rows, before
+            rows.is_unclear = True
+    if before.start == CANCEL and not before.history:
+        rows.is_unclear |= before.figures.describes(rows.figures, is_exact=False)
+    if not rows.is_numbered:
+        new.reference, rows.targets = old.reference, ()
+    old.successor, rows.start, rows.is_rebooked = new, before.start, old.cancels or before.is_rebooked
+    rows.history = before.expected if old.cancels else (*before.history[-SIBLINGS_MAX:], before.figures)
+    rows.targets = tuple(dict.fromkeys((*rows.targets, *before.targets[:SIBLINGS_MAX])))
+    if old.cancels:
+        new.errors += old.errors[:1]
+    elif omitted := rows.figures.list_omitted_funds(before.figures):
+        new.errors += (
+            () if new.cancels else (Finding("funds_omitted", new.line, values={"fund": omitted[0]}),)
+        )
+        rows.figures = before.figures  # later rows are checked against the last valid version
+
+
+def _iter_mentions(layout: Layout, draft: Draft) -> Iterator[tuple[str, str]]:
+    for row in draft.sources:
+        own = (draft.reference, draft.target, *map(row.values.get, (ORDER, ALLOCATION_ID, ACCOUNT)))
+        for _, heading, text in iter_unread_cells(layout, row.source):
+            if layout.form.known_answer(question := _build_question(heading)) == "irrelevant":
+                layout.form.ask(question)  # so that the answer is saved with the layout
+                continue
+            words = (text, *(one for one in _WORD.findall(text) if not one.isalpha()))
+            yield from ((one, heading) for one in words if one not in own and _REFERENCE.fullmatch(one))
+
+
+def _build_question(heading: str, example: str = "") -> Question:
+    return Question("mentions", heading, options_of("unread", "irrelevant", "matters"), example=example)

@@ -1,0 +1,216 @@
+"""Reads a table from a client's link: each trade becomes canonical messages, or is rejected."""
+
+import hashlib
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from datetime import date
+from typing import Final
+
+from stdnum import bic
+
+from adapters.bounded_problem import build_problem
+from adapters.formats.delimited.table import Table
+from adapters.mapping.mapping import MappingResult, read_reference
+from adapters.mapping.paths import Tree
+from adapters.mapping.table_rule import TableRule
+from adapters.messages import CodedText
+from canonical.message import Cancellation, Kind, Message
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
+from node.pipeline.tables.drafts import KINDS, Draft
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    FIELDS,
+    IGNORED,
+    PRICE,
+    QUANTITY,
+    REFERENCE,
+    SIDE,
+    TRADE_DATE,
+)
+from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.reader import TableTrades, read_trades
+from node.pipeline.tables.rows import NEW
+from node.pipeline.tables.sheets import SHEET_COLUMN, locate_line
+from node.pipeline.tables.standing_answers import OF_ONE_FILE, StandingAnswers
+from node.pipeline.terms.code_lookup import try_validate
+
+_NEEDED: Final = (REFERENCE, ACTION, COUNTERPARTY, TRADE_DATE, SIDE, SECURITY, PRICE, ACCOUNT, QUANTITY)
+_UNKNOWN: Final = {
+    "unknown_fund": (Rule.UNKNOWN_ACCOUNT, "account.code"),
+    "unknown_counterparty": (Rule.UNKNOWN_PARTY, "counterparty"),
+    **dict.fromkeys(("unknown_security", "code_abroad"), (Rule.UNKNOWN_INSTRUMENT, "terms.instrument")),
+}
+_RULES: Final = {
+    "missing": Rule.REQUIRED,
+    "_differ": Rule.SUM,
+    "too_": Rule.TOO_LARGE,
+    "no_table": Rule.EMPTY,
+    "nothing_to": Rule.UNKNOWN_REFERENCE,
+    **dict.fromkeys(
+        ("maybe_repeated", "_used", "_rejected", "mentions", "_omitted", "cancel", "_version", "_consent"),
+        Rule.NOT_ALLOWED,
+    ),
+}
+_MAY_REVERSE: Final = (
+    "minus",
+    "negative",
+    "sign_of_side",
+    "action_code",
+    "status",
+    "row_void",
+    "row_struck",
+    "mentions",
+)
+_OPTIONS_SHOWN: Final = 8
+
+
+class LinkFile:
+    """One table, read by a mapping's [table]. headings: the sample's. problems: those of the whole file."""
+
+    def __init__(
+        self,
+        table: Table,
+        raw: bytes,
+        known: MasterDataLookup,
+        rule: TableRule,
+        *,
+        headings: Sequence[str] | None,
+        today: date,
+    ) -> None:
+        self.headings = list_headings(table)
+        fields = {at: rule.columns[one] for at, one in enumerate(self.headings) if one in rule.columns}
+        meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
+        table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
+        self.form = StandingAnswers(rule.answers, meanings, is_sample=headings is None)
+        self.layout = Layout(table, known, self.form, today)
+        faults = (*self._check_header(rule, headings or self.headings),) or (*self.layout.faults(),)
+        self.drafts, errors, _, self.identities = (
+            TableTrades([], faults, (), {}) if faults else read_trades(self.layout, raw)
+        )
+        asked = [_build_question_problem(one, None) for one in self.form.unanswered[None].values()]
+        self.problems = [*map(self.describe, faults), *asked] or [*map(self.describe, errors)]
+
+    def _check_header(self, rule: TableRule, sampled: Sequence[str]) -> Iterator[Finding]:
+        """Find missing columns. Without a header, or with saved units, the positions count too."""
+        for heading, field in rule.columns.items():
+            if heading not in (*self.headings, SHEET_COLUMN) and field != IGNORED:
+                yield Finding("heading_missing", values={"heading": heading})
+        old, new = ([one for one in each if one != SHEET_COLUMN] for each in (sampled, self.headings))
+        if old != new and (not self.layout.table.header or any("_unit-" in one for one in rule.answers)):
+            yield Finding("headings_changed")
+
+    def read(self, draft: Draft) -> MappingResult:
+        """Return a trade's messages or problems. A correction may have the number of the trade itself."""
+        known, terms, reference = self.layout.known, draft.terms, draft.reference
+        document: Tree = {
+            known.own.role.value: {"lei": known.own.lei},
+            known.other.value: {"lei": terms.get(COUNTERPARTY)},
+        }
+        document["reference"], is_new = reference, not self.identities[draft.line].is_change
+        if not is_new:
+            document["cancels" if draft.cancels else "replaces"] = draft.target
+        problems, messages = self._list_problems(draft), list[Message | None]()
+        if terms[ACTION] == NEW and draft.target != reference and ACTION in self.layout.columns:
+            problems.append(self.describe(Finding("new_cites", draft.line, self.layout.column(EARLIER))))
+        if draft.cancels:
+            messages.append(try_validate(Cancellation, document))
+        for one in () if draft.cancels else draft.messages:
+            messages.append(one if is_new else try_validate(type(one), one.model_dump() | document))
+        if not problems and not (messages and all(messages)):
+            problems.append(self.describe(Finding("bad_reference", draft.line)))
+        kinds = tuple(one.kind for one in draft.messages) or KINDS[known.own.role][:1]
+        return MappingResult(
+            () if problems else tuple(filter(None, messages)),
+            tuple(problems[:PROBLEMS_PER_MESSAGE_MAX]),
+            read_reference(document),
+            terms.get(TRADE_DATE),
+            (Kind.CANCELLATION,) if draft.cancels else kinds,
+            document,
+        )
+
+    def may_change(self, draft: Draft) -> bool:
+        """Tell whether rows change an earlier trade, or are rejected because they may reverse one."""
+        doubts = {one.topic for row in draft.sources for one in self.form.unanswered[row.line].values()}
+        doubts |= {one.code for one in draft.errors}
+        is_marked = any(row.values[ACTION] != NEW for row in draft.rows)
+        return is_marked or self.identities[draft.line].is_change or not doubts.isdisjoint(_MAY_REVERSE)
+
+    def iter_last_versions(self) -> Iterator[tuple[Draft, str]]:
+        """Yield each number's last version, with a digest of all cells that identifies a resend."""
+        earlier = dict[int, str]()
+        for draft in sorted(self.drafts, key=lambda one: len(self.identities[one.line].history)):
+            cells = [
+                sorted(zip(self.headings, (one.text for one in row.source.cells), strict=True))
+                for row in (*draft.sources, *draft.removed)
+            ]
+            digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
+            if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
+                earlier[later.line] = digest
+            else:
+                yield draft, digest
+
+    def _list_problems(self, draft: Draft) -> list[Problem]:
+        """List a trade's problems. Its errors may only follow from an open question, which goes first."""
+        errors = [*map(self.describe, draft.errors)]
+        asked = [
+            _build_question_problem(one, row.line)
+            for row in (*draft.sources, *draft.removed)
+            for one in self.form.unanswered[row.line].values()
+            if not (draft.cancels and one.topic == "minus")  # its side is stated, and its sign is not read
+        ]
+        unknown = {one.rule for one in errors} & {Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACCOUNT}
+        if unknown and draft.cancels and draft.terms.keys() >= {REFERENCE, COUNTERPARTY}:
+            return [*self.problems] or asked  # it must end its trade now, not wait for the code
+        return [*self.problems] or (errors if Rule.UNKNOWN_INSTRUMENT in unknown else asked or errors)
+
+    def describe(self, finding: Finding) -> Problem:
+        """Turn a finding into a problem at the client's own heading and cell."""
+        row, at = self.layout.table.rows_by_line.get(finding.line or 0), finding.column
+        if row is None or at is None:
+            return build_finding_problem(finding)
+        return build_finding_problem(finding, self.headings[at], row.cells[at].text)
+
+
+def list_headings(table: Table) -> list[str]:
+    """Name each column by its heading, or else by its position."""
+    names = [" / ".join(one) for one in table.names]
+    return [
+        one if names.count(one) == 1 and re.fullmatch(r"(?!@|rows$).{1,128}", one) else f"column {at}"
+        for at, one in enumerate(names, start=1)
+    ]
+
+
+def build_finding_problem(finding: Finding, heading: str = "", cell: str = "") -> Problem:
+    """Turn a finding into a problem with the text that the page shows."""
+    if own := finding.problem:
+        rule, path, text, heading = own.rule, own.path, own.text, heading or own.field
+    else:
+        usual = next((rule for word, rule in _RULES.items() if word in finding.code), Rule.MALFORMED)
+        rule, path = _UNKNOWN.get(finding.code, (usual, ""))
+        values = {
+            name: CodedText(str(one)) if name == "meaning" else one for name, one in finding.values.items()
+        }
+        text, cell = CodedText(f"upload_{finding.code}", **values), cell or str(values.get("stated", ""))
+        if rule is Rule.UNKNOWN_PARTY:  # only a local code may be the client's own for a known firm
+            path += ".lei" if is_lei(cell) else ".bic" if is_bic(cell) and bic.is_valid(cell) else ".local"
+    field, line = locate_line(heading or ("row" if finding.line else "file"), finding.line)
+    return build_problem(field=field, value=cell, rule=rule, text=text, path=path, line=line)
+
+
+def _build_question_problem(question: Question, line: int | None) -> Problem:
+    if question.scope is Scope.COLUMN:
+        text = CodedText("upload_column_open")
+    else:
+        asked = CodedText(f"ask_{question.topic}", subject=question.subject)
+        text = CodedText("upload_question_of_file", question=asked)
+        if question.topic not in OF_ONE_FILE:
+            options = "|".join(one.value for one in question.options[:_OPTIONS_SHOWN])
+            text = CodedText("upload_question_open", question=asked, name=question.name, options=options)
+    heading = question.subject if question.scope in (Scope.COLUMN, Scope.UNIT) else "row" if line else "file"
+    field, line = locate_line(heading or f"column {int(question.evidence.split()[0]) + 1}", line)
+    return build_problem(field=field, value=question.example, rule=Rule.UNSUPPORTED, text=text, line=line)

@@ -1,0 +1,83 @@
+"""Reads a file into a table, and a table into trades."""
+
+from io import BytesIO
+from typing import NamedTuple
+from zipfile import BadZipFile, ZipFile
+
+from adapters.formats.delimited.grid import read_grids
+from adapters.formats.delimited.rows import FileRejectedError
+from adapters.formats.delimited.table import Table, find_table
+from adapters.formats.delimited.workbook import upgrade_xls
+from canonical.problems import Problem, shortened
+from node.pipeline.tables.drafts import Draft, build_drafts
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.identity import RowIdentity, identify_drafts
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.limits import BYTES_MAX, ROWS_MAX, UNPACKED_BYTES_MAX
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.row_groups import join_block_rows
+from node.pipeline.tables.rows import RowReader
+from node.pipeline.tables.selection import select_rows
+from node.pipeline.tables.sheets import join_sheets
+from node.pipeline.tables.totals import check_totals
+from node.pipeline.tables.unread import ask_about_comments
+
+_OTHER_ROWS_MAX = 200  # titles, headers, totals and notes
+
+
+class TableTrades(NamedTuple):
+    """A table's trades. errors: those of no single trade. skipped: the lines that are left out."""
+
+    drafts: list[Draft]
+    errors: tuple[Finding, ...]
+    skipped: tuple[int, ...]
+    identities: dict[int, RowIdentity]
+
+
+def read_trades(layout: Layout, file: bytes) -> TableTrades:
+    """Read the trades of a layout without faults. They are provisional while its form has open questions."""
+    selection, reader = select_rows(layout), RowReader(layout)
+    rows = [reader.read(row, selection.actions.get(row.line, "")) for row in selection.trades]
+    drafts = build_drafts(layout, join_block_rows(layout, rows, selection.skipped))
+    identities = identify_drafts(layout, drafts)
+    ask_about_comments(layout, upgrade_xls(file))
+    totals = () if layout.form.open else check_totals(layout, selection, drafts)
+    errors = (*layout.check_notes(), *selection.findings, *totals)
+    return TableTrades(drafts, errors, tuple(row.line for row in selection.skipped), identities)
+
+
+def read_table(file: bytes, known: MasterDataLookup, rows_max: int = ROWS_MAX) -> Table | tuple[Finding, ...]:
+    """Return the table in a file's sheets, or the reasons why it has none."""
+    if len(file) > BYTES_MAX:
+        return (Finding("too_large", values={"size": len(file), "limit": BYTES_MAX}),)
+    if (size := _unpacked_size(file)) > UNPACKED_BYTES_MAX:
+        return (Finding("too_large_unpacked", values={"size": size, "limit": UNPACKED_BYTES_MAX}),)
+    try:
+        grids = read_grids(file, bytes_max=BYTES_MAX, rows_max=rows_max + _OTHER_ROWS_MAX)
+    except FileRejectedError as refused:
+        return tuple(_file_error(one, rows_max) for one in refused.problems)
+    tables = [find_table(grid, known.fund) for grid in grids]
+    if not all(one.has_trades for one in tables):
+        return (Finding("no_table"),)
+    table = join_sheets(tables, known)
+    if table is None:
+        return (
+            Finding("sheets_differ", values={"sheets": shortened(", ".join(one.sheet for one in grids))}),
+        )
+    return (
+        (Finding("too_many_rows", values={"limit": rows_max}),) if len(table.trade_rows) > rows_max else table
+    )
+
+
+def _file_error(problem: Problem, rows_max: int) -> Finding:
+    if problem.rule == "too_large" and problem.line is None:
+        return Finding("too_many_rows", values={"limit": rows_max})
+    return Finding(line=problem.line, problem=problem)
+
+
+def _unpacked_size(file: bytes) -> int:
+    try:
+        with ZipFile(BytesIO(file)) as archive:
+            return sum(part.file_size for part in archive.infolist())
+    except BadZipFile:  # a text file, or a damaged workbook, which the reader reports
+        return 0

@@ -1,0 +1,232 @@
+"""Groups a table's rows by block and by trade, and a trade's rows by version."""
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from decimal import Decimal
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from adapters.formats.delimited.cell_values import is_blank
+from adapters.formats.delimited.grid import GridRow
+from canonical.amounts import total
+from canonical.currencies import MINOR_UNITS
+from node.pipeline.tables import meanings
+from node.pipeline.tables.column_guess import ACTION, CURRENCY, EARLIER
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    BLOCK_QUANTITY,
+    OF_TRADE,
+    PRICE,
+    QUANTITY,
+    REFERENCE,
+    REMARKS,
+)
+from node.pipeline.tables.questions import Question, options_of
+from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.units import PER_TRADE
+from node.pipeline.tables.unread import AMEND, CANCEL
+
+_IDENTIFYING: Final = tuple(one for one in OF_TRADE if one not in (BLOCK_QUANTITY, ACTION))
+_SHARED: Final = (*OF_TRADE, meanings.SETTLEMENT_CURRENCY, meanings.EXCHANGE_RATE)
+_BLOCK_QUESTION: Final = Question("block_rows", "", options_of("block_rows", "yes", "no"))
+
+
+class Version(NamedTuple):
+    """The rows of one version of a trade. follows: the line of the version whose other funds it keeps."""
+
+    rows: list[Row]
+    line: int
+    follows: int = 0
+
+
+def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
+    """Yield the versions in the file's order. A change to some funds of a trade above keeps the others."""
+    latest = dict[Hashable, Version]()
+    is_split = any(one.basis == PER_TRADE for one in layout.units.values())
+    for run in sorted(_iter_runs(layout, rows), key=lambda one: one[0].line):
+        key, version = run[0].values.get(REFERENCE) or _get_terms(run[0]), Version(run, run[0].line)
+        if key in latest and ACCOUNT in layout.columns and not is_split:
+            version = _keep_other_funds(latest[key], run) or version
+        latest[key] = version
+        yield version
+
+
+def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
+    """Rows are one trade if they have one number or, with a row for each fund, agree in all terms."""
+    groups, booked = defaultdict[tuple[Hashable, ...], list[Row]](list), set[Hashable]()
+    for row in rows:
+        share = (_get_terms(row), row.values.get(ACCOUNT), row.values.get(QUANTITY))
+        if REFERENCE in row.values or ACCOUNT not in layout.columns:
+            groups[(row.values.get(REFERENCE, row.line),)].append(row)
+        elif row.values[ACTION] == CANCEL and share not in booked:  # of a trade in an earlier file
+            groups[share[0], CANCEL].append(row)
+        else:
+            booked.add(share)
+            groups[share[0], NEW].append(row)
+    for group in groups.values():
+        if REFERENCE not in group[0].values:
+            yield from _split_versions(group, is_numbered=False)
+            continue
+        runs = _split_versions(_order_by_version(group))
+        is_valid = (AMEND, NEW) not in pairwise(one[0].values[ACTION] for one in runs)
+        yield from runs if is_valid else [group]  # as one trade, its rows contradict each other
+
+
+def _get_terms(row: Row) -> Hashable:
+    return tuple(map(row.values.get, _IDENTIFYING))
+
+
+def _keep_other_funds(old: Version, run: Sequence[Row]) -> Version | None:
+    """Return the whole trade after rows that cancel, rebook or amend only some of its funds; else None."""
+    kept = {one.values.get(ACCOUNT): one for one in old.rows if one.values.get(QUANTITY)}
+    changed, action = {one.values.get(ACCOUNT): one for one in run}, run[0].values[ACTION]
+    if old.rows[0].values[ACTION] == CANCEL or len(changed) < len(run) or any(one.errors for one in run):
+        return None
+    if len({one.values.get(ACCOUNT) for one in old.rows}) < len(old.rows):
+        return None
+    if action == NEW:
+        is_partial = bool(old.follows) and changed.keys().isdisjoint(kept)
+    else:
+        is_partial = changed.keys() < kept.keys() and all(
+            _cites(one, kept[at]) for at, one in changed.items()
+        )
+    if not is_partial:
+        return None
+    if action == CANCEL:
+        changed = {fund: _copy(one, {QUANTITY: 0}) for fund, one in changed.items()}
+    return Version([_copy(one, {ACTION: AMEND}) for one in (kept | changed).values()], run[0].line, old.line)
+
+
+def _cites(row: Row, old: Row) -> bool:
+    """Tell whether a row changes just another. Without an allocation ID, an amendment may drop funds."""
+    if row.values[ACTION] == AMEND:
+        return bool(row.values.get(ALLOCATION_ID, "") == old.values.get(ALLOCATION_ID))
+    return all(
+        old.values.get(meaning) in (value, -value if isinstance(value, Decimal) else value)
+        for meaning, value in row.values.items()
+        if value and meaning not in (ACTION, EARLIER, REMARKS)
+    ) and bool(row.values.get(QUANTITY))
+
+
+def _copy(row: Row, values: Mapping[str, object]) -> Row:
+    return replace(row, values={**row.values, **values})
+
+
+def _order_by_version(rows: list[Row]) -> list[Row]:
+    """Reorder a trade's rows if they give the same history for one fund after another."""
+    by_fund = defaultdict[str | None, list[Row]](list)
+    for row in rows:
+        by_fund[row.values.get(ACCOUNT)].append(row)
+    histories = {tuple(row.values[ACTION] for row in own) for own in by_fund.values()}
+    if len(histories) > 1 or len({*histories.pop()}) == 1:
+        return rows
+    return [row for version in zip(*by_fund.values(), strict=True) for row in version]
+
+
+def _split_versions(rows: list[Row], *, is_numbered: bool = True) -> list[list[Row]]:
+    """Split where the action changes, where a history amends again, or at a fund's further allocation."""
+    runs, funds = list[list[Row]](), dict[str | None, str | None]()
+    for row in rows:
+        action, fund, allocation = (row.values.get(one) for one in (ACTION, ACCOUNT, ALLOCATION_ID))
+        is_other_block = bool(runs) and not is_numbered and row.block is not runs[-1][0].block
+        if not runs or is_other_block or action != runs[-1][0].values[ACTION]:
+            is_next = True
+        elif action == AMEND and (not is_numbered or len(runs) > 1):
+            is_next = fund in funds or (bool(allocation) and _get_terms(row) != _get_terms(runs[-1][0]))
+        else:
+            is_next = not is_numbered and len({allocation, funds.get(fund)} - {None}) > 1
+        if is_next:
+            runs.append([])
+            funds.clear()
+        runs[-1].append(row)
+        funds[fund] = allocation
+    return runs
+
+
+def join_block_rows(layout: Layout, rows: Sequence[Row], skipped: Sequence[GridRow]) -> list[Row]:
+    """Return the rows other than blocks. A forgotten fund can look like a block, so the user is asked."""
+    if (index := layout.column(ACCOUNT)) is None:
+        return list(rows)
+    starts = [at for at, row in enumerate(rows) if is_blank(row.source.cells[index].text)]
+    has_blocks, joined = layout.form.known_answer(_BLOCK_QUESTION) == "yes", set[int]()
+    for start, end in pairwise((*starts, len(rows))):
+        block, layout.form.line = rows[start], rows[start].line
+        quantity = block.values.get(BLOCK_QUANTITY, block.values.get(QUANTITY, Decimal(0)))
+        funds = list(_iter_allocations(layout, block, quantity, rows[start + 1 : end]))
+        fits = _add_up(funds, QUANTITY) == quantity and not any(
+            _list_conflicts(layout, block, one) for one in funds
+        )
+        is_likely = funds and PRICE in block.values and (fits or has_blocks)
+        if is_likely and layout.form.ask(_BLOCK_QUESTION) == "yes":
+            block.values[BLOCK_QUANTITY] = quantity
+            _join(layout, block, funds)
+            joined.add(start)
+    orphans = {row.line + 1 for row in skipped if has_blocks and is_blank(row.cells[index].text)}
+    for row in (one for one in rows if one.line in orphans and ACCOUNT in one.values):
+        row.errors.append(Finding("block_skipped", row.line))
+    return [row for at, row in enumerate(rows) if at not in joined]
+
+
+def _iter_allocations(layout: Layout, block: Row, rest: Decimal, below: Sequence[Row]) -> Iterator[Row]:
+    """Yield the rows up to another trade number or, once the block is allocated, up to other terms."""
+    for row in below if rest else ():
+        is_other = row.values.get(REFERENCE) not in (None, block.values.get(REFERENCE))
+        if is_other or (rest <= 0 and _list_conflicts(layout, block, row)):
+            return
+        rest -= row.values.get(QUANTITY, 0)
+        yield row
+
+
+def _list_conflicts(layout: Layout, block: Row, row: Row) -> list[str]:
+    """List the terms that an allocation states differently. Without a status, it has its block's."""
+    stated = (one for one in _SHARED if one != ACTION or _has_action(layout, row))
+    return [one for one in stated if len({block.values.get(one), row.values.get(one)} - {None}) > 1]
+
+
+def _has_action(layout: Layout, row: Row) -> bool:
+    statuses = (row.source.cells[at].text for at in layout.columns.get(ACTION) or layout.status_columns)
+    return row.values[ACTION] != NEW or not all(map(is_blank, statuses))
+
+
+def _add_up(rows: Sequence[Row], meaning: str) -> Decimal:
+    return abs(total(row.values.get(meaning, Decimal(0)) for row in rows))
+
+
+def _join(layout: Layout, block: Row, funds: Sequence[Row]) -> None:
+    """Give the allocations the block's terms, and check its figures. Each fund's amounts may be rounded."""
+    if not _has_action(layout, block) and len({one.values[ACTION] for one in funds}) == 1:
+        block.values[ACTION] = funds[0].values[ACTION]
+    for column in (at for at, unit in layout.units.items() if unit.basis == PER_TRADE):
+        _read_block_charge(layout, block, funds, column)
+    is_identified = REFERENCE in block.values or all(ALLOCATION_ID in one.values for one in funds)
+    if ALLOCATION_ID in block.values and not is_identified:
+        block.errors.append(Finding("block_id", block.line, layout.column(ALLOCATION_ID)))
+    for row in funds:
+        differing = [at for at, rate in block.rates.items() if row.rates.setdefault(at, rate) != rate]
+        for index in (*map(layout.column, _list_conflicts(layout, block, row)), *differing):
+            row.errors.append(Finding("differs_in_trade", row.line, index, {"line": str(block.line)}))
+        row.values |= {one: block.values[one] for one in _SHARED if one in block.values}
+        row.block, row.price_unit, row.in_minor_unit = block, block.price_unit, block.in_minor_unit
+    rounding = Decimal(len(funds) - 1).scaleb(-MINOR_UNITS.get(block.values.get(CURRENCY, ""), 0))
+    for meaning in filter(block.values.get, (QUANTITY, *meanings.AMOUNTS, meanings.SETTLEMENT_AMOUNT)):
+        values = {"stated": abs(block.values[meaning]), "sum": _add_up(funds, meaning)}
+        if abs(values["stated"] - values["sum"]) > (0 if meaning == QUANTITY else rounding):
+            block.errors.append(Finding("block_differs", block.line, layout.column(meaning), values))
+    funds[0].errors += block.errors
+
+
+def _read_block_charge(layout: Layout, block: Row, funds: Sequence[Row], index: int) -> None:
+    """Split a block's charge only if all its funds omit or repeat it. Other figures are their shares."""
+    stated, meaning = {one.rates.get(index) or None for one in funds}, layout.meanings[index]
+    if stated in ({None}, {block.rates.get(index)}):
+        for row in funds if index in block.rates else ():
+            row.rates[index] = block.rates[index]
+        return
+    if not block.rates.get(index) and len(stated) == 1 < len(funds):  # each may repeat the total
+        block.errors.append(Finding("block_charge", block.line, index))
+    for row in (block, *funds):
+        row.values[meaning] = row.values.get(meaning, 0) + row.rates.pop(index, Decimal(0))

@@ -1,0 +1,476 @@
+"""Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import date
+from decimal import Decimal
+from functools import cached_property
+from typing import Any, Final
+
+from adapters.formats.delimited.cell_values import is_blank, read_number, read_thirty_seconds, read_timestamp
+from adapters.formats.delimited.column_names import LONDON_CODES, is_named
+from adapters.formats.delimited.grid import GridCell, GridRow
+from adapters.formats.delimited.hints import find_cancel_word, find_format_hints, is_ordinary_status
+from adapters.layout import SampleColumn
+from adapters.mapping.human_input import normalize_code, parse_market_code
+from adapters.mapping.market_names import find_mic
+from adapters.mapping.paths import Tree
+from canonical.currencies import MINOR_UNITS
+from canonical.message import Role
+from canonical.problems import shortened
+from node.consortium.securities.resolver import (
+    ISIN,
+    UNDECIDED,
+    StatedCode,
+    StatedFacts,
+    find_currency,
+    resolve_security,
+)
+from node.pipeline.tables.action_codes import infer_action_codes, infer_side_codes
+from node.pipeline.tables.bonds import ask_price_unit
+from node.pipeline.tables.column_guess import (
+    ACTION,
+    COUNTERPARTY,
+    COUNTRY,
+    CURRENCY,
+    EARLIER,
+    MARKET,
+    PRODUCT,
+    SECURITY,
+    states_side,
+)
+from node.pipeline.tables.currencies import (
+    ask_currency_of_code,
+    currency_of,
+    find_stated_currency,
+    is_price_in_minor_unit,
+    settlement_currency_of,
+)
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.master_data import NameCheck
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    AMOUNTS,
+    BLOCK_QUANTITY,
+    CHARGES,
+    DAYS_ACCRUED,
+    FEES,
+    NET,
+    OPPOSITE,
+    ORDER,
+    PRICE,
+    QUANTITY,
+    RATIOS,
+    REFERENCE,
+    REMARKS,
+    SECURITY_NAME,
+    SETTLEMENT_CURRENCY,
+    SETTLEMENT_DATE,
+    SIDE,
+    SIDES,
+    TRADE_DATE,
+    VENUE,
+    is_numeric,
+    is_quantity,
+)
+from node.pipeline.tables.questions import Option, Question, options_of
+from node.pipeline.tables.terms import FileTerms
+from node.pipeline.tables.units import OF_BLOCK, PERCENT
+from node.pipeline.tables.unread import AMEND, CANCEL, SKIP, check_unread_cells
+from node.pipeline.terms.market_dates import find_market_date
+from node.pipeline.terms.security_lookup import note_listing
+
+NEW: Final = "new"
+_ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
+_FUND_CODE: Final = re.compile(r"[A-Z_-]*[0-9][0-9A-Z_-]*")  # a mistyped code is an error, and no name
+_CAUSES: Final = {
+    "security_codes_differ": "other_security",
+    "security_code_abroad": "code_abroad",
+    "security_fact_differs": "fact_differs",
+    "security_product_unsupported": "derivative",
+    **dict.fromkeys(UNDECIDED, "code_ambiguous"),
+}
+_MAY_BE_32NDS: Final = re.compile(r"\d\d['’＇]\d{3}\D*$")  # 110'165, or Swiss thousands
+_NO_FUND: Final = "-"
+
+
+@dataclass(slots=True)
+class Row:
+    """A trade row. values: by meaning; an empty or unreadable cell has none. Amounts keep their sign.
+
+    price_unit: the factor by which its price was multiplied, such as PERCENT. in_minor_unit: it was also
+    divided by 100, being in pence or cents. rates: by column, charges that are not yet the fund's amount.
+    block: the block row that it allocates.
+    """
+
+    source: GridRow
+    values: dict[str, Any] = field(default_factory=dict)
+    errors: list[Finding] = field(default_factory=list)
+    price_unit: Decimal = Decimal(1)
+    in_minor_unit: bool = False
+    rates: dict[int, Decimal] = field(default_factory=dict[int, Decimal])
+    block: "Row | None" = None
+
+    @property
+    def line(self) -> int:
+        """The number of the row in the file."""
+        return self.source.line
+
+
+def describe_place(layout: Layout, row: Row, values: Mapping[str, Any]) -> Tree:
+    """Return the mapped terms that decide a row's market. values: of the row, or of its whole trade."""
+    isin, index = values.get(SECURITY, ""), layout.column(MARKET)
+    terms: Tree = {"instrument": {"isin": isin}, **({"venue": values[VENUE]} if values.get(VENUE) else {})}
+    if index is not None:
+        note_listing(terms, isin, (row.block or row).source.cells[index].text, values.get(CURRENCY, ""))
+    return terms
+
+
+class RowReader:
+    """Reads rows by one layout."""
+
+    def __init__(self, layout: Layout) -> None:
+        self._layout, self._known, self._form = layout, layout.known, layout.form
+        self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus or layout.quantity_sides))
+
+    def read(self, source: GridRow, action: str = "") -> Row:
+        """Read one row. action: AMEND or CANCEL, where the person has said so of it."""
+        row, self._form.line = Row(source), source.line
+        for index, meaning in self._layout.meanings.items():
+            if (value := self._read_cell(row, index, meaning)) is not None:
+                self._store(row, index, meaning, value)
+        self._read_fund(row)
+        currency = self._read_security(row)
+        remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
+        row.values[REMARKS] = " ".join(filter(None, remarks))
+        row.values[ACTION] = action or row.values.get(ACTION, NEW)
+        self._apply_column_side(row)
+        self._apply_signs(row)
+        row.errors += self._terms.apply(row.line, row.values)
+        if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
+            row.values[QUANTITY] = row.values[BLOCK_QUANTITY]
+        currencies = {
+            CURRENCY: currency,
+            SETTLEMENT_CURRENCY: settlement_currency_of(self._layout, source),
+        }
+        for meaning, currency in currencies.items():
+            if isinstance(currency, Finding):
+                row.errors.append(currency)
+            elif currency:
+                row.values[meaning] = currency
+        self._confirm_thousands(row)
+        self._apply_market_clock(row)
+        if PRICE in row.values:
+            self._scale_price(row)
+        row.errors += check_unread_cells(self._layout, source, row.values)
+        return row
+
+    def _confirm_thousands(self, row: Row) -> None:
+        """Ask about a price or charge that may be a thousand times too large, once for each currency."""
+        currency = row.values.get(CURRENCY, "")
+        for index, meaning in self._layout.meanings.items() if MINOR_UNITS.get(currency) else ():
+            cell = row.source.cells[index]
+            if meaning in (PRICE, *CHARGES) and self._layout.may_be_decimal(cell, meaning):
+                question = Question(
+                    "thousands", currency, options_of("thousands", "yes", "no"), example=cell.text
+                )
+                if self._form.ask(question) == "no":
+                    row.errors.append(Finding("bad_number", row.line, index))
+
+    def _apply_market_clock(self, row: Row) -> None:
+        """Date a trade in UTC by its market's clock. Any other timestamp must be on the same day there."""
+        for meaning in (TRADE_DATE, SETTLEMENT_DATE):
+            index = self._layout.column(meaning)
+            if index is None or not (moment := read_timestamp(row.source.cells[index].text)):
+                continue
+            price = {"currency": row.values.get(CURRENCY, "")}
+            document = {"terms": describe_place(self._layout, row, row.values), "block": {"price": price}}
+            row.values[meaning] = day = find_market_date(self._known.directory, document, moment)
+            if day != moment.date() and (meaning == SETTLEMENT_DATE or moment.utcoffset()):
+                row.errors.append(Finding("other_day", row.line, index))
+
+    def _store(self, row: Row, index: int, meaning: str, value: Any) -> None:
+        if meaning in AMOUNTS and self._layout.units[index].basis:
+            row.rates[index] = value
+        elif meaning in row.values and meaning in (*FEES, QUANTITY):
+            row.values[meaning] += value
+        else:
+            row.values[meaning] = value
+
+    def _apply_column_side(self, row: Row) -> None:
+        """Take the side from the quantity column that is filled, where each side has one."""
+        cells, sides = row.source.cells, self._layout.quantity_sides
+        numbers = {index: read_number(cells[index], self._layout.decimal_mark) for index in sides}
+        for count, index in enumerate(index for index, one in numbers.items() if one and one.value):
+            if count or (sides[index] and row.values.setdefault(SIDE, sides[index]) != sides[index]):
+                row.errors.append(Finding("both_sides", row.line, index))
+
+    def _read_fund(self, row: Row) -> None:
+        """Identify the fund by its code or name. An unregistered name is asked about once."""
+        index = self._layout.column(ACCOUNT)
+        if index is None or is_blank((cell := row.source.cells[index]).text):
+            return
+        investor = self._terms.find_investor(row.values)
+        code = self._known.fund(cell.text) or self._known.fund_named(cell.text, investor)
+        if not code and investor and not _FUND_CODE.fullmatch(cell.text):
+            funds = (Option(code, "", label) for code, label in self._known.list_funds(investor).items())
+            options, evidence = (*funds, Option(_NO_FUND, "answer_unit_other")), f"{investor} {cell.text}"
+            code = self._form.ask(Question("fund_name", shortened(cell.text), options, evidence=evidence))
+        if cell.error or code in ("", _NO_FUND):
+            row.errors.append(Finding("unreliable" if cell.error else "unknown_fund", row.line, index))
+        else:
+            row.values[ACCOUNT] = code
+
+    def _scale_price(self, row: Row) -> None:
+        """Apply the units that differ from row to row: a bond's percent, and pence."""
+        index, isin = self._layout.columns[PRICE][0], row.values.get(SECURITY, "")
+        cell, kind = row.source.cells[index], self._known.kind_of(isin)
+        row.price_unit = ask_price_unit(self._layout, row.values, cell)
+        is_bond = row.price_unit == PERCENT or (kind is not None and kind.is_bond)
+        row.in_minor_unit = is_price_in_minor_unit(
+            self._layout, row.source, row.values.get(CURRENCY, ""), is_bond=is_bond
+        )
+        row.values[PRICE] = (row.values[PRICE] * row.price_unit).scaleb(-2 * row.in_minor_unit)
+        if isin and row.price_unit != PERCENT and read_thirty_seconds(cell.text):
+            row.errors.append(Finding("bad_number", row.line, index))
+        if row.in_minor_unit and row.price_unit != 1:
+            row.errors.append(Finding("pence", row.line, index))
+        elif row.price_unit == PERCENT and kind is not None and not kind.is_bond:
+            row.errors.append(Finding("not_a_bond", row.line, index))
+
+    def _read_cell(self, row: Row, index: int, meaning: str) -> object:
+        cell = row.source.cells[index]
+        if is_numeric(meaning):
+            return self._read_number(row, index, meaning)
+        if is_blank(cell.text) or meaning not in (*self._readers, REFERENCE, EARLIER, ORDER, ALLOCATION_ID):
+            return None
+        code, read = self._readers.get(meaning, ("", str))
+        value = read(cell.text) if not cell.error else None
+        if not value:
+            row.errors.append(Finding("unreliable" if cell.error else code, row.line, index))
+        return value or None
+
+    @cached_property
+    def _readers(self) -> dict[str, tuple[str, Any]]:
+        """By meaning: the code of the error, and the function that reads a cell's text."""
+        return {
+            TRADE_DATE: ("bad_date", self._layout.read_date),
+            SETTLEMENT_DATE: ("bad_date", self._layout.read_date),
+            SIDE: ("bad_side", self._read_side),
+            ACTION: ("bad_action", self._read_action),
+            COUNTERPARTY: ("unknown_counterparty", self._terms.read_counterparty),
+            VENUE: (
+                "unknown_venue",
+                lambda text: find_mic(text) or parse_market_code(normalize_code(text)),
+            ),
+        }
+
+    def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
+        cell = row.source.cells[index]
+        unit = self._layout.units[index]
+        if meaning == PRICE and (price := read_thirty_seconds(cell.text)):
+            return price
+        if is_blank(cell.text):
+            return Decimal(0) if cell.text and meaning in AMOUNTS else None
+        number = read_number(cell, self._layout.decimal_mark)
+        is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS) and unit.basis in ("", OF_BLOCK)
+        is_fraction = number is not None and (
+            number.is_percent or _shows_percent(cell)
+        )  # 5% is stored as 0.05
+        takes_percent = unit.factor == PERCENT and not unit.is_minor
+        if cell.error or number is None or (number.currency and is_quantity(meaning)):
+            code = "unreliable" if cell.error else "bad_number"
+        elif (meaning == DAYS_ACCRUED and number.value % 1) or (
+            meaning == PRICE and _MAY_BE_32NDS.search(cell.text)
+        ):
+            code = "bad_number"
+        elif cell.merged_from and is_of_fund:
+            code = "merged_amount"
+        elif is_fraction and not takes_percent and unit.basis != OF_BLOCK:
+            code = "percentage"
+        else:
+            value = number.value.scaleb(2 * is_fraction)
+            return value if meaning == PRICE else value * unit.factor
+        row.errors.append(Finding(code, row.line, index))
+        return None
+
+    def _read_side(self, text: str) -> str:
+        if side := SIDES.get(text.upper()):
+            return OPPOSITE[side] if self._layout.reverses_side else side
+        options = (*options_of("side", "buy", "sell"), *options_of("minus", SKIP))
+        side = infer_side_codes(SampleColumn("", "", (text,))).get(text, "") if states_side(text) else ""
+        proposed = (
+            side if side and self._known.own.role is Role.INVESTOR and not self._layout.reverses_side else ""
+        )
+        answer = self._form.ask(
+            Question("side_code", shortened(text), options, proposed=proposed, evidence=text)
+        )
+        return "" if answer == SKIP else answer
+
+    def _read_action(self, text: str) -> str:
+        if states_side(text) and SIDE not in self._layout.columns:
+            return ""
+        if text.upper() in _ACTIONS:
+            return _ACTIONS[text.upper()]
+        codes = self._action_codes
+        is_cancel = text in codes.cancel or find_cancel_word(text)
+        is_new = text.upper() in ("N", "A", "I", "0", "1") or is_ordinary_status(text)
+        proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW if is_new else ""
+        options = options_of("action", NEW, AMEND, CANCEL)
+        return self._form.ask(
+            Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
+        )
+
+    @cached_property
+    def _action_codes(self) -> Any:
+        [column] = (one for one in self._layout.table.columns if one.index == self._layout.column(ACTION))
+        return infer_action_codes(SampleColumn("", column.name, column.values))
+
+    def _read_security(self, row: Row) -> str | Finding:
+        """Identify the security by all its codes, and check its names. Return the row's currency."""
+        columns, cells = self._layout.columns, row.source.cells
+        codes = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index].text)]
+        names = [(index, cells[index].text) for index in columns.get(SECURITY_NAME, ()) if cells[index].text]
+        if not codes and names:
+            codes = [names.pop(0)[0]]
+        facts = self._read_facts(row)
+        read = {index: self._known.read_code(cells[index].text, facts) for index in codes}
+        names += [(index, name) for index, (_, name) in read.items() if name]
+        stated = {
+            code._replace(market="GB") if index in self._london_columns else code: index
+            for index, (code, _) in read.items()
+        }
+        if self._layout.suggests_bonds and not facts.product and any(one.scheme == ISIN for one in stated):
+            facts = facts._replace(product="bond")  # a ticker beside the ISIN may be the issuer's
+        named = facts._replace(name=names[0][1]) if names else None
+        if named and resolve_security(self._known.directory.securities, list(stated), named).isin:
+            facts = named  # a name that fits no candidate is asked about below
+        currency = self._resolve_codes(row, stated, facts)
+        for index, name in names if SECURITY in row.values else ():
+            check = self._known.compare_name(name, row.values[SECURITY])
+            if check is NameCheck.OTHER_SECURITY:
+                row.errors.append(self._security_finding("other_security", row, index))
+            elif not self._form.is_attended:  # as on other links, an ISIN needs no name to confirm it
+                if check is NameCheck.DIFFERS and all(one.scheme != ISIN for one in stated):
+                    self._confirm_name(row, index, name)
+            elif check is NameCheck.DIFFERS or (check is NameCheck.UNKNOWN and len(codes) == 1):
+                self._confirm_name(row, index, name)  # two codes that agree need no name to confirm them
+        return currency
+
+    def _read_facts(self, row: Row) -> StatedFacts:
+        def read(meaning: str) -> str:
+            index = self._layout.column(meaning)
+            return "" if index is None or is_blank(text := row.source.cells[index].text) else text
+
+        return StatedFacts(
+            row.values.get(TRADE_DATE, date.max),
+            market=read(MARKET),
+            venue=row.values.get(VENUE, ""),
+            currency=find_stated_currency(self._layout, row.source),
+            country=read(COUNTRY),
+            product=read(PRODUCT),
+        )
+
+    @cached_property
+    def _london_columns(self) -> set[int]:
+        return {one.index for one in self._layout.table.columns if is_named(one.name, LONDON_CODES)}
+
+    def _resolve_codes(self, row: Row, codes: dict[StatedCode, int], facts: StatedFacts) -> str | Finding:
+        """Settle a row's security and currency, which may decide each other. codes: with their columns."""
+        securities, chosen = self._known.directory.securities, ""
+        found = resolve_security(securities, list(codes), facts)
+        if found.cause in UNDECIDED and not facts.currency:
+            chosen = ask_currency_of_code(self._layout, found.faults[0][0].code)
+            found = resolve_security(securities, list(codes), facts._replace(currency=chosen))
+        if isin := found.isin if securities.accepts(found.isin) else "":
+            row.values[SECURITY] = isin
+        currency = currency_of(
+            self._layout, row.source, isin, chosen or find_currency(securities, found, facts)
+        )
+        if isin and isinstance(currency, str) and currency != facts.currency:
+            found = resolve_security(securities, list(codes), facts._replace(currency=currency))
+        unknown = [one for one in codes if self._known.is_mistyped(one, isin, facts.day)]
+        unknown = unknown or list(found.by[:1] if found.isin != isin else ())
+        row.errors += (Finding("unknown_security", row.line, codes[one]) for one in unknown)
+        for code, cause in () if unknown else found.faults:
+            first, last = sorted((code, found.by[0] if found.by else code), key=lambda one: codes[one])
+            security = self._known.describe_security(
+                resolve_security(securities, [first], facts).isin or isin
+            )
+            name, values = (
+                _CAUSES.get(cause.code, "unknown_security"),
+                {**cause.parameters, "security": security},
+            )
+            row.errors.append(Finding(name, row.line, codes[last], values))
+        return currency
+
+    def _confirm_name(self, row: Row, index: int, name: str) -> None:
+        """Ask once whether an unfamiliar name belongs to the security of its code."""
+        security = self._known.describe_security(row.values[SECURITY])
+        subject, options = f"{shortened(name)} = {security}", options_of("name", "same", "other")
+        if self._form.ask(Question("security_name", subject, options)) == "other":
+            row.errors.append(self._security_finding("other_security", row, index))
+
+    def _security_finding(self, code: str, row: Row, index: int) -> Finding:
+        return Finding(
+            code, row.line, index, {"security": self._known.describe_security(row.values[SECURITY])}
+        )
+
+    @cached_property
+    def _side_of_minus(self) -> str:
+        """The side that a negative quantity means; empty where the layout has no such quantities."""
+        layout = self._layout
+        columns = [index for index, meaning in layout.meanings.items() if is_quantity(meaning)]
+        cells = ((row.line, row.cells[index]) for row in layout.table.trade_rows for index in columns)
+        numbers = ((line, cell.text, read_number(cell, layout.decimal_mark)) for line, cell in cells)
+        negative = {line: text for line, text, number in numbers if number and number.value < 0}
+        example = next(iter(negative.values()), "")
+        proposed = "sell" if example and self._are_sales_negative(columns[0]) else ""
+        question = Question(
+            "minus", "", options_of("minus", "sell", "buy", SKIP), proposed=proposed, example=example
+        )
+        if not example and (
+            SIDE in layout.columns or layout.quantity_sides or not self._form.known_answer(question)
+        ):
+            return ""
+        is_of_rows = SIDE in layout.columns and not self._form.is_attended
+        answer = self._form.ask_for_rows(question, negative if is_of_rows else [None])
+        answer = answer or (SKIP if is_of_rows else "sell")
+        return "" if answer == SKIP else answer
+
+    def _are_sales_negative(self, quantity: int) -> bool:
+        """Tell whether exactly the sales have a minus. A lone sale with a negative net may be a reversal."""
+        layout, side = self._layout, self._layout.column(SIDE)
+        if side is None or layout.reverses_side:
+            return False
+        rows = [row.cells for row in layout.table.trade_rows]
+        codes = infer_side_codes(
+            SampleColumn("", "", tuple(filter(states_side, (row[side].text for row in rows))))
+        )
+        numbers = ((row[side].text, read_number(row[quantity], layout.decimal_mark)) for row in rows)
+        pairs = {(codes.get(text), one.value < 0) for text, one in numbers if one and one.value}
+        return pairs == {("sell", True), ("buy", False)} or (
+            pairs == {("sell", True)} and NET in layout.positive_meanings
+        )
+
+    def _apply_signs(self, row: Row) -> None:
+        """Take the side from the sign of the quantities, or check it against them, and drop the signs."""
+        minus = self._side_of_minus
+        for meaning, (index, *_) in self._layout.columns.items():
+            if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
+                continue
+            row.values[meaning] = abs(quantity)
+            side = minus if quantity < 0 else OPPOSITE.get(minus)
+            if row.values[ACTION] == CANCEL and SIDE in row.values:
+                continue
+            if not minus and quantity < 0:
+                row.errors.append(Finding("negative", row.line, index))
+            elif minus and row.values.setdefault(SIDE, side) != side:
+                row.errors.append(Finding("sign_of_side", row.line, index))
+
+
+def _shows_percent(cell: GridCell) -> bool:
+    return bool(cell.number_format) and find_format_hints(cell.number_format).is_percent

@@ -1,0 +1,221 @@
+"""Selects the rows of an upload that are trades. A row is left out only after the person has agreed."""
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from adapters.formats.delimited.grid import GridCell, GridRow
+from adapters.formats.delimited.hints import find_cancel_word
+from adapters.formats.delimited.row_labels import is_average
+from adapters.formats.delimited.table import TOTAL_FILLED_MAX, RowKind, has_total_label, texts_of
+from adapters.layout import SampleColumn
+from adapters.mapping.human_input import is_ditto
+from canonical.problems import shortened
+from node.pipeline.tables.action_codes import infer_action_codes
+from node.pipeline.tables.column_guess import ACTION, SECURITY, states_side
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    IGNORED,
+    OF_TRADE,
+    PRICE,
+    REFERENCE,
+    SECURITY_NAME,
+    SIDE,
+    is_numeric,
+)
+from node.pipeline.tables.notes import read_notes
+from node.pipeline.tables.questions import Question, Scope, options_of
+from node.pipeline.tables.sheets import sheet_of
+from node.pipeline.tables.unread import AMEND, CANCEL, SEND, SKIP, ask_about_status
+
+_CASH_EVENT: Final = re.compile(
+    r"(?:(?:cash|qualified|ordinary|bank|credit|margin) )?(?:c?div|dividend[eo]?s?|interest|int|coupon|top.up"
+    r"|deposit|withdrawal|withholding tax|fee|ach|wire|utdelning|zinsen|配当金?|分配金|利金|入金|出金)"
+    r"(?: \((?!reinv).*\))?",
+    re.IGNORECASE,
+)
+_EXAMPLE_CHARACTERS: Final = 120
+
+
+@dataclass(slots=True)
+class Selection:
+    """The rows below the header, sorted by what is done with them.
+
+    trades: with ditto marks and continued cells filled in. actions: AMEND or CANCEL, by line.
+    skipped: trade rows that the person has left out.
+    """
+
+    trades: list[GridRow] = field(default_factory=list)
+    totals: list[GridRow] = field(default_factory=list)
+    skipped: list[GridRow] = field(default_factory=list)
+    actions: dict[int, str] = field(default_factory=dict)
+    findings: list[Finding] = field(default_factory=list)
+
+
+def select_rows(layout: Layout) -> Selection:
+    """Sort the rows, and ask about each that is hidden, marked as void or no trade."""
+    found, above = Selection(), None
+    for_all = _ask_about_file(layout)
+    for kind, row in layout.table.body:
+        layout.form.line = row.line
+        if kind is RowKind.NOTE:
+            found.findings += _check_note(layout, row)
+        elif kind is RowKind.TOTAL or (kind is RowKind.TRADE and _is_unlabelled_total(layout, row)):
+            found.totals += [] if any(map(is_average, texts_of(row))) else [row]
+        elif kind is RowKind.TRADE:
+            above = _fill_in(
+                layout, row, above if above and sheet_of(above.line) == sheet_of(row.line) else None
+            )
+            decision = _ask_about_sheet(layout, row) or _ask_about_row(layout, above, row)
+            decision = decision or _ask_about_cash_event(layout, above) or ask_about_status(layout, above)
+            decision = for_all if decision == SEND else decision
+            (found.skipped if decision == SKIP else found.trades).append(above)
+            if decision in (AMEND, CANCEL):
+                found.actions[row.line] = decision
+    return found
+
+
+def _ask_about_file(layout: Layout) -> str:
+    """Ask about other sheets, and about a word such as 取消 outside the table; return what all rows do."""
+    grid, decision = layout.table.grid, SEND
+    if grid.other_sheets:
+        names, options = shortened(", ".join(grid.other_sheets)), options_of("sheets", SKIP)
+        layout.form.ask(Question("sheets", names, options, example=grid.sheet))
+    for note in layout.notes:
+        if note.status_word:
+            options = options_of("status", SEND, AMEND, CANCEL)
+            answer = layout.form.ask(Question("title_status", _pattern(note.text), options))
+            decision = answer if answer in (AMEND, CANCEL) else decision
+    return decision
+
+
+def _ask_about_sheet(layout: Layout, row: GridRow) -> str:
+    """Return SKIP for a row of a sheet that is left out. One that is no fund's may be yesterday's."""
+    sheet, fund = sheet_of(row.line), row.cells[-1].text
+    if not sheet or layout.known.fund(sheet):
+        return ""
+    is_of_fund = layout.meanings.get(len(row.cells) - 1) == ACCOUNT and fund == sheet
+    options, scope = options_of("status", SEND, SKIP), Scope.LAYOUT if is_of_fund else Scope.FILE
+    return "" if layout.form.ask(Question("sheet", sheet, options, scope)) == SEND else SKIP
+
+
+def _ask_about_cash_event(layout: Layout, row: GridRow) -> str:
+    """Return SKIP for a row such as a dividend, which has its kind in the place of the side."""
+    index = layout.column(SIDE)
+    if index is None or not (text := row.cells[index].text) or states_side(text):
+        return ""
+    is_known = _CASH_EVENT.fullmatch(text) is not None
+    has_price = re.search("[1-9]", row.cells[layout.columns[PRICE][0]].text)
+    if not is_known and (has_price or len(text) == 1 or ACTION in layout.columns):
+        return ""
+    subject = f"{' / '.join(layout.table.names[index])}: {shortened(text)}"
+    question = Question(
+        "status", subject, options_of("status", SKIP, SEND), proposed=SKIP if is_known else ""
+    )
+    answer = layout.form.ask(question)  # while it is open, the page asks nothing else about the row
+    return SKIP if answer == SKIP or (layout.form.is_attended and not answer) else ""
+
+
+def _check_note(layout: Layout, row: GridRow) -> Iterator[Finding]:
+    """Ask about text between the trades, and about a short last row, which may be a trade cut off."""
+    [note] = read_notes([row])
+    is_inside = row.line < layout.table.trade_rows[-1].line
+    has_figures = any(
+        is_numeric(meaning) or meaning in (SECURITY, REFERENCE)
+        for index, meaning in layout.meanings.items()
+        if re.search(r"\d", row.cells[index].text) and not row.cells[index].merged_from
+    )
+    if is_inside and (note.states_terms or any(map(layout.known.fund, note.codes))):
+        yield Finding("terms_between_rows", row.line)
+    elif is_inside or (
+        note.count is None
+        and not note.totals
+        and (has_figures or len(texts_of(row)) > len(layout.meanings) / 2)
+    ):
+        layout.form.ask(Question("note", _pattern(note.text), options_of("note", SKIP), example=_show(row)))
+
+
+def _pattern(text: str) -> str:
+    """Mask the digits, so that the same sentence with another date is not asked about again."""
+    return shortened(re.sub(r"\d+", "#", text.replace("\t", " ")))
+
+
+def _is_unlabelled_total(layout: Layout, row: GridRow) -> bool:
+    cells = ((meaning, row.cells[index]) for index, meaning in layout.meanings.items())
+    filled = {meaning for meaning, cell in cells if cell.text and not cell.merged_from} - {IGNORED}
+    if not filled or PRICE in filled or not all(map(is_numeric, filled)):
+        return False
+    question = Question("bare_total", "", options_of("bare_total", "total", "trade"), example=_show(row))
+    return layout.form.ask(question) != "trade"
+
+
+def _fill_in(layout: Layout, row: GridRow, above: GridRow | None) -> GridRow:
+    """Resolve ditto marks, and repeat a trade's cells in a row that only adds a fund to it."""
+    cells = [GridCell() if cell.merged_from == "left" else cell for cell in row.cells]
+    if above is not None:
+        cells = [
+            upper if is_ditto(cell.text) else cell for cell, upper in zip(cells, above.cells, strict=True)
+        ]
+        if _continues(layout, cells, above):
+            # A complete row without an action may mean that only the fund above is cancelled.
+            own = ACTION if _names_trade(layout, cells) and _may_cancel(layout, above) else None
+            for index, meaning in layout.meanings.items():
+                if meaning in OF_TRADE and meaning != own and not cells[index].text:
+                    cells[index] = replace(above.cells[index], is_struck=False)
+    return replace(row, cells=tuple(cells))
+
+
+def _continues(layout: Layout, cells: list[GridCell], above: GridRow) -> bool:
+    """Tell whether a row names a fund and no security, and contradicts nothing in the row above."""
+    account = layout.column(ACCOUNT)
+    if account is None or not cells[account].text:
+        return False
+    meanings = layout.meanings.items()
+    has_number = any(cells[i].text for i, meaning in meanings if meaning == REFERENCE)
+    agrees = all(cells[i].text in ("", above.cells[i].text) for i, meaning in meanings if meaning in OF_TRADE)
+    return agrees and (has_number or not _names_trade(layout, cells))
+
+
+def _may_cancel(layout: Layout, row: GridRow) -> bool:
+    codes = (row.cells[at].text for at in layout.columns.get(ACTION, ()))
+    return any(one in infer_action_codes(SampleColumn("", "", (one,))).cancel for one in codes)
+
+
+def _names_trade(layout: Layout, cells: list[GridCell]) -> bool:
+    return any(cells[at].text for at, to in layout.meanings.items() if to in (SECURITY, SECURITY_NAME, SIDE))
+
+
+def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
+    """Ask about a row that may not be meant as a new trade; return the answer, or nothing if it is plain."""
+    # On a link, a status has a saved answer, and a single row can have none.
+    statuses = (
+        ()
+        if layout.form.is_attended
+        else [at for at in layout.status_columns if layout.meanings[at] == IGNORED]
+    )
+    cells = [
+        cell for at, cell in enumerate(row.cells) if layout.meanings.get(at) != ACTION and at not in statuses
+    ]
+    word = next(filter(None, (find_cancel_word(cell.text) for cell in cells if cell.text)), "")
+    is_struck = any(cell.is_struck and cell.text for cell in row.cells)
+    is_sparse = len(texts_of(row)) <= len(layout.meanings) * TOTAL_FILLED_MAX
+    if word:
+        topic, options = "row_void", options_of("row", SKIP, CANCEL, SEND)
+    elif is_struck:
+        topic, options = "row_struck", options_of("row", SKIP, CANCEL, SEND)
+    elif row.is_hidden:
+        topic, options = "row_hidden", options_of("row", SKIP, SEND)
+    elif is_sparse and has_total_label(row):
+        topic, options = "row_total", options_of("row", SKIP, SEND)
+    else:
+        return ""
+    example = f"{word}: {_show(filled)}" if word else _show(filled)
+    return layout.form.ask(Question(topic, str(row.line), options, Scope.FILE, example=example)) or SKIP
+
+
+def _show(row: GridRow) -> str:
+    text = " · ".join(cell.text for cell in row.cells if cell.text and cell.merged_from != "left")
+    return text if len(text) <= _EXAMPLE_CHARACTERS else f"{text[:_EXAMPLE_CHARACTERS]}…"

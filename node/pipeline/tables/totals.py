@@ -1,0 +1,126 @@
+"""Checks the totals and counts that an upload states against its rows."""
+
+from bisect import bisect_left
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from itertools import accumulate
+
+from adapters.formats.delimited.cell_values import COMMA, POINT, read_number, read_number_text
+from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.table import RowKind
+from canonical.amounts import total
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, RATIOS, SIDE, is_numeric
+from node.pipeline.tables.notes import read_notes
+from node.pipeline.tables.selection import Selection
+from node.pipeline.tables.sheets import sheet_of
+from node.pipeline.tables.summary import UploadedTrade, summarise
+from node.pipeline.tables.units import OF_GROSS, PER_SHARE, PER_TRADE
+
+_ZERO = Decimal(0)
+
+
+def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    """Yield a finding for each total that is the sum of no usual range of rows, and for a wrong count."""
+    rows = sorted((*selection.trades, *selection.skipped), key=lambda row: row.line)
+    lines = [row.line for row in rows]
+    sides = {
+        row.line: draft.terms.get(SIDE) for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)
+    }
+    starts = {row.line: draft.line for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)}
+    ends = [bisect_left(lines, row.line) for row in selection.totals]
+    for index, meaning in layout.meanings.items() if selection.totals else ():
+        if (
+            not is_numeric(meaning)
+            or meaning in (PRICE, *RATIOS)
+            or layout.units[index].basis in (PER_SHARE, OF_GROSS)
+        ):
+            continue
+        sums = _running_sums(layout, rows, index, sides, starts)
+        for number, (row, end) in enumerate(zip(selection.totals, ends, strict=True)):
+            stated = read_number(row.cells[index], layout.decimal_mark)
+            if stated is None or row.cells[index].merged_from:
+                continue
+            previous = [one for one in ends[:number] if one < end]
+            trade = bisect_left(lines, starts.get(lines[end - 1], lines[end - 1])) if end else 0
+            is_subtotal = end < len(rows) or number + 1 < len(ends) or bool(previous)
+            ranges = [(0, end or len(rows)), *((start, end) for start in (*previous, trade) if is_subtotal)]
+            ranges.append((sum(sheet_of(one) != sheet_of(row.line) for one in lines[:end]), end or len(rows)))
+            if not any(
+                abs(one[stop] - one[start]) == abs(stated.value) for one in sums for start, stop in ranges
+            ):
+                start, stop = (previous[-1], end) if previous and end < len(rows) else ranges[0]
+                values = {"stated": stated.value, "sum": sums[0][stop] - sums[0][start]}
+                yield Finding("total_differs", row.line, index, values)
+    yield from _check_counts(layout, selection, drafts)
+    yield from _check_stated_totals(layout, drafts)
+
+
+def _running_sums(
+    layout: Layout, rows: Sequence[GridRow], index: int, sides: Mapping[int, object], starts: dict[int, int]
+) -> list[list[Decimal]]:
+    """Return a column's running sums: of all rows, of those that are sent, by side, and net of the sides."""
+    numbers = (read_number(row.cells[index], layout.decimal_mark) for row in rows)
+    values = [number.value if number else _ZERO for number in numbers]
+    weights = [
+        [1] * len(rows),
+        [int(row.line in sides) for row in rows],
+        *([int(sides.get(row.line) == side) for row in rows] for side in ("buy", "sell")),
+        [{"buy": 1, "sell": -1}.get(str(sides.get(row.line)), 0) for row in rows],
+    ]
+    if layout.meanings[index] == BLOCK_QUANTITY or layout.units[index].basis == PER_TRADE:  # in each row
+        weights.append([int(starts.get(row.line, row.line) == row.line) for row in rows])
+    return [
+        list(accumulate((value * weight for value, weight in zip(values, one, strict=True)), initial=_ZERO))
+        for one in weights
+    ]
+
+
+def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    """Check totals in the text outside the table, which may be those of any figure of the trades."""
+    stated = [(note.line, text) for note in layout.notes for text in note.totals]
+    role = layout.known.own.role
+    trades = [summary for draft in drafts if (summary := summarise(draft.messages, role))]
+    if not stated or len(trades) < len(drafts):  # errors in the rows come first
+        return
+    figures: list[tuple[str, dict[str, Decimal | int]]] = [
+        (
+            trade.terms.side,
+            {"trades": 1, "rows": len(draft.rows), "value": trade.value, **_sums_of(draft, trade)},
+        )
+        for draft, trade in zip(drafts, trades, strict=True)
+    ]
+    sums = {
+        abs(total(Decimal(one.get(name, 0)) * {"buy": buy, "sell": sell}[side] for side, one in figures))
+        for name in {name for _, one in figures for name in one}
+        for buy, sell in ((1, 1), (1, 0), (0, 1), (1, -1))
+    }
+    units = {Decimal(1), *(unit.factor for unit in layout.units.values())}
+    for line, text in stated:
+        numbers = filter(None, (read_number_text(text, mark) for mark in (POINT, COMMA)))
+        if sums.isdisjoint(number.value * unit for number in numbers for unit in units):
+            yield Finding("stated_total_differs", line, values={"stated": text})
+
+
+def _sums_of(draft: Draft, trade: UploadedTrade) -> dict[str, Decimal]:
+    """Return a trade's quantity and amounts, both as its rows state them and as they are sent."""
+    stated = {name: total(abs(row.values.get(name, _ZERO)) for row in draft.rows) for name in AMOUNTS}
+    tax = total(fund.amounts.get("consumption_tax", _ZERO) for fund in trade.funds)
+    return {**stated, "quantity": trade.quantity, "net": trade.net or _ZERO, "tax": tax}
+
+
+def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    table = layout.table
+    last = [row for kind, row in table.body if kind is RowKind.TOTAL and row.line > table.trade_rows[-1].line]
+    rows, skipped = len(selection.trades), len(selection.skipped)
+    counts = {rows, rows + skipped, len(drafts), len(drafts) + skipped}
+    sides = [draft.terms.get(SIDE) for draft in drafts]
+    by_row = [draft.terms.get(SIDE) for draft in drafts for _ in draft.rows]
+    for note in (*layout.notes, *read_notes(last[-1:])):
+        is_by_side = any(word in note.text.casefold() for word in ("買", "売", "buy", "sell"))
+        parts = {one.count(side) for one in (sides, by_row) for side in ("buy", "sell") if is_by_side}
+        parts.add(sum(sheet_of(row.line) == sheet_of(note.line) for row in selection.trades))
+        if note.count is not None and note.count not in counts | parts:
+            yield Finding("count_differs", note.line, None, {"stated": note.count, "rows": rows})

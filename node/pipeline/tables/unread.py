@@ -1,0 +1,147 @@
+"""Watches the text that is not read as a trade's terms: remarks, columns that are not sent, cell comments.
+
+Such text can still say that a row was rejected, or that its figures are in another unit. The person dismissed
+a column for the values that it had then, so each new value that may matter is asked about once.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from io import BytesIO
+from typing import Any, Final
+from zipfile import BadZipFile, ZipFile
+
+from adapters.formats.delimited.cell_values import is_blank, looks_numeric
+from adapters.formats.delimited.column_names import PEOPLE, expand_words, is_named
+from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
+from adapters.formats.delimited.table import column_letter
+from adapters.xml_file import parse_xml
+from canonical.problems import Problem, shortened
+from node.consortium.securities.descriptions import read_product
+from node.pipeline.tables.column_doubts import is_contract_name, is_known_product
+from node.pipeline.tables.column_guess import CURRENCY, PRODUCT, has_word, is_cancelled, states_side
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    COMMISSION,
+    IGNORED,
+    NET,
+    REMARKS,
+    SECURITY_NAME,
+    SETTLEMENT_CURRENCY,
+    SIDE,
+    SIDES,
+)
+from node.pipeline.tables.questions import Question, Scope, options_of
+
+SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
+_PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
+_UNIT_NAME: Final = re.compile(r"単位|unit|uom|scale|multipl|basis|quot|einheit|notier", re.IGNORECASE)
+_COMMISSION_BASIS: Final = re.compile(
+    r"(?i:comm(?:ission)?|brokerage)[ _.]*(?i:calc(?:ulation)?[ _]?)?(?i:type?|method|code|cd|basis|ind|flag)"
+    r"|手数料(?:区分|種別|方式)"
+)
+_WHOLE_AMOUNT: Final = re.compile(r"(?i:total|flat|abs(?:olute)?|amount|amt|金額)")
+_UNREAD: Final[dict[str, Callable[[str], bool]]] = {
+    IGNORED: bool,
+    REMARKS: bool,
+    PRODUCT: lambda text: not is_known_product(text),
+    SECURITY_NAME: is_contract_name,
+}
+_FLAG: Final = re.compile(
+    r"[a-z]{1,2}|[*×✓○●]|yes|true|oui|can|cnl|cnc|xcl|xld|del|rev|rvs|rvsl|corr?|amd|amn?d|mod|repl?|rpl|upd"
+    r"|dup\w*|rebook\w*|supersed\w*|withdrawn|revoked|rescinded|removed|broken|error|inactive",
+    re.IGNORECASE,
+)
+_DESCRIPTIVE: Final = f"""
+    {PEOPLE} capacity country exchange market venue route desk book strategy sector region rating liquidity
+    series tif open solicited name currency ccy symbol ticker unit sheet liq oc office branch repcode cust
+    destination algo timeinforce industry team sales sleeve location language taxlot
+"""
+"""Words in the headings of columns whose short codes are no status."""
+_ACCOUNT_KINDS: Final = "accounttype 預り区分 口座区分 税区分 課税区分"
+_ORDINARY_ACCOUNT: Final = re.compile(r"(?i:[12cm]|margin|brokerage|individual|特定|一般|nisa|申告|源泉)")
+_DENIALS: Final = ("N", "NO", "FALSE")
+_ASKS_WHETHER: Final = re.compile(r"^(?:trade[ _]?)?(?:is[ _]?)?", re.IGNORECASE)
+_COMMENTS: Final = re.compile(r"xl/(?:comments/)?comments?\d*\.xml", re.IGNORECASE)
+
+
+def ask_about_status(layout: Layout, row: GridRow) -> str:
+    """Return what a status in an unread cell makes of a row: SEND, SKIP, AMEND or CANCEL."""
+    answers = set[str]()
+    for index, name, text in iter_unread_cells(layout, row):
+        is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
+        is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)
+        if find_status_word(text) or (is_code and not _COMMISSION_BASIS.search(name)):
+            is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
+            is_label = is_named(name, _ACCOUNT_KINDS) and _ORDINARY_ACCOUNT.fullmatch(text)
+            proposed = SEND if is_ordinary_status(text) or is_denied or is_label else ""
+            options = options_of("status", SEND, SKIP, AMEND, CANCEL)
+            question = Question("status", f"{name}: {shortened(text)}", options, proposed=proposed)
+            answers.add(layout.form.ask(question, is_implied=bool(proposed)))
+    return next((one for one in (SKIP, CANCEL, AMEND) if one in answers), SEND)
+
+
+def _may_be_flag(heading: str, text: str) -> bool:
+    """Tell whether a cell has a code, such as Ca or X, by which a system may mark a row as void."""
+    codes = (one.strip(" .") for one in re.split(r"[;,|]", text))
+    flags = (one for one in codes if _FLAG.fullmatch(one) and one.upper() not in _DENIALS)
+    is_unknown = any(not states_side(one) and not is_ordinary_status(one) for one in flags)
+    return is_unknown and not has_word(" ".join(expand_words(heading)), _DESCRIPTIVE)
+
+
+def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
+    """Ask about unread cells that state a unit, tax, a derivative, another currency or the other side."""
+    for index, name, text in iter_unread_cells(layout, row):
+        hints = FigureHints() if looks_numeric(text) else find_hints(text)
+        if hints.currency in (values.get(CURRENCY, hints.currency), values.get(SETTLEMENT_CURRENCY)):
+            hints = replace(hints, currency="")
+        side = SIDES.get(text.upper(), "")
+        is_other_side = bool(side) and values.get(SIDE, side) != side
+        is_checked = NET in values or COMMISSION not in layout.columns
+        if (
+            hints != FigureHints()
+            or is_other_side
+            or (read_product(text) == "derivative" and index not in layout.status_columns)
+            or _PER_SHARE.search(text)
+            or (_COMMISSION_BASIS.search(name) and not is_checked and not _WHOLE_AMOUNT.fullmatch(text))
+            or (_UNIT_NAME.search(name) and not looks_numeric(text))
+        ):
+            options = options_of("unread", "irrelevant", "matters")
+            question = Question("unread", f"{name}: {shortened(text)}", options)
+            if layout.form.ask(question) == "matters":
+                yield Finding("unread", row.line, index)
+
+
+def iter_unread_cells(layout: Layout, row: GridRow) -> Iterator[tuple[int, str, str]]:
+    """Yield the column, heading and text of each cell that nothing reads."""
+    for meaning, is_unread in _UNREAD.items():
+        for index in layout.columns.get(meaning, ()):
+            text = row.cells[index].text
+            if not is_blank(text) and is_unread(text):
+                yield index, " / ".join(layout.table.names[index]) or column_letter(index), text
+
+
+def ask_about_comments(layout: Layout, file: bytes) -> None:
+    """Ask the person to confirm that each cell comment of a workbook changes nothing."""
+    for cell, text in _read_comments(file):
+        options = options_of("unread", "irrelevant")
+        layout.form.ask(Question("comment", cell, options, Scope.FILE, example=text, evidence=text))
+
+
+def _read_comments(file: bytes) -> Iterator[tuple[str, str]]:
+    try:
+        with ZipFile(BytesIO(file)) as archive:
+            parts = [archive.read(name) for name in archive.namelist() if _COMMENTS.fullmatch(name)]
+    except BadZipFile:  # a text file
+        return
+    for root in map(parse_xml, parts):
+        if isinstance(root, Problem):
+            yield "?", ""
+            continue
+        for comment in root.iter("{*}comment"):
+            yield (
+                shortened(comment.get("ref", "")),
+                " ".join("".join(map(str, comment.itertext())).split())[:300],
+            )

@@ -1,0 +1,39 @@
+"""Reject a message that names two counterparty firms, since it would reach only the first."""
+
+from collections.abc import Iterator
+
+from adapters.mapping.converter import RuleOptions
+from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.paths import Tree
+from canonical.identifiers import Party
+from canonical.problems import Problem, Rule
+from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
+
+FIRMS = "@firms"  # every BIC and LEI given for the counterparty; set by mappings for this check
+_OF_ONE_GROUP = 4  # leading BIC characters that identify a firm
+
+
+def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Iterator[Problem]:
+    """Yield a problem if a document's counterparty codes belong to two different firms."""
+    codes = document.get(FIRMS, ())
+    if len(codes) <= 1:
+        return
+    first, *others = dict.fromkeys(codes)
+    for code in others:
+        if not _may_be_one(first, code, directory):
+            text = f"{first} and {code} are different firms: send a separate message for each"
+            yield Problem(field=FIRMS, value=code, rule=Rule.STRUCTURE, text=text)
+            return
+
+
+def _may_be_one(one: str, other: str, directory: MasterDataIndex) -> bool:
+    """Return whether two codes may name the same firm. A firm's BIC prefix is the same worldwide."""
+    parties = [
+        try_validate(Party, CONVERTERS["party"].decode(code, RuleOptions(issuer="FIX")))
+        for code in (one, other)
+    ]
+    bics = [party.bic for party in parties if party is not None and party.bic is not None]
+    known = [party and directory.institution(party) for party in parties]
+    if all(known):
+        return known[0] == known[1]
+    return len(bics) <= 1 or bics[0][:_OF_ONE_GROUP] == bics[1][:_OF_ONE_GROUP]

@@ -1,0 +1,151 @@
+"""A trade's dates and deadlines follow its place of trade or listing, in a message and an upload alike.
+
+The expected dates are counted from the published cycles and holidays. From Wednesday 2026-12-30, New York
+settles on the 31st (T+1), London and the euro area on January 4, and Tokyo on January 5. From Thursday
+2027-08-26, London skips its bank holiday on the 30th, and the euro area does not.
+"""
+
+from datetime import date
+from types import SimpleNamespace
+
+import pytest
+from mapping_scene import fix_bytes
+from network_setup import INVESTOR, SERVED, client, founded
+from uploading import empty_view, errors
+
+from canonical.contracts import NEWEST
+from canonical.market import market_of
+from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.cross_reference import open_cross_reference
+from node.consortium.setup.shipped_markets import with_shipped_markets
+from node.operations.securities.importer import ImportOptions, import_securities
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.message_parser import MessageParser
+from node.pipeline.clients.staff import build_staff_client
+from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.web.uploads.preview import Upload, preview_upload
+
+# Without listings in master data:
+ACCENTURE, RECEIPT, DCC, APPLE = "IE00B4BNMY34", "US7960508882", "IE0002424939", "US0378331005"
+TOYOTA, BP, SAP, NESTLE = "JP3633400001", "GB0007980591", "DE0007164600", "CH0038863350"
+# With them:
+CRH, SHELL, HALYK, ETF = "IE0001827041", "GB00BP6MXD84", "US46627J3023", "IE00B5BMR087"
+TREASURY, GILT, JGB = "US91282CJL63", "GB00BMBL1G81", "JP1103001AA0"
+LISTINGS = f"""isin,kind,ticker,market,currency
+{CRH},share,CRH,XNYS,
+{CRH},share,CRH,XLON,
+{SHELL},share,SHEL,XLON,GBP
+{SHELL},share,SHELL,XAMS,EUR
+{HALYK},share,HSBK,XLON,
+{ETF},fund,CSPX,XLON,USD
+{ETF},fund,CSPX,XSWX,USD
+{TREASURY},government_bond,,,
+"""
+NEW_YORK, EUROPE, TOKYO = "2026-12-31", "2027-01-04", "2027-01-05"
+IN_DOUBT, AUGUST, BOND = "several markets", "75=20270826", "423=1|167=TBOND"
+
+
+@pytest.fixture(scope="module")
+def state(tmp_path_factory) -> NetworkState:
+    folder = tmp_path_factory.mktemp("listings")
+    found = NetworkState(founded(SERVED, plan=with_shipped_markets({})))
+    found.cross_reference = open_cross_reference(folder)
+    (folder / "list").write_text(LISTINGS)
+    import_securities(folder / "list", folder, found.securities, ImportOptions(since=date(2026, 1, 1)))
+    return found
+
+
+def read(state: NetworkState, sender, raw: bytes, contract: str = NEWEST):
+    """The terms that go on the ledger, or the texts of the rejection."""
+    [item] = MessageParser(MasterDataIndex(state), contract=lambda: contract).items(sender, "a" * 64, raw)
+    if isinstance(item, DirectReply):
+        return " ".join(one.text for one in item.answer.problems)
+    return item.submission.messages[0].terms
+
+
+def allocate(state: NetworkState, isin: str, currency: str, fields: str, contract: str = NEWEST):
+    stated = {"75": "20261230", "63": "0"} | dict(one.split("=") for one in fields.split("|") if one)
+    terms = "|".join(f"{tag}={value}" for tag, value in stated.items() if value)
+    text = f"35=J|70=J1|71=0|626=2|54=1|53=100|48={isin}|22=4|15={currency}|6=99|{terms}|"
+    raw = fix_bytes(f"{text}453=1|448=BRKAJPJT|447=B|452=1|78=1|79=F1|80=100|")
+    return read(state, build_client(client("fix"), state.now, "YKJOJPJT"), raw, contract)
+
+
+@pytest.mark.parametrize(
+    ("isin", "currency", "fields", "expected"),
+    [
+        *((ACCENTURE, "USD", f"30={one}", NEW_YORK) for one in ("XNYS", "XNGS", "BATS", "SGMT")),
+        *((ACCENTURE, "USD", one, NEW_YORK) for one in ("30=XOFF|207=XNYS", "207=XNYS", "207=N")),
+        *((ACCENTURE, "USD", one, IN_DOUBT) for one in ("", "30=XOFF", "30=XLON|207=XNYS")),
+        (ACCENTURE, "USD", "63=|64=20261231", NEW_YORK),
+        (ACCENTURE, "USD", "63=2", NEW_YORK),  # the next day is the same in all its markets
+        (ACCENTURE, "USD", "75=20271012", "2027-10-13"),  # so is the cycle, once Europe has T+1
+        (ACCENTURE, "USD", "30=XNYS|75=20260302", "2026-03-03"),  # a past sample
+        *((RECEIPT, "USD", one, EUROPE) for one in ("30=XLON", "30=XLOM", "30=CHIX|207=XLON")),
+        *((HALYK, "USD", one, EUROPE) for one in ("", "30=XOFF", "30=XLON")),
+        *((APPLE, "USD", one, NEW_YORK) for one in ("", "30=XOFF", "30=UBSA")),
+        (APPLE, "EUR", "30=XETR", EUROPE),
+        (APPLE, "HKD", "30=XHKG", "no market in master data"),
+        *((DCC, "GBP", f"{AUGUST}|{one}", "2027-08-31") for one in ("30=XLON", "30=CHIX", "30=BATS", "")),
+        *((CRH, "USD", one, NEW_YORK) for one in ("", "30=XOFF")),
+        (CRH, "GBP", f"{AUGUST}|30=CHIX", "2027-08-31"),
+        (SHELL, "EUR", f"{AUGUST}|30=CEUX", "2027-08-30"),
+        (SHELL, "GBP", f"{AUGUST}|30=XOFF", "2027-08-31"),
+        (ETF, "USD", "30=XLON", EUROPE),
+        (ETF, "USD", AUGUST, IN_DOUBT),
+        (BP, "GBP", "30=BATS", EUROPE),
+        (SAP, "EUR", "30=XLON", EUROPE),
+        (SAP, "EUR", f"{AUGUST}|30=XLON", IN_DOUBT),
+        *((TOYOTA, "JPY", one, TOKYO) for one in ("", "30=SBIJ", "30=XOFF", "30=XPOS")),
+        (NESTLE, "CHF", "30=CHIX", EUROPE),
+        (NESTLE, "CHF", "30=XSWX|75=20270504", "2027-05-07"),  # Ascension Day
+        (NESTLE, "CHF", "30=XSWX|75=20271011", "2027-10-12"),
+        (TREASURY, "USD", f"{BOND}|30=XLON", NEW_YORK),
+        (JGB, "JPY", "423=1", "2027-01-04"),
+        (GILT, "GBP", "423=1", "government bond"),
+        ("XS0971721963", "USD", "423=1|30=XLON", "no market in master data"),
+    ],
+)
+def test_the_settlement_date_of_a_message(state, isin, currency, fields, expected):
+    found = allocate(state, isin, currency, fields)
+    assert expected in (found if isinstance(found, str) else str(found.settlement_date))
+
+
+@pytest.mark.parametrize(
+    ("isin", "fields", "market"),
+    [(ACCENTURE, "30=XNYS", "United States"), (CRH, "", "United States"), (HALYK, "", "London")],
+)
+def test_the_recorded_market_selects_the_deadlines(state, isin, fields, market):
+    assert market_of(state.now.markets, allocate(state, isin, "USD", fields)).name == market
+
+
+def test_an_earlier_matching_version_gets_the_date_without_the_new_field(state):
+    terms = allocate(state, ACCENTURE, "USD", "30=XNYS", "matching/6")
+    assert (str(terms.settlement_date), terms.market_country) == (NEW_YORK, None)
+
+
+@pytest.mark.parametrize(
+    ("isin", "heading", "cell", "expected"),
+    [
+        (ACCENTURE, "Exchange", "NYSE", NEW_YORK),
+        (ACCENTURE, "Venue", "XNYS", NEW_YORK),
+        (RECEIPT, "Exchange", "XLON", EUROPE),
+        (CRH, "Venue", "XOFF", NEW_YORK),
+        (ACCENTURE, "Venue", "XOFF", "asked"),
+    ],
+)
+def test_the_settlement_date_of_an_upload(state, isin, heading, cell, expected):
+    text = f"Trade Date,Side,ISIN,Currency,Quantity,Price,Fund,{heading}\n"
+    text += f"2026-12-30,Buy,{isin},USD,100,99,F1,{cell}\n"
+    view, answers = SimpleNamespace(**{**vars(empty_view()), "register": state}), {}
+    for _ in range(3):
+        preview = preview_upload(view, INVESTOR, Upload("trades", text.encode(), date(2026, 12, 30)), answers)
+        answers |= {one.key: one.proposed for one in preview.form.open if one.proposed}
+    if expected == "asked":
+        assert [one.topic for one in preview.form.open] == ["settlement_date"]
+    else:
+        assert [*preview.form.open, *errors(preview)] == []
+        terms = read(state, build_staff_client(INVESTOR, state.now), preview.raw)
+        assert str(terms.settlement_date) == expected
+        assert market_of(state.now.markets, terms).name == ("London" if isin == RECEIPT else "United States")
