@@ -40,6 +40,7 @@ from canonical.problems import Rule
 
 __all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_grids", "read_sheet"]
 
+_CELL_CHARACTERS: Final = DelimitedLimits().characters_max
 _TOP_CHARACTERS: Final = 2_000
 _RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
@@ -65,21 +66,25 @@ _WESTERN: Final = re.compile(
 """Accented letters within words, and the signs for euro, pound, number and per mille, in Windows-1252."""
 
 
-def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
+def read_grid(raw: bytes, *, bytes_max: int, rows_max: int, characters_max: int = _CELL_CHARACTERS) -> Grid:
     """Return every non-empty row of a text file, or of a workbook's sheet with the trades.
 
     rows_max: rows beside one header row. Cells keep their column's position, unless a stray cell far to the
     right makes the grid wider than 200: then the empty columns are dropped. Raises FileRejectedError.
     """
-    grids = read_grids(raw, bytes_max=bytes_max, rows_max=rows_max)
+    grids = read_grids(raw, bytes_max=bytes_max, rows_max=rows_max, characters_max=characters_max)
     if len(grids) > 1:
         raise FileRejectedError(report_several_sheets([grid.sheet for grid in grids]))
     return grids[0]
 
 
-def read_grids(raw: bytes, *, bytes_max: int, rows_max: int) -> list[Grid]:
+def read_grids(
+    raw: bytes, *, bytes_max: int, rows_max: int, characters_max: int = _CELL_CHARACTERS
+) -> list[Grid]:
     """Like `read_grid`, but return a grid for each visible sheet with trades; always at least one."""
-    limits = DelimitedLimits(bytes_max=bytes_max, rows_max=rows_max, columns_max=_RAW_COLUMNS_MAX)
+    limits = DelimitedLimits(
+        bytes_max=bytes_max, rows_max=rows_max, columns_max=_RAW_COLUMNS_MAX, characters_max=characters_max
+    )
     layout = DelimitedLayout(name="grid", columns=_TRADE_COLUMNS, required=_TRADE_COLUMNS, limits=limits)
     return _read_workbook(raw, layout) if is_workbook(raw) else [_read_text(raw, layout)]
 

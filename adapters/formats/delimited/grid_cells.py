@@ -1,10 +1,12 @@
 """The raw cells of a table, before any column is given a meaning."""
 
+import re
 from dataclasses import dataclass
 from typing import Final, Literal
 
 COLUMNS_MAX: Final = 200
 """The maximum number of filled columns in a grid."""
+_LITERAL: Final = re.compile(r'"[^"]*"|\\.')  # in a number format
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +25,11 @@ class GridCell:
     is_struck: bool = False
     merged_from: Literal["", "above", "left"] = ""
     error: str = ""
+
+    @property
+    def is_percentage(self) -> bool:
+        """Whether a workbook shows the number multiplied by 100: `text` is 0.008 for 0.8%."""
+        return self.is_number and "%" in _LITERAL.sub("", self.number_format)
 
 
 EMPTY: Final = GridCell()

@@ -3,7 +3,6 @@
 Empty rows, and titles above the column names, are skipped.
 """
 
-import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
@@ -38,7 +37,6 @@ from canonical.problems import Problem, Rule
 LIST_SUFFIXES: Final = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".xlsm")
 """File name suffixes of CSV files and workbooks."""
 FAULTS_MAX: Final = 50
-_LITERAL: Final = re.compile(r'"[^"]*"|\\.')  # in a number format
 
 
 def is_list_file(path: Path) -> bool:
@@ -238,7 +236,7 @@ def _find_percent_cells(raw: bytes, layout: DelimitedLayout) -> set[tuple[int, s
                     (row.line, cell.text)
                     for row in read_sheet(book, sheet, layout)
                     for cell in row.cells
-                    if cell.is_number and "%" in _LITERAL.sub("", cell.number_format)
+                    if cell.is_percentage
                 )
     return found
 

@@ -49,6 +49,8 @@ class PageAccess:
         handler: FormHandler,
         bytes_max: int = FORM_BYTES_MAX,
         bodies: tuple[str, ...] = (FORM,),
+        *,
+        fields_max: int = FORM_FIELDS_MAX,
     ) -> Route:
         """Build a POST route that checks the user's right and the form's CSRF token.
 
@@ -56,7 +58,7 @@ class PageAccess:
         """
 
         async def answer(call: HttpRequest) -> HttpResponse:
-            reader, form = self.authorize(call, right), self.parse_form(call)
+            reader, form = self.authorize(call, right), self.parse_form(call, fields_max)
             if form is None:
                 raise http_error(403, "this form has expired: reload the page and try again")
             return await handler(call, reader, form)
@@ -118,14 +120,14 @@ class PageAccess:
         name = f"{self._cookie_name(headers)}-browser"
         return self._cookie(name, headers, value, f"; Max-Age={seconds:.0f}")
 
-    def parse_form(self, call: HttpRequest) -> Form | None:
+    def parse_form(self, call: HttpRequest, fields_max: int = FORM_FIELDS_MAX) -> Form | None:
         """Parse a posted form; None if it is malformed or has the wrong CSRF token."""
         try:
             form = parse_text_fields(call) or dict(
                 parse_qsl(
                     call.body.decode(),
                     keep_blank_values=True,
-                    max_num_fields=FORM_FIELDS_MAX,
+                    max_num_fields=fields_max,
                     errors="strict",
                 )
             )
