@@ -145,6 +145,7 @@ class AgreedTrade(Canonical):
     terms, block: the block's, as the broker states it, or as it applies within tolerance.
     is_reconstructed: a release before 0.5.0 matched the revision, and stored no record.
     stepped_out: the allocations that another broker settles; they count towards the block.
+    rules_position: set if an amended trade keeps the rules that were signed before this earlier position.
     """
 
     trade: str
@@ -156,6 +157,12 @@ class AgreedTrade(Canonical):
     funds: tuple[AgreedFund, ...]
     is_reconstructed: bool = False
     stepped_out: tuple[Allocation, ...] | None = None
+    rules_position: int | None = None
+
+    @property
+    def rules_as_of(self) -> int:
+        """The ledger position whose signed rules apply to this revision."""
+        return self.position if self.rules_position is None else self.rules_position
 
     @property
     def parts(self) -> tuple[AgreedPart, ...]:

@@ -168,6 +168,7 @@ RECORDS: dict[str, type[Canonical]] = {
         records_v4.Details,
         records_v4.TradedIn,
         records_v5.AgreedSecurity,
+        side.AgreedRules,
         side.History,
         side.Revision,
         pending.Requests,

@@ -78,6 +78,7 @@ from node.consortium.network_state.vote_checks import (
     check_releases,
     check_stop,
     check_takeover,
+    find_backdating_remedy,
     list_needed_features,
 )
 from node.consortium.securities.cross_reference import CrossReference
@@ -174,6 +175,14 @@ class NetworkState:
         """
         rules = self.agreed.select(self.public, (broker, investor), trade_date, position)
         return RulesVersions(rules, deadlines=self._deadlines_at(position)).on(trade_date)
+
+    def find_start_problem(self, start: datetime.date, today: datetime.date, position: int) -> str | None:
+        """Return why rules that are signed at a position cannot start on a trade date; None if they can."""
+        if start > today:
+            return None
+        remedy = find_backdating_remedy(self.contracts.at(position).contract, self.installed, self.public)
+        text = f"the rules apply to trades from {start} on, but it is already {today}"
+        return remedy and f"{text}: choose a later from_trade_date, or {remedy}"
 
     def _deadlines_at(self, position: int) -> tuple[tuple[datetime.date, Deadlines], ...]:
         return tuple((one.from_trade_date, one) for one in self.at(position).deadlines)
@@ -382,8 +391,7 @@ class NetworkState:
             case WithdrawStatement(proposal=name):
                 self.proposals.withdraw(name, institution.lei, position)
             case AgreeRules():
-                self.agreed.check(self.public, act, day)
-                return self._apply_joint(act, position)
+                return self._apply_rules(act, position, day)
             case DestroyDay():
                 self._shred(act, position, day)
             case DeclareCodes() | DeclareFunds():
@@ -422,6 +430,19 @@ class NetworkState:
         if act.position >= position:
             raise ActRejectedError("only an entry that is already on the ledger can be corrected")
 
+    def _apply_rules(self, act: AgreeRules, position: int, day: datetime.date) -> bool:
+        """Count one side's signature of rules, and return whether they are now agreed."""
+        self.agreed.check(self.public, act)
+        if problem := self.find_start_problem(act.from_trade_date, day, position):
+            raise ActRejectedError(problem)
+        if not self._apply_joint(act, position):
+            self.agreed.note_proposal(act, day)
+            return False
+        can_revise = self.find_start_problem(day, day, position) is None
+        self.agreed.agree(act, position, day if can_revise else None)
+        self._review(position)
+        return True
+
     def _apply_joint(self, act: AgreeRules | CorrectEntry | StartRelationship, position: int) -> bool:
         """Count one side's statement, and return whether both sides have now made it."""
         decided = self.proposals.say(act.id, act, act.institution, BOTH_SIDES, position)
@@ -434,9 +455,6 @@ class NetworkState:
             if self.departures.endings.pop((act.broker, act.investor), None) is None:  # else it resumes
                 self.beginnings.record_relationship(act.broker, act.investor, position)
                 self._set_network(apply_master_data(self.public, act))
-        else:
-            self.agreed.agree(act, position)
-            self._review(position)
         return True
 
     def _shred(self, act: DestroyDay, position: int, day: datetime.date) -> None:

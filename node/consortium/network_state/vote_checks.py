@@ -125,6 +125,21 @@ def check_releases(
             )
 
 
+def find_backdating_remedy(
+    contract: str | None, installed: Mapping[str, tuple[str, ...]], network: Network
+) -> str | None:
+    """Return what must happen before rules can start today or earlier; None if nothing.
+
+    A quorum can activate a version that some members lack. Those would reject rules that the others accept.
+    """
+    if not has_feature(contract, Feature.REVISED_RULES):
+        return "have the members vote in matching/7, which allows today and past dates"
+    for member in network.members:
+        if not any(has_feature(one, Feature.REVISED_RULES) for one in installed.get(member.sp, ())):
+            return f"wait until {member.sp} has announced a release with matching/7"
+    return None
+
+
 def check_stop(contracts: ContractHistory) -> None:
     """Raise ActRejectedError if matching is already stopped."""
     if (stopped := contracts.stopped_since) is not None:

@@ -69,7 +69,7 @@ class ReleaseGate:
         self._result, self._checks = "", {}
 
     def _load_rules(self, result: Result, record: AgreedTrade) -> TradeRules:
-        which = (record.broker, record.investor, record.terms.trade_date, record.position)
+        which = (record.broker, record.investor, record.terms.trade_date, record.rules_as_of)
         network, version = self._state.at(record.position), result.contract.partition(":")[0]
         terms = record.terms
         security = terms.security_terms or network.security_terms.get(terms.instrument.isin or "")

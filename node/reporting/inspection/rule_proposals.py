@@ -31,7 +31,7 @@ def list_rule_proposals(view: StoreReader, institution: str, today: datetime.dat
         act = proposal.act
         if not isinstance(act, AgreeRules) or institution not in (act.broker, act.investor):
             continue
-        if act.from_trade_date > today:
+        if not view.register.find_start_problem(act.from_trade_date, today, count_entries(view.connection)):
             document = view.register.agreed.document(act.document)
             found.append(
                 RuleProposal(

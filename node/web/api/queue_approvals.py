@@ -109,13 +109,13 @@ def _build_item(builder: QueueItemBuilder, proposal: QueuedProposal, at: int, re
 
 
 def _list_rule_changes(builder: QueueItemBuilder, today: date) -> Iterator[QueueItem]:
-    """Yield the rule changes that lack this institution's signature, due on the day before they start."""
+    """Yield the rule changes that lack this institution's signature, due before they start, or today."""
     view = builder.view
     for one in list_rule_proposals(view, builder.institution, today):
         if not one.is_signed:
             start = one.act.from_trade_date
             yield builder.without_trade(
-                datetime.combine(start - timedelta(days=1), time(12), view.zone),
+                datetime.combine(max(start - timedelta(days=1), today), time(12), view.zone),
                 QueueCause.RULES,
                 key=f"rules-{one.id}",
                 reference=one.id,

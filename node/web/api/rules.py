@@ -73,7 +73,7 @@ def load_relationship_rules(
         rules = document.rules if matches_agreement(document, act) and document is not None else None
         versions.append(_version(act.version, act.from_trade_date, position, rules))
     if (day := asked.trade_date) is not None:
-        versions = [one for one in versions if one.from_trade_date is None or one.from_trade_date <= day][-1:]
+        versions = [one for one in versions if one.version == register.agreed.find_version(pair, day)]
     return RelationshipRules(broker=pair[0], investor=pair[1], versions=tuple(versions))
 
 

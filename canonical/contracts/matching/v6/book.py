@@ -12,7 +12,7 @@ from canonical.contracts.matching.v6.executions import is_rounding
 from canonical.contracts.matching.v6.features import FIRST_VERSION, Feature
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.links import contradict, list_shared_kinds
-from canonical.contracts.matching.v6.side import Revision, TradeSide
+from canonical.contracts.matching.v6.side import AgreedRules, Revision, TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
@@ -40,6 +40,7 @@ from canonical.contracts.matching.v6.storage import (
     price_keys,
     report_key,
     revision_key,
+    rules_key,
     security_key,
     side_key,
     update_open_list,
@@ -47,7 +48,7 @@ from canonical.contracts.matching.v6.storage import (
 from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.problems import Rule
-from canonical.rules.versions import RulesOn
+from canonical.rules.versions import RulesOn, rules_before
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import Terms
 
@@ -91,16 +92,42 @@ class Book:
         """Return whether the matching version in force has a feature."""
         return self._version >= FIRST_VERSION[feature]
 
-    def get_price_decimals(self, terms: Terms) -> int:
-        """Return the decimals of an average price by the signed rules. A bond's are those of a percentage."""
-        assert self._rules is not None, "prices are compared only while an entry is applied"
-        return self._rules.on(terms.trade_date).average_price.decimals + (2 if terms.bond else 0)
+    def find_rules_position(self, side: TradeSide) -> int | None:
+        """Return the position whose rules a side's agreed trade keeps; None if the present ones apply."""
+        if not self._has_rules_since(side.stored.opened) or (
+            side.phase is Phase.OPEN and not side.was_agreed
+        ):
+            return None
+        kept = self.state.get(rules_key(side.id), AgreedRules)
+        position = kept.position if kept is not None else side.stored.opened
+        return position if self._has_rules_since(position) else None
 
-    def fits_average(self, terms: Terms, executed: Values, booked: Values) -> bool:
+    def keep_rules(self, side: TradeSide, position: int | None) -> None:
+        """Record the position whose rules a side's trade is agreed under. None: that of this entry."""
+        kept = AgreedRules(position=self._position if position is None else position)
+        for one in self.list_pair(side):
+            if self._has_rules_since(one.stored.opened):
+                self.state.put(rules_key(one.id), kept)
+
+    def _has_rules_since(self, position: int) -> bool:
+        return rules_before(self._rules, position) is not self._rules if self._rules else False
+
+    def get_price_decimals(self, terms: Terms, side: TradeSide | None = None) -> int:
+        """Return the decimals of an average price by the signed rules. A bond's are those of a percentage.
+
+        side: one that may be agreed, and then keeps its rules.
+        """
+        assert self._rules is not None, "prices are compared only while an entry is applied"
+        rules = rules_before(self._rules, side and self.find_rules_position(side))
+        return rules.on(terms.trade_date).average_price.decimals + (2 if terms.bond else 0)
+
+    def fits_average(
+        self, terms: Terms, executed: Values, booked: Values, side: TradeSide | None = None
+    ) -> bool:
         """Return whether a booked price is an executed average, exactly or rounded."""
         if executed["price"] == booked["price"]:
             return executed["currency"] == booked["currency"]
-        return is_rounding(executed, booked, self.get_price_decimals(terms))
+        return is_rounding(executed, booked, self.get_price_decimals(terms, side))
 
     def find(self, name: str | None) -> TradeSide | None:
         """Return the side with an id; None if it is gone."""
@@ -378,4 +405,4 @@ def _parse_mention(mention: str) -> tuple[Role, str]:
 
 def _list_record_keys(side: str) -> list[str]:
     keys = (side_key, report_key, history_key, revision_key, disclosed_key, details_key, security_key)
-    return [key(side) for key in keys]
+    return [key(side) for key in (*keys, rules_key)]

@@ -38,20 +38,20 @@ def read_booked_block(
     if booked is None:
         return block
     if booked["price"] == block["price"]:
-        is_rounded = _is_gross_rounded(book, side.terms, block, booked)
+        is_rounded = _is_gross_rounded(book, side, block, booked)
     else:
         confirmed = side.find_fund_price() or {}  # only the confirmations may state the decimals
         stated = confirmed | booked if confirmed.get("price") == booked["price"] else booked
-        is_rounded = book.fits_average(side.terms, block, stated)
+        is_rounded = book.fits_average(side.terms, block, stated, side)
     if not is_rounded:
         return block
     return {name: one for name, one in block.items() if name != "gross"} | {"price": booked["price"]}
 
 
-def _is_gross_rounded(book: Book, terms: Terms, block: Values, booked: Values) -> bool:
+def _is_gross_rounded(book: Book, side: TradeSide, block: Values, booked: Values) -> bool:
     """Return whether two gross amounts at one price differ only as the fills' sum does from its average."""
     if "gross" not in block or booked.get("gross", block["gross"]) == block["gross"]:
         return False
     (ours, _, currency), (theirs, _, other) = (one["gross"].partition(" ") for one in (block, booked))
-    bound = Decimal(block["quantity"]).scaleb(-book.get_price_decimals(terms))
+    bound = Decimal(block["quantity"]).scaleb(-book.get_price_decimals(side.terms, side))
     return currency == other and abs(Decimal(ours) - Decimal(theirs)) < bound

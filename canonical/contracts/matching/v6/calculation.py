@@ -2,12 +2,11 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from decimal import Decimal, getcontext
+from decimal import Decimal
 from typing import Final
 
-from canonical.amounts import DIGITS_MAX, Money
-from canonical.calculation.arithmetic import rounded
 from canonical.calculation.calculation import Calculation, calculate
+from canonical.calculation.conversion import convert_net
 from canonical.calculation.deal import Deal, Portion
 from canonical.calendar import Calendar, calendar_named
 from canonical.contracts.matching.v6.admission import RejectedError, reject
@@ -30,14 +29,12 @@ from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import Header, Line, account_key, account_of, pack_figures
 from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, list_stated_securities
-from canonical.currencies import MINOR_UNITS
 from canonical.message import CalculationRequest
 from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.rules.compared import SETTLEMENT_FIELDS
-from canonical.rules.rounding import Mode
 from canonical.source import Source
-from canonical.trade import ExchangeRate, FundFigures, OrderFormat, SettlementAmount
+from canonical.trade import FundFigures, OrderFormat
 
 _DEFAULT_CYCLE: Final = Rules().settlement
 _WORDING: Final = {
@@ -182,26 +179,13 @@ def _add_conversion(fund: FundFigures, trade: Trade) -> FundFigures:
     if equal is not None and not is_withheld:
         return fund.model_copy(update={"settlement_amount": parse_settlement_amount(equal)})
     rate = next((parse_settlement_amount(one).rate for one in converted if RATE in one), None)
-    return fund.model_copy(update={"settlement_amount": rate and _convert(fund.net, rate)})
+    return fund.model_copy(update={"settlement_amount": rate and convert_net(fund.net, rate)})
 
 
 def find_part(parts: Parts, account: str, price: str | None) -> Part | None:
     """Find a fund's only part, or else its part at a price."""
     own = parts.get(account, [])
     return own[0] if len(own) == 1 else next((part for part in own if part.price == price), None)
-
-
-def _convert(net: Money, rate: ExchangeRate) -> SettlementAmount | None:
-    """Multiply or divide by a rate as it is quoted, and round half up; None if the result does not fit."""
-    if net.currency == rate.unit_currency:
-        currency, exact = rate.quoted_currency, net.amount * rate.value
-    elif net.currency == rate.quoted_currency:
-        currency, exact = rate.unit_currency, getcontext().divide(net.amount, rate.value)
-    else:
-        return None
-    amount = rounded(exact, MINOR_UNITS[currency], Mode.HALF_UP)
-    fits = amount.adjusted() + 1 + MINOR_UNITS[currency] <= DIGITS_MAX
-    return SettlementAmount(net=Money(amount=amount, currency=currency), rate=rate) if fits else None
 
 
 def build_calculated_parts(calculation: Calculation, side: TradeSide) -> Parts:

@@ -15,7 +15,7 @@ from canonical.result import result_id
 from canonical.rules import Rules
 from canonical.rules.reading import TOKYO_OFFSET, read_rules
 from canonical.rules.spread import Remainder
-from canonical.rules.versions import RulesOn, RulesVersions
+from canonical.rules.versions import RulesOn, RulesVersions, rules_before
 from canonical.trade import Terms
 
 REMAINDER: Final = Remainder.LARGER_FRACTION
@@ -41,9 +41,12 @@ class Context:
         moment = self.market.on_its_clock(self.entry.time) if self.market else self.entry.time
         return moment.replace(tzinfo=None)
 
-    def get_rules(self, trade_date: date, currency: str | None = None) -> Rules:
-        """Return the rules of a trade date in this market, as they are read for a trade's currency."""
-        rules = _select_version(self.rules, self.market, trade_date)
+    def get_rules(self, trade_date: date, currency: str | None = None, position: int | None = None) -> Rules:
+        """Return the rules of a trade date in this market, as they are read for a trade's currency.
+
+        position: the one whose rules an agreed trade keeps.
+        """
+        rules = _select_version(rules_before(self.rules, position), self.market, trade_date)
         if currency is not None:
             rules = read_rules(rules, currency, is_in_tokyo=self.entry.time.utcoffset() == TOKYO_OFFSET)
         return self.market.rules_on(trade_date, rules, self.entry.calendars) if self.market else rules

@@ -21,6 +21,7 @@ from canonical.contracts.matching.v6.storage import (
     report_key,
     requests_key,
     revision_key,
+    rules_key,
     side_key,
 )
 from canonical.contracts.state import Decision, Entry, View, Working
@@ -55,7 +56,8 @@ def erase_sides(view: View, names: tuple[str, ...]) -> dict[str, Canonical | Non
             _erase(book, book.get(name))
         if (mentions := state.get(mentions_key(name), Mentions)) is not None:
             discard(state, *mentions.keys, mentions_key(name))
-        discard(state, history_key(name), revision_key(name))  # an earlier version may have removed the side
+        # An earlier version may have removed the side.
+        discard(state, history_key(name), revision_key(name), rules_key(name))
     for book in books.values():
         book.close(None)
     return state.changes
@@ -65,7 +67,7 @@ def extend_erasure(earlier: Erase) -> Erase:
     """Let an earlier version erase this one's records too, for a network that has voted its way back."""
 
     def erase(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
-        keys = (key(name) for name in names for key in (history_key, revision_key, requests_key))
+        keys = (key(name) for name in names for key in (history_key, revision_key, requests_key, rules_key))
         own = {key: None for key in keys if view(key) is not None}
         return earlier(view, names) | own | _unlist_prices(Working(view), names)
 

@@ -19,6 +19,7 @@ class Feature(Enum):
     COMBINED_ORDERS = auto()
     ORDER_IN_BLOCKS = auto()
     LATER_REPORT = auto()
+    REVISED_RULES = auto()
     SLICES_BY_PRICE = auto()
     CROSSING_REALLOCATION = auto()
     PART_TARIFFS = auto()
@@ -41,6 +42,9 @@ FIRST_VERSION: Final = {
     Feature.ORDER_IN_BLOCKS: 7,
     # An order's later execution report takes the place of its pending request to amend the trade.
     Feature.LATER_REPORT: 7,
+    # Rules may start today or earlier, and an agreed trade keeps those signed before its agreement. The flag
+    # is read when rules are signed (`RulesVersions.signed_at`), so that a vote back reprices no trade.
+    Feature.REVISED_RULES: 7,
     # The price tells an order's slices apart, however many there are.
     Feature.SLICES_BY_PRICE: 7,
     # A confirmation that follows the investor's reallocation leaves the block's quantity as it is.

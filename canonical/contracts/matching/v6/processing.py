@@ -124,7 +124,7 @@ class Processor:
         elif isinstance(message, Cancellation):
             side = self._cancel(message, source)
         elif isinstance(message, CalculationRequest):
-            side = self._request_calculation(message, source).id
+            side = self._request_calculation(message, source, incoming.position).id
         else:
             assert isinstance(message, ResponseMessage), "reminders and change responses do not come here"
             side = apply_response(self._book, self._context, message, source).id
@@ -387,7 +387,7 @@ class Processor:
         elif side.superseded is not None:
             total_consented_block(self._book, side)
 
-    def _request_calculation(self, message: CalculationRequest, source: Source) -> TradeSide:
+    def _request_calculation(self, message: CalculationRequest, source: Source, position: int) -> TradeSide:
         """Note a request for the shared calculation, or let it replace the author's own amounts."""
         book, authors = self._book, (source.author, COUNTERPARTY[source.author])
         records = (one for author in authors for one in book.register.list_in_force(author, message.about))
@@ -401,6 +401,7 @@ class Processor:
             text = "you have not stated this trade yet: send it, then adopt the calculation"
             raise reject("adopts", message.reference, Rule.NOT_ALLOWED, text)
         _check_unlocked(own, "about", message.about)
+        book.keep_rules(own, position)  # an adoption is by the rules at its request, also in an agreed trade
         trade = read_trade(book, self._context, own)
         adoption = build_adoption(
             trade, trade.broker if own.role is Role.BROKER else trade.investor, message, source

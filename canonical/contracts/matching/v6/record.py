@@ -80,6 +80,7 @@ def build_record(
     return AgreedTrade(
         trade=trade.id,
         position=trade.context.entry.position,
+        rules_position=trade.rules_position,
         broker=trade.book.broker,
         investor=trade.book.investor,
         terms=block_terms,

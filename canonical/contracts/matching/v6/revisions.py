@@ -57,6 +57,8 @@ def assess_open(trade: Trade, amended: set[str] | None) -> tuple[Comparison, Agr
     if (found.status is TradeStatus.MATCH_AGREED or is_binding) and trade.security is not None:
         for side in trade.sides:
             state.put(security_key(side.id), AgreedSecurity(terms=trade.security))
+    if found.status is TradeStatus.MATCH_AGREED or is_binding:
+        trade.book.keep_rules(trade.sides[0], trade.rules_position)
     return found, record
 
 

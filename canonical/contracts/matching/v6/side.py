@@ -83,6 +83,12 @@ class Revision(Canonical):
     is_binding: bool | None = None
 
 
+class AgreedRules(Canonical):
+    """The ledger position whose rules an agreed trade keeps. Without it, that is where its side opened."""
+
+    position: int
+
+
 class History(Canonical):
     """A side's statements as they came. It is stored only if `StoredSide`, which is derived, says less."""
 

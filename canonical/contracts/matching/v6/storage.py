@@ -117,6 +117,11 @@ def revision_key(trade: str) -> str:
     return f"half/{trade}/revision"
 
 
+def rules_key(side: str) -> str:
+    """Return the key of a side's `AgreedRules`."""
+    return f"half/{side}/rules"
+
+
 def requests_key(trade: str) -> str:
     """Return the key of a trade's `Requests`."""
     return f"half/{trade}/requests"

@@ -76,9 +76,12 @@ class Trade:
     sides: the broker's first. terms: the first side's, with the bond terms that either side states.
     stepped_out: the parts that another broker settles. allocated: set while more of the investor's funds may
     follow. notice_details: the settlement details and conditions in the broker's notices.
+    rules_position: set if rules were signed after the trade's agreement, which then keeps the earlier ones.
     """
 
-    def __init__(self, book: Book, context: Context, *sides: TradeSide) -> None:
+    def __init__(
+        self, book: Book, context: Context, *sides: TradeSide, by_present_rules: bool = False
+    ) -> None:
         self.book, self.context, self.id = book, context, book.get_trade_id(sides[0])
         self.sides = sides if sides[0].role is Role.BROKER else sides[::-1]
         by_role = {side.role: side for side in sides}
@@ -92,7 +95,8 @@ class Trade:
         self.security = find_security(book, context, self.sides)
         self.terms = merge_terms(self.sides, self.security)
         figures = self.broker.block or self.investor.block or sides[0].lines[0].figures.values
-        self.rules = context.get_rules(self.terms.trade_date, figures["currency"])
+        self.rules_position = None if by_present_rules else book.find_rules_position(self.sides[0])
+        self.rules = context.get_rules(self.terms.trade_date, figures["currency"], self.rules_position)
         self._formatted: dict[Statement | TradeSide, Values] = {}
         self._bonds = {side.role: get_stated_bond(side) for side in sides}
         stated = (one.settlement for one in self.sides[0].statements if one.settlement)

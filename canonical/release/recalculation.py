@@ -1,0 +1,140 @@
+"""Work out what an agreed trade would come to under other rules or calendars."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from datetime import date
+from decimal import Decimal
+from typing import NamedTuple
+
+from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
+from canonical.amounts import difference
+from canonical.calculation.conversion import convert_net
+from canonical.calculation.revision import revise_figures
+from canonical.calendar import calendar_named
+from canonical.message import CalculationRequest, Message
+from canonical.release.signed_rules import TradeRules
+from canonical.trade import FundFigures, Side, Terms
+
+
+class FundChange(NamedTuple):
+    """A fund as it is agreed, and as it would be."""
+
+    old: AgreedFund
+    new: AgreedFund
+
+    @property
+    def owed(self) -> Decimal:
+        """The amount that the fund owes the broker after settling the old one; negative if it is owed."""
+        rise = difference(self.new.net.amount, self.old.net.amount)
+        return rise if self.old.terms.side is Side.BUY else -rise
+
+
+@dataclass(frozen=True, slots=True)
+class Recalculation:
+    """A trade as it is agreed, and as it would be.
+
+    is_calculable: the new rules give amounts for it; otherwise the agreed ones stay.
+    is_complete: False if a person must supply accrued interest, or an amount in another currency.
+    was_off_rules: a fund that changes was agreed at another commission than the old rules give.
+    """
+
+    old: AgreedTrade
+    new: AgreedTrade
+    is_calculable: bool = True
+    is_complete: bool = True
+    was_off_rules: bool = False
+
+    @property
+    def funds(self) -> tuple[FundChange, ...]:
+        """The funds whose amounts change."""
+        return tuple(
+            FundChange(old, new)
+            for old, new in zip(self.old.funds, self.new.funds, strict=True)
+            if [one.figures for one in old.parts] != [one.figures for one in new.parts]
+        )
+
+    @property
+    def new_date(self) -> date | None:
+        """The settlement date, if it changes."""
+        day = self.new.terms.settlement_date
+        return day if day != self.old.terms.settlement_date else None
+
+    @property
+    def differs(self) -> bool:
+        """Whether an amount or the settlement date changes."""
+        return bool(self.new_date or self.funds)
+
+    def is_asked_by(self, messages: Iterable[Message]) -> bool:
+        """Return whether a request to amend the trade states the new date and net amounts, or adopts them."""
+        due = {(one.figures.account.code, one.figures.net) for fund in self.funds for one in fund.new.parts}
+        days = set[date]()
+        for message in messages:
+            if isinstance(message, CalculationRequest) and message.adopts:
+                return self.new_date is None
+            if isinstance(terms := getattr(message, "terms", None), Terms):
+                days.add(terms.settlement_date)
+            due -= {(one.account.code, one.net) for one in getattr(message, "funds", ())}
+        return not due and self.new.terms.settlement_date in days
+
+
+def recalculate(record: AgreedTrade, old: TradeRules, new: TradeRules) -> Recalculation:
+    """Apply the differences between two sets of rules and calendars to an agreed trade."""
+    moved = _move(record, _revise_date(record.terms, old, new))
+    before, after = old.calculate(record), new.calculate(moved)
+    has_interest = any(one.accrued and one.accrued.amount for one in record.funds)
+    knows_interest = before is not None and after is not None and after.days_accrued is not None
+    is_complete = moved is record or knows_interest or not has_interest
+    if after is None:
+        return Recalculation(record, moved, is_calculable=False, is_complete=is_complete)
+    days = after.days_accrued if before and before.days_accrued != after.days_accrued else None
+    parts, was_off_rules = dict[str, AgreedPart](), False
+    for number, part in enumerate(moved.parts):
+        was = before.funds[number] if before else None
+        figures = revise_figures(part.figures, was, after.funds[number], record.terms.side)
+        parts[part.id] = revised = _revise_part(part, figures, days)
+        was_off_rules |= bool(was and figures != part.figures and was.commission != part.figures.commission)
+        is_complete &= bool(revised.figures.settlement_amount) == bool(part.figures.settlement_amount)
+    funds = tuple(replace(fund, parts=tuple(parts[one.id] for one in fund.parts)) for fund in moved.funds)
+    return Recalculation(
+        record, replace(moved, funds=funds), is_complete=is_complete, was_off_rules=was_off_rules
+    )
+
+
+def _revise_date(terms: Terms, old: TradeRules, new: TradeRules) -> date:
+    """Let a regular date follow the cycle. A date that the firms chose moves only off a new holiday."""
+    agreed = terms.settlement_date
+    was, now = (calendar_named(one.calendars, one.rules.settlement.calendar) for one in (old, new))
+    if was is None or now is None:
+        return agreed
+    old_days, new_days = (one.rules.settlement.for_security(one.security).days for one in (old, new))
+    if was.business_day_after(terms.trade_date, old_days) == agreed:
+        day = now.business_day_after(terms.trade_date, new_days)
+    else:
+        day = now.business_day_after(agreed, 0) if was.is_open(agreed) else agreed
+    return day if isinstance(day, date) else agreed
+
+
+def _move(record: AgreedTrade, day: date) -> AgreedTrade:
+    """Move the block's settlement date, and that of each part which shares it."""
+    if day == (agreed := record.terms.settlement_date):
+        return record
+
+    def move(terms: Terms) -> Terms:
+        return replace(terms, settlement_date=day) if terms.settlement_date == agreed else terms
+
+    funds = tuple(
+        replace(fund, parts=tuple(replace(one, terms=move(one.terms)) for one in fund.parts))
+        for fund in record.funds
+    )
+    return replace(record, terms=move(record.terms), funds=funds)
+
+
+def _revise_part(part: AgreedPart, figures: FundFigures, days_accrued: int | None) -> AgreedPart:
+    """Give a part new figures. Its amount in another currency follows at the agreed rate, if there is one."""
+    terms, paid = part.terms, figures.settlement_amount
+    if paid is not None and figures.net != part.figures.net:
+        converted = paid.rate and convert_net(figures.net, paid.rate)
+        figures = figures.model_copy(update={"settlement_amount": converted})
+    if terms.bond is not None and days_accrued is not None:
+        terms = replace(terms, bond=replace(terms.bond, days_accrued=days_accrued))
+    return part.model_copy(update={"terms": terms, "figures": figures})

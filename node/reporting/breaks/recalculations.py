@@ -1,0 +1,59 @@
+"""Recalculate agreed trades by the rules and calendars in force now, or by a draft of new rules."""
+
+from typing import Final
+
+from canonical.agreed.record import AgreedTrade
+from canonical.market import market_of
+from canonical.release.recalculation import Recalculation, recalculate
+from canonical.release.signed_rules import TradeRules
+from canonical.rules import Rules
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.market_rules import read_for_currency
+from node.consortium.network_state.rules_history import LATEST
+from node.consortium.network_state.state import NetworkState
+from node.pipeline.history.agreed_trades import find_agreed
+from node.pipeline.trade_view.trade_summary import TradeSummary
+from node.reporting.inspection.store_reader import StoreReader
+
+_DEFAULT_CYCLE: Final = Rules().settlement
+
+
+def recalculate_trade(
+    view: StoreReader, trade: TradeSummary, draft: Rules | None = None
+) -> Recalculation | None:
+    """Compare a trade with the present rules, or with a draft, under the present calendars.
+
+    Return None if it is not agreed, or if this node cannot read its rules. Without a draft, also if neither
+    its rules nor a calendar have changed since its first message.
+    """
+    state, which = view.register, (trade.broker, trade.investor)
+    if state.agreed.missing(*which):
+        return None
+    first = state.at(trade.opened)  # the firms worked out the settlement date by its calendars
+    versions = {state.agreed.find_version(which, trade.trade_date, at) for at in (trade.opened, LATEST)}
+    if draft is None and len(versions) == 1 and first.calendars == state.public.calendars:
+        return None
+    if (record := find_agreed(view.connection, trade.id)) is None:
+        return None
+    kept = state.rules_for(*which, record.terms.trade_date, record.rules_as_of)
+    latest = draft or state.rules_for(*which, record.terms.trade_date)
+    new = _complete_rules(state, record, latest, state.public)
+    found = recalculate(record, _complete_rules(state, record, kept, first), new)
+    last = state.at(record.position)
+    if found.new_date is None and last.calendars not in (first.calendars, state.public.calendars):
+        return recalculate(record, _complete_rules(state, record, kept, last), new)  # a second correction
+    return found
+
+
+def _complete_rules(state: NetworkState, record: AgreedTrade, rules: Rules, network: Network) -> TradeRules:
+    """Read rules for a trade's currency and market, with the calendars of one state of the network."""
+    terms, currency, calendars = record.terms, record.block.price.currency, network.calendars
+    isin, agreed_in = terms.instrument.isin or "", state.at(record.position)
+    rules = read_for_currency(rules, network, terms.trade_date, currency)
+    is_japanese = currency == "JPY" or bool(terms.instrument.japan_code) or isin.startswith("JP")
+    if (market := market_of(agreed_in.markets, terms)) is not None:
+        rules = market.rules_on(terms.trade_date, rules, calendars)
+    elif rules.settlement == _DEFAULT_CYCLE and not is_japanese:  # the default cycle is Tokyo's
+        calendars = tuple(one for one in calendars if one.name != _DEFAULT_CYCLE.calendar)
+    security = terms.security_terms or agreed_in.security_terms.get(isin)
+    return TradeRules(rules, security=security, calendars=calendars)
