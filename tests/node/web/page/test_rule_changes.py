@@ -59,11 +59,17 @@ async def test_a_file_that_cannot_count_is_rejected_with_the_cause(sides: Sides)
         "is not a signed rule change": request.model_dump_json().encode(),
         "not the document that the statement names": json.dumps(altered).encode(),
         "--number 1": signed(request.model_copy(update={"number": 7})),
-        "choose a later from_trade_date": signed(sides.request(INVESTOR, date(2026, 1, 5))),
     }
     for cause, file in files.items():
         assert cause in (await manager.drop("/rules", "rules.json", file)).text
     assert "No rule change is waiting" in (await manager.get("/rules")).text
+
+
+async def test_rules_from_a_past_date_wait_for_the_second_signature(sides: Sides):
+    manager, broker = await sign_in(sides.manager, "tanaka"), await sign_in(sides.broker, "sato")
+    await manager.drop("/rules", "rules.json", signed(sides.request(INVESTOR, date(2026, 1, 5))))
+    await sides.scene.settled()
+    assert "waits for your signature" in (await broker.get("/rules")).text
 
 
 async def test_the_command_signs_only_its_own_firms_request(sides: Sides, tmp_path: Path):
