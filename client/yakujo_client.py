@@ -3698,6 +3698,27 @@ class Client(Caller):
         found: FirmPeople = json.loads(self._call("POST", "/v1/people", body=body))
         return found
 
+    def export_cash(self, *, settlement_date: str | None = None) -> str:
+        """Each fund's payments and receipts on one settlement date, by default that of the latest trades.
+
+        settlement_date: Trades that settle on this date only.
+        """
+        found: str = self._call("GET", "/v1/cash.csv", {"settlement_date": settlement_date}).decode(
+            "utf-8-sig"
+        )
+        return found
+
+    def export_funds(self, *, trade_date: str | None = None, settlement_date: str | None = None) -> str:
+        """A row for each fund of each trade, with its security, quantity and agreed amounts.
+
+        trade_date: Trades of this date only, or the rules in force on it.
+        settlement_date: Trades that settle on this date only.
+        """
+        found: str = self._call(
+            "GET", "/v1/funds.csv", {"trade_date": trade_date, "settlement_date": settlement_date}
+        ).decode("utf-8-sig")
+        return found
+
     def get_statistics_csv(
         self,
         *,

@@ -185,6 +185,9 @@ def render_methods(
         return
     where = re.sub(r"{(\w+)}", r"{_in_path(\1)}", path)
     call = f'self._call("{method.upper()}", {"f" * (where != path)}"{where}"%s)'
+    if "application/json" not in gives:
+        yield render_method(operation, asked, types, "str", f'{call}.decode("utf-8-sig")')
+        return
     if "text/csv" in gives:
         tables = {**operation, "operationId": f"{name}_csv", "summary": f"One table of `{name}`, as CSV."}
         yield render_method(tables, asked, types, "str", f"{call}.decode()")

@@ -98,6 +98,7 @@ from node.web.action_handlers import notes
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import HandlerContext
 from node.web.api.service import ApiService, build_api
+from node.web.page.api_exports import export_for_api
 from node.web.page.child import PageSupervisor
 from node.web.users.publisher import publish_people
 
@@ -230,7 +231,19 @@ async def serve(
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
-    api = build_api(settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk)
+    api = build_api(
+        settings,
+        state,
+        clients,
+        parser,
+        store,
+        accepts,
+        first.now,
+        changed.add(),
+        speak,
+        desk,
+        export=partial(export_for_api, settings),
+    )
     publisher = Publisher(blocks, replica, store, ledger, to_publish)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
 
@@ -48,12 +49,22 @@ async def serve_operation(
     raw = body if isinstance(body, bytes) else json.dumps(body).encode()
     request = HttpRequest(rights.client, {"name": name}, query, body=raw)
     with QueryRunner(node.settings, node.network, 1, 30.0) as queries:
-        return await found.serve(_backend(queries, {rights.client: rights}, node.desk), request)
+        response = await found.serve(_backend(queries, {rights.client: rights}, node.desk), request)
+        if response.events is None:
+            return response
+        return replace(response, body=b"".join([chunk async for chunk in response.events]))
 
 
 def _backend(queries: QueryRunner, rights: dict[str, AccessRights], desk: Any) -> ApiBackend:
     unused: Any = None
-    return ApiBackend(queries, rights.copy, desk, {}.get, lambda: None, unused, unused)
+    parts: Any = (queries, rights.copy, desk, {}.get, lambda: None, unused, unused, _export)
+    return ApiBackend(*parts[: len(fields(ApiBackend))])  # scripts/compare also runs earlier releases
+
+
+def _export(queries: QueryRunner, *arguments: Any):
+    from node.web.page.api_exports import export_for_api  # noqa: PLC0415 - earlier releases lack it
+
+    return export_for_api(queries._settings, queries, *arguments)
 
 
 def _no_reader() -> Any:

@@ -66,6 +66,13 @@ def test_both_sides_see_both_sides_figures(node: ApiNode):
             assert (theirs.message.reference, own.message.reference) == ("C1", "K1")
 
 
+def test_a_token_fetches_the_exports_of_its_own_firm(node: ApiNode):
+    for path in ("/v1/cash.csv?settlement_date=2026-11-25", "/v1/funds.csv?trade_date=2026-11-20"):
+        assert b",28486300," in node.manager.get(path).body
+        assert len(node.stranger.get(path).body.splitlines()) == 1
+        assert node.manager.get(f"{path}x").status == 400
+
+
 def test_trades_are_listed_and_paged(node: ApiNode):
     more = [{**figures("confirmation", f"P/{number}"), "links": []} for number in range(4)]
     for one in more:

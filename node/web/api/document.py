@@ -27,7 +27,9 @@ _EVENTS = (
     "trades, whichever client sent it; it may be repeated. An idle stream gets a comment every "
     "15 s. To resume, send the last id as Last-Event-ID."
 )
+_EXPORT = "CSV in UTF-8 with a byte order mark and English headers. docs/reference/reports.md explains it."
 _PARAMETERS = {
+    "settlement_date": "Trades that settle on this date only.",
     "preview": "Also work out the effect of each action and open proposal.",
     "after": "The id of the last answer that you have processed. It acknowledges all answers up to it.",
     "limit": "The maximum number of items. Trades that were opened by one message stay together.",
@@ -119,6 +121,8 @@ def _operation(operation: ApiOperation) -> dict[str, Any]:
     replies = {str(status): _reply(model, operation) for status, model in operation.responses.items()}
     if operation.events:
         replies["200"] = _events(operation)
+    if operation.is_export:
+        replies["200"] = {"description": _EXPORT, "content": {"text/csv": {"schema": {"type": "string"}}}}
     common = (400,) if operation.right is None else (400, 401, 429, 503)
     of_body = (408, 413, 415) if operation.body else ()
     for status in sorted({*operation.errors, *common, *of_body}):

@@ -23,6 +23,7 @@ from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.notes import NoteRequest
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.events import EventEndpoint
+from node.web.api.parameters import CashExportQuery, FundExportQuery
 from node.web.api.query_runner import QueryRunner
 from node.web.api.rules import RulesLookup
 
@@ -31,6 +32,8 @@ Found = TypeVar("Found")
 OperationHandler = Callable[..., Awaitable[BaseModel | HttpResponse]]
 NoteSubmitter = Callable[[str, NoteRequest], Awaitable[ActionStatus]]
 """Submits a note for a firm."""
+Exporter = Callable[[QueryRunner, AccessRights, CashExportQuery | FundExportQuery], Awaitable[HttpResponse]]
+"""Streams one of the page's exports."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +65,11 @@ class ApiOperation:
     def method(self) -> Literal["GET", "POST"]:
         """The HTTP method."""
         return "GET" if self.body is None else "POST"
+
+    @property
+    def is_export(self) -> bool:
+        """Whether it returns only CSV."""
+        return self.csv and not self.responses
 
     async def serve(self, backend: "ApiBackend", request: HttpRequest) -> HttpResponse:
         """Check the client's rights, parse the request and run the handler. Raises HttpError."""
@@ -107,6 +115,7 @@ class ApiBackend:
     progress: Callable[[], CatchUpProgress | None]
     submit_note: NoteSubmitter
     events: EventEndpoint
+    export: Exporter
 
 
 class ApiCall:

@@ -35,3 +35,16 @@ ClockTime = Annotated[
 
 class NoParameters(BaseModel, extra="forbid"):
     """The query model of an endpoint that takes no parameters."""
+
+
+class CashExportQuery(BaseModel, frozen=True, extra="forbid"):
+    """The parameters of /v1/cash.csv."""
+
+    settlement_date: Day | None = None
+
+
+class FundExportQuery(BaseModel, frozen=True, extra="forbid"):
+    """The parameters of /v1/funds.csv."""
+
+    trade_date: Day | None = None
+    settlement_date: Day | None = None

@@ -16,7 +16,7 @@ from node.reporting.breaks.models import Today
 from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection import securities
 from node.reporting.stats.report import FiguresReport
-from node.web.api import actions, bulk_actions, funds, guests, notes, people, ssis
+from node.web.api import actions, bulk_actions, exports, funds, guests, notes, people, ssis
 from node.web.api.audit import AuditQuery, load_audit
 from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
 from node.web.api.operation import ApiCall, ApiOperation, operation, or_404
@@ -191,6 +191,8 @@ OPERATIONS = (
     ssis.propose_ssis,
     people.list_people,
     people.propose_person,
+    exports.export_cash,
+    exports.export_funds,
     get_statistics,
     get_scorecards,
     get_rules,

@@ -33,7 +33,7 @@ from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.document import openapi_bytes
 from node.web.api.events import EventEndpoint
 from node.web.api.mailbox import NodeMailbox
-from node.web.api.operation import ApiBackend, NoteSubmitter
+from node.web.api.operation import ApiBackend, Exporter, NoteSubmitter
 from node.web.api.query_runner import QueryRunner
 from node.web.api.reference_page import HEADERS, HTML, render_reference
 from node.web.api.routes import OPERATIONS
@@ -41,6 +41,7 @@ from node.web.api.routes import OPERATIONS
 MAILBOX_QUESTIONS = 2  # concurrent queries per client
 MAILBOX_SECONDS = 10.0
 OPEN_STREAM_SECONDS = 30.0
+EXPORT_SECONDS = 600.0  # before its first row, an export waits for the trade index
 AGAIN_SECONDS = 5  # retry delay while the node catches up with the ledger at startup
 
 
@@ -55,6 +56,8 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
     changed: asyncio.Event,
     speak: NoteSubmitter,
     desk: ActionDispatcher | None = None,
+    *,
+    export: Exporter,
 ) -> "ApiService | None":
     """Build a node's API service; None if it is not configured. Raises SettingsError.
 
@@ -77,7 +80,9 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
 
     def routes(questions: QueryRunner, of_mailbox: QueryRunner, mailbox: NodeMailbox) -> list[Route]:
         write, events = partial(_write_note, speak, mailbox), EventEndpoint(of_mailbox, mailbox, readers)
-        backend = ApiBackend(questions, readers, desk, register.agreed.document, reading, write, events)
+        backend = ApiBackend(
+            questions, readers, desk, register.agreed.document, reading, write, events, export
+        )
         return list(build_routes(backend, api.answer_seconds))
 
     rules = partial(register.agreed.known, but=frozenset())
@@ -90,6 +95,7 @@ def build_routes(backend: ApiBackend, query_seconds: float) -> Iterator[Route]:
         if one.handler is not None:
             handler, size = partial(one.serve, backend), one.bytes_max if one.body else 0
             seconds = OPEN_STREAM_SECONDS if one.events else 2 * query_seconds + 1  # a query may be queued
+            seconds += EXPORT_SECONDS if one.is_export else 0
             yield Route(one.method, one.path, handler, size, is_open=one.right is None, seconds_max=seconds)
     client = cache((shared_folder("client") / "yakujo_client.py").read_bytes)
     yield _document_route("/v1/openapi.json", openapi_bytes, JSON, {})

@@ -262,9 +262,15 @@ def _fund(store: StoreReader, institution: str, line: CashLine) -> FundCash:
 
 
 async def _file(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
-    asked = parse_query(call, CashQuery)
-    header = get_translator(reader.language).texts["cash_columns"].split("|")
-    return await csv_response("cash", header, _rows(sources, reader.rights, asked.day))
+    return await export_cash(sources, reader.rights, parse_query(call, CashQuery).day, reader.language)
+
+
+async def export_cash(
+    sources: PageData, rights: AccessRights, day: date | None, language: str
+) -> HttpResponse:
+    """Export each fund's cash on a settlement date, for the page and the API."""
+    header = get_translator(language).texts["cash_columns"].split("|")
+    return await csv_response("cash", header, _rows(sources, rights, day))
 
 
 async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> AsyncIterator[Rows]:

@@ -243,7 +243,14 @@ async def _export(
             _fund_rows(sources, reader.rights, first.meant, say)
         ):
             return await _show(sources, replace(first, wrong="export_too_many_rows"), asked, reader)
-    batches = _fund_rows(sources, reader.rights, first.meant, say)
+    return await export_funds(sources, reader.rights, first.meant, say, file)
+
+
+async def export_funds(
+    sources: PageData, rights: AccessRights, search: SearchQuery, say: Translator, file: str
+) -> HttpResponse:
+    """Export a search with a row for each fund, for the page and the API. The index must be complete."""
+    batches = _fund_rows(sources, rights, search, say)
     return await table_response(file, say("export_sheet"), list_columns(say), batches)
 
 
