@@ -124,6 +124,8 @@ def _read(
     head: NativeMessage,
 ) -> MappingResult:
     says = tuple(rule for rule in mapping.says if rule.holds(head.fields))
+    if any(rule.if_amounts for rule in says) and all(mapping.lacks_amounts(part.fields) for part in parts):
+        says = tuple(rule for rule in says if not rule.if_amounts)
     kinds = tuple(rule.kind for rule in says)
     if not kinds and mapping.is_silent(head.fields):
         return MappingResult((), (), "", None, ())

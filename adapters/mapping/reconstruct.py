@@ -54,7 +54,7 @@ def reconstruct_native(
     document: Tree = {name: value for each in said.values() for name, value in each.items()}
     for native in _variants(mapping, list(said)):
         _write(mapping, document, native)
-        if _kinds(mapping, native) == list(said) and _reads(mapping, native, said, given):
+        if _yields(mapping, native, list(said)) and _reads(mapping, native, said, given):
             return NativeMessage(mapping.message, native)
     return None
 
@@ -71,12 +71,14 @@ def _variants(mapping: MappingFile, kinds: list[Kind]) -> Iterator[Tree]:
         for place, code in zip(values, chosen, strict=True):
             if code != ABSENT:
                 _put(native, parse_path(place), [{}] if place in groups else code)
-        if _kinds(mapping, native) == kinds:
+        if _yields(mapping, native, kinds):
             yield native
 
 
-def _kinds(mapping: MappingFile, native: Tree) -> list[Kind]:
-    return [says.kind for says in mapping.says if says.holds(native)]
+def _yields(mapping: MappingFile, native: Tree, kinds: list[Kind]) -> bool:
+    """Return whether the fields declare these kinds. The funds, with or without amounts, are not rebuilt."""
+    rules = (says for says in mapping.says if says.kind in kinds or not says.if_amounts)
+    return [says.kind for says in rules if says.holds(native)] == kinds
 
 
 def _write(mapping: MappingFile, document: Tree, native: Tree) -> None:

@@ -105,7 +105,7 @@ def parse_header_row(first: DelimitedRow, layout: DelimitedLayout) -> tuple[list
     known = index_columns(layout.columns)
     names = [match_column(cell, layout.columns, known) or cell.strip() for cell in first.cells[:width]]
     places = {name: names.index(name) for name in names if name in layout.columns}
-    needed = tuple(places[name] for name in layout.must_have if name in places)
+    needed = tuple(places[name] for name in layout.list_required(names) if name in places)
     shared = {*layout.group_by, *layout.shared}
     own = tuple(at for name, at in places.items() if name not in shared) if layout.group_by else ()
     lead = needed[0] if needed else min(places.values(), default=0)
@@ -202,7 +202,7 @@ def _problems(
                 "or remove one."
             )
             problems.append(build_problem(field=name, rule=Rule.STRUCTURE, text=text, line=first.line))
-    missing = [name for name in layout.must_have if name not in names]
+    missing = [name for name in layout.list_required(names) if name not in names]
     misspelt = [place for place in empty if names[place] and names[place] not in known]
     if len(missing) > len(misspelt) or not set(missing).isdisjoint(layout.group_by):
         for name in missing:

@@ -39,7 +39,7 @@ class DelimitedLayout(BaseModel):
     columns: all known columns, in the order of outgoing files. They are found by name, in any order, or by
     position if there is no header. required: columns that the header must name; the mapping decides whether a
     row must fill them. unknown_columns: how to treat a header's column that `columns` lacks. header: the
-    first non-empty line names the columns.
+    first non-empty line names the columns. required_together: columns of which it names all or none.
 
     delimiter, quote: one character each; an empty quote disables quoting. encoding: "utf-8" and "utf-8-sig"
     both read a byte order mark, only the latter writes one. newline: for outgoing files; CR LF, LF and CR are
@@ -70,6 +70,7 @@ class DelimitedLayout(BaseModel):
     spreadsheet: bool = True
     header: bool = True
     required: tuple[str, ...] = ()
+    required_together: tuple[str, ...] = ()
     unknown_columns: Literal["refuse", "ignore"] = "refuse"
     group_by: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
@@ -89,6 +90,7 @@ class DelimitedLayout(BaseModel):
         self._check_punctuation()
         for setting, names in (
             ("required", self.required),
+            ("required_together", self.required_together),
             ("group_by", self.group_by),
             ("shared", self.shared),
             ("continued_by", (self.continued_by,) if self.continued_by else ()),
@@ -145,6 +147,11 @@ class DelimitedLayout(BaseModel):
     def must_have(self) -> tuple[str, ...]:
         """The columns that a file must have, required or grouping, in the layout's order."""
         return tuple(name for name in self.columns if name in self.required or name in self.group_by)
+
+    def list_required(self, header: Sequence[str]) -> tuple[str, ...]:
+        """List the columns that a header needs: all of `required_together` too, if it has one of them."""
+        more = self.required_together if any(name in header for name in self.required_together) else ()
+        return tuple(name for name in self.columns if name in self.must_have or name in more)
 
 
 def _repeated(names: Sequence[str]) -> list[str]:
