@@ -3,6 +3,7 @@
 Figures come from the agreed record. The broker's confirmation of a part gives it its reference, links and
 settlement details; a part without one, as after an adoption or the broker's consent, gets a generated
 reference. A trust bank holds each part once: a later confirmation replaces or cancels the earlier one.
+A broker that leaves the figures to the calculation gets the generated confirmations in the same way.
 """
 
 from collections import Counter
@@ -69,13 +70,16 @@ class ConfirmationPlan:
     """The confirmations that a trust bank holds of one trade. funds: its account codes; empty for all.
 
     held: by the id of the agreed part. sent, cancelled: what the last revision has changed.
+    is_for_broker: the recipient is the broker, which holds none for a fund that it has ever confirmed itself.
     """
 
     funds: AbstractSet[str]
+    is_for_broker: bool = False
     held: dict[str, ConfirmedPart] = field(default_factory=dict)
     sent: list[Replacement] = field(default_factory=list)
     cancelled: list[ConfirmedPart] = field(default_factory=list)
     _issued: Counter[str] = field(default_factory=Counter[str])
+    _self_confirmed: set[str] = field(default_factory=set)
 
     def revise(self, agreed: AgreedTrade, messages: Mapping[Source, Message], *, as_stated: bool) -> None:
         """Apply the next revision. messages: its sources.
@@ -87,6 +91,9 @@ class ConfirmationPlan:
         if not every or not messages:
             return
         drafts = [one for one in every if not self.funds or one.figures.account.code in self.funds]
+        if self.is_for_broker:
+            self._self_confirmed |= {one.figures.account.code for one in drafts if one.stated}
+            drafts = [one for one in drafts if one.figures.account.code not in self._self_confirmed]
         earlier = _pair_with_held(drafts, list(self.held.values()))
         kept = {one.name for one in earlier.values()}
         self.cancelled = [one for one in self.held.values() if one.name not in kept]

@@ -1,6 +1,7 @@
-"""Load a trust bank's confirmations of an agreed trade, and encode those that a revision changes."""
+"""Load a recipient's confirmations of an agreed trade, and encode those that a revision changes."""
 
 import sqlite3
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple
@@ -10,7 +11,8 @@ from adapters.mapping.replaced_allocations import match_replaced_allocations
 from adapters.mapping.write import TAKEN_BACK
 from canonical.agreed.record import AgreedTrade
 from canonical.encoding import digest
-from canonical.message import Cancellation, Confirmation, Kind, Message
+from canonical.identifiers import FundAccount
+from canonical.message import Cancellation, Confirmation, Kind, Message, Role
 from canonical.result import Result, Source, TradeStatus
 from node.core.store import decrypted_table, outcome_table
 from node.pipeline.clients.client import Client
@@ -37,6 +39,7 @@ def load_plan(connection: sqlite3.Connection, hears: DropCopyScope, result: Resu
         revisions.append(agreed)
         position = agreed.position - 1
     plan = _start_plan(connection, hears, revisions[-1]) if revisions else ConfirmationPlan(hears.funds)
+    plan.is_for_broker = hears.role is Role.BROKER
     cancellations = [] if hears.results else outcome_table.list_cancellations(connection, result.trade)
     ends = [result.position, *(one.position + 1 for one in revisions)]
     for agreed, end in reversed(list(zip(revisions, ends, strict=False))):
@@ -80,6 +83,12 @@ def build_confirmation_copies(
     writers = _list_writers(client)
     is_per_fund = bool(writers and writers[0].each)
     cancelled = [*plan.cancelled, *(_list_dropped(plan) if is_per_fund else ())]
+    if not is_per_fund and len(writers) == 1 and _can_cancel(writers[0]):
+        counts = Counter(line.message.reference for line in cancelled)  # its lines have no references
+        for line in cancelled:
+            if line.number == 0 and counts[line.message.reference] == len(line.message.funds):
+                yield _cancel_whole(client, line.message, generate_reference(result.id, line.name))
+        cancelled = [one for one in cancelled if counts[one.message.reference] < len(one.message.funds)]
     for line in cancelled:
         yield _cancel(client, line, generate_reference(result.id, line.name), is_per_fund=is_per_fund)
     for message, earlier in plan.sent:
@@ -117,16 +126,26 @@ def _replace_line(client: Client, message: Confirmation, earlier: ConfirmedPart)
     return client.copy(message.model_copy(update={"replaces": whole.reference}), earlier=whole)
 
 
-def _cancel(client: Client, line: ConfirmedPart, reference: str, *, is_per_fund: bool) -> ThirdPartyCopy:
-    """Cancel a line with the confirmation's mappings if they can, or else with a copy of a cancellation."""
-    message = line.message
-    by = Cancellation(
+def _build_cancellation(message: Confirmation, reference: str, account: FundAccount | None) -> Cancellation:
+    return Cancellation(
         reference=reference,
         broker=message.broker,
         investor=message.investor,
         cancels=message.reference,
-        account=line.figures.account if len(message.funds) > 1 else None,
+        account=account,
     )
+
+
+def _cancel_whole(client: Client, message: Confirmation, reference: str) -> ThirdPartyCopy:
+    by = _build_cancellation(message, reference, None)
+    write = partial(client.copy_of_cancellation, message, by, range(len(message.funds)))
+    return ThirdPartyCopy(f"{digest(by)[:32]}-copy", by.kind.value, write)
+
+
+def _cancel(client: Client, line: ConfirmedPart, reference: str, *, is_per_fund: bool) -> ThirdPartyCopy:
+    """Cancel a line with the confirmation's mappings if they can, or else with a copy of a cancellation."""
+    message = line.message
+    by = _build_cancellation(message, reference, line.figures.account if len(message.funds) > 1 else None)
     if not any(map(_can_cancel, _list_writers(client))):
         write = partial(client.copy, by)
     elif is_per_fund:

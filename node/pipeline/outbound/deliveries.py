@@ -31,6 +31,7 @@ from node.pipeline.funds.custodians import find_holders
 from node.pipeline.history.by_reference import has_same_parties
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.outbound.after_consent import readdress_to_replaced
+from node.pipeline.outbound.calculated_confirmations import build_calculated_confirmations
 from node.pipeline.outbound.earlier_messages import (
     WithheldCheck,
     add_ended_funds,
@@ -381,10 +382,14 @@ class DeliveryRouter:
                 self._queue(connection, client, f"{digest(message)[:32]}-staff", about, write)
 
     def queue_third_party_copies(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
-        """Queue drop copies for an institution's third parties when a trade is agreed or that ends."""
+        """Queue drop copies, and a broker's calculated confirmations, when a trade is agreed or that ends."""
         for client in self._by_institution.get(lei, ()):
             for name, status, write in build_drop_copies(connection, client, result, self._network):
                 self._queue(connection, client, name, (COPY, result.id, status, ""), write)
+            for name, status, write in build_calculated_confirmations(connection, client, result):
+                about = (COPY, result.id, status, find_source(result))
+                is_silent = self._is_silent(connection, client, lei)
+                self._queue(connection, client, name, about, write, is_silent=is_silent)
 
     def list_custodians(self, lei: str) -> tuple[Client, ...]:
         """Return the clients that receive an institution's settlement instructions."""
