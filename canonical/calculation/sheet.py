@@ -62,6 +62,7 @@ class Sheet:
         self._decimals = decimals
         self._remainder = remainder
         self._factor = deal.factor
+        self._has_several_tariffs = False
         self._accounts = [portion.account for portion in deal.portions]
         self._quantities = [portion.quantity for portion in deal.portions]
         prices = [portion.price or deal.price for portion in deal.portions]
@@ -92,6 +93,7 @@ class Sheet:
     def charge_commission(self, commission: Commission, tariffs: Sequence[Tariff]) -> list[Decimal]:
         """Return each part's commission by its tariff. Only parts with one tariff are charged together."""
         steps: dict[int, _Taken] = {}
+        self._has_several_tariffs = any(one is not tariffs[0] for one in tariffs)
         for tariff in commission.tariffs:
             places = [place for place, own in enumerate(tariffs) if own is tariff and place not in steps]
             steps.update(self._charge_parts(commission_of(commission, tariff), places, None))
@@ -111,7 +113,9 @@ class Sheet:
             whole = self._compute(charged, basis)
             if charged.level is Level.BLOCK:
                 self._taken.append(whole)
-                yield from self._spread(charged, group, whole.rounded, plain(whole.rounded))
+                # Spread by size, a fund with a low rate would pay tax on the other funds' commission.
+                by_charges = taxed if self._has_several_tariffs and basis.taxed else None
+                yield from self._spread(charged, group, whole.rounded, plain(whole.rounded), by_charges)
             elif len(group) > 1:
                 text = f"{plain(whole.rounded)} ({whole.of}, {whole.rule})"
                 yield from self._spread(charged, group, whole.rounded, text)
@@ -127,11 +131,18 @@ class Sheet:
         return _build_step(charged, None, charged.text(basis), exact, value, rule)
 
     def _spread(
-        self, charged: Charged, group: Sequence[int], whole: Decimal, text: str
+        self,
+        charged: Charged,
+        group: Sequence[int],
+        whole: Decimal,
+        text: str,
+        taxed: Sequence[Decimal] | None = None,
     ) -> Iterator[tuple[int, "_Taken"]]:
         gross, quantities = ([each[place] for place in group] for each in (self.gross, self._quantities))
-        by, remainder = charged.spread.by, charged.spread.remainder or self._remainder
-        weights = gross if by is By.GROSS and any(gross) else quantities
+        by, remainder = charged.spread.by.value, charged.spread.remainder or self._remainder
+        weights = gross if by == By.GROSS and any(gross) else quantities
+        if taxed is not None:
+            by, weights = "taxed amount", [taxed[place] for place in group]
         parts = spread(whole, weights, quantities, Decimal(1).scaleb(-self._decimals), remainder)
         everything, rule = total(weights), f"spread by {by}, {remainder}"
         for place, weight, part in zip(group, weights, parts, strict=True):

@@ -100,11 +100,15 @@ class Inputs:
         return self.charge_groups(lambda _: whole, replace(how, level=Level.BLOCK), range(len(self.gross)))
 
     def charge_groups(
-        self, exact: Callable[[list[int]], Decimal | None], how: Charging, liable: Sequence[int]
+        self,
+        exact: Callable[[list[int]], Decimal | None],
+        how: Charging,
+        liable: Sequence[int],
+        weight: Figure | None = None,
     ) -> Figure | None:
         """Charge the liable parts in the groups of a level, as the calculation does. The others pay nothing.
 
-        exact: the unrounded charge of one group.
+        exact: the unrounded charge of one group. weight: of each part, in place of its size.
         """
         gross, quantity = _all(self.gross), _all(self.quantity)
         if not self.stated.complete or gross is None or quantity is None:
@@ -115,6 +119,8 @@ class Inputs:
                 return None
             sizes = [quantity[place] for place in group]
             weights = [gross[place] for place in group] if how.by is By.GROSS else sizes
+            if weight is not None and whole:
+                weights = [weight(place) or Decimal(0) for place in group]
             parts = spread(rounded(whole, how.decimals, how.rounding), weights, sizes, unit, how.remainder)
             for place, part in zip(group, parts, strict=True):
                 amounts[place] = part

@@ -92,7 +92,9 @@ class ConsumptionTaxStep:
             known = [part for part in map(base, group) if part is not None]
             return _part(total(known), rate, whole_rate) if len(known) == len(group) else None
 
-        return self._inputs.charge_groups(exact, how, [fund for fund, one in enumerate(is_liable) if one])
+        is_mixed = how.level is Level.BLOCK and len(set(self._commission.tariff_numbers)) > 1
+        liable = [fund for fund, one in enumerate(is_liable) if one]
+        return self._inputs.charge_groups(exact, how, liable, base if is_mixed else None)
 
     def _based(self, base: str, tax: str) -> Callable[[int], Decimal | None] | None:
         """What the tax is on, fund by fund."""

@@ -15,6 +15,7 @@ from canonical.release.arithmetic import CONTEXT, find_amount_error, price_step
 from canonical.release.comparison import Deviation, compare_claim, compare_terms, format_number
 from canonical.release.evidence import Claim, Evidence
 from canonical.release.finding import Finding, Supplier, build_finding
+from canonical.release.order_format import find_ignored_formats
 from canonical.release.signed_rules import TradeRules, is_tolerated
 from canonical.settlement.annotations import list_parts
 from canonical.settlement.instruction import Movement, SettlementInstruction
@@ -117,9 +118,7 @@ class ReleaseCheck:
         if (error := find_amount_error(part.figures, part.terms, self._decimals)) is not None:
             amounts = (f"{format_number(one)} {error.currency}" for one in (error.stated, error.expected))
             yield _describe(Deviation(error.field, next(amounts), next(amounts), "amount"), None, part)
-        for role in Role:
-            if (deviation := self._find_deviation(part, role)) is not None:
-                yield _describe(deviation, role if deviation.code == "unstated" else None, part, role)
+        yield from filter(None, (self._check_side(part, role) for role in Role))
         paid = (part.figures.settlement_amount or part.figures).net.currency
         for notice in self._evidence.list_statements(Role.BROKER):
             if notice.block is not None and (wanted := notice.block.settlement_currency or paid) != paid:
@@ -128,6 +127,13 @@ class ReleaseCheck:
             yield build_finding("record", Supplier.BOTH)
         if (quoted := part.figures.price.currency) != (currency := part.figures.net.currency):
             yield build_finding("price_currency", Supplier.BOTH, stated=quoted, currency=currency)
+
+    def _check_side(self, part: AgreedPart, role: Role) -> Finding | None:
+        if (deviation := self._find_deviation(part, role)) is None:
+            return None
+        if deviation.code == "order_format":
+            return self._ignored_formats[part.id]
+        return _describe(deviation, role if deviation.code == "unstated" else None, part, role)
 
     def _find_deviation(self, part: AgreedPart, role: Role) -> Deviation | None:
         """Return None if anything binds a side to a part; otherwise the deviation of what comes nearest."""
@@ -235,6 +241,8 @@ class ReleaseCheck:
             yield net._replace(code="unsigned")
         elif not is_seen and (self._covered is None or self._covered.funds[number].net != calculated.net):
             yield net._replace(code="tariff_currency")
+        elif not is_seen and part.id in self._ignored_formats:
+            yield net._replace(code="order_format")
 
     def _has_origin(self, part: AgreedPart) -> bool:
         """Return whether a part's amount is exactly a stated or the calculated one, and not merely near."""
@@ -251,6 +259,10 @@ class ReleaseCheck:
     @cached_property
     def _calculation(self) -> Calculation | None:
         return self._rules.calculate(self._record)
+
+    @cached_property
+    def _ignored_formats(self) -> dict[str, Finding]:
+        return find_ignored_formats(self._record, self._evidence, self._rules)
 
     @cached_property
     def _covered(self) -> Calculation | None:

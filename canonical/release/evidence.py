@@ -25,7 +25,7 @@ from canonical.message import (
 from canonical.result import Result, Source
 from canonical.settlement.annotations import list_parts
 from canonical.submission import Submission
-from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
+from canonical.trade import Allocation, BlockFigures, FundFigures, OrderFormat, Terms
 
 Statement: TypeAlias = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
 _Response: TypeAlias = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
@@ -198,6 +198,24 @@ class Evidence:
             if found := [m for key, m in messages.items() if key[0] is role and isinstance(m, Statement)]:
                 return found
         return []
+
+    def find_order_format(self, role: Role, figures: FundFigures) -> OrderFormat | None:
+        """Return the order format that a side's messages in force give a part, if they give exactly one."""
+        if self.list_accepted_blocks(role) or self.accepts_counterparty(role, figures.account):
+            return None  # its consent or affirmation may have replaced the format
+        stated = {
+            part.order_format or one.terms.order_format
+            for one in self._in_force(role, figures.account).values()
+            if isinstance(one, Statement)
+            for part in list_parts(one)
+            if part.account.code == figures.account.code
+            and (part.price or figures.price).value == figures.price.value
+        } - {None}
+        if not stated and role is Role.BROKER:
+            stated = {
+                one.terms.order_format for one in self._block.values() if isinstance(one, ExecutionNotice)
+            }
+        return stated.pop() if len(stated) == 1 else None
 
     def sum_single_funds(self, role: Role) -> BlockFigures | None:
         """Return the block of a side that sends one message for each fund; None for any other side."""

@@ -34,9 +34,10 @@ class Finding(Canonical):
     """One fact that an instruction needs and that is not proven.
 
     code: selects two texts of the message catalogue, `release_CODE` for what is missing and
-    `release_CODE_remedy` for what ends the hold. values: their parameters, by name. A value "text"
-    selects other texts. A new finding uses it with the nearest old code, since the firm's other providers
-    read holds from the ledger, and release 0.5.0 fails on an unknown code.
+    `release_CODE_remedy` for what ends the hold. values: their parameters, by name. A value "text" or
+    "variant" selects other texts. A new finding uses "variant" with the nearest old code and its parameters:
+    the firm's other providers read holds from the ledger, where release 0.5.0 fails on an unknown code, and
+    0.6.0 also on an unknown "text".
     """
 
     code: str
@@ -46,7 +47,8 @@ class Finding(Canonical):
     @property
     def text_code(self) -> str:
         """The code of the finding's text in the message catalogue."""
-        return f"release_{dict(self.values).get('text', self.code)}"
+        values = dict(self.values)
+        return f"release_{values.get('variant') or values.get('text', self.code)}"
 
     @property
     def is_manual(self) -> bool:

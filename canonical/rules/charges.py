@@ -229,7 +229,7 @@ class FeeRule(ScopedClause):
     rounding: Mode = Mode.DOWN
     rounding_unit: PositiveAmount | None = None
     spread: Spread = Spread()
-    exempt_funds: FundCodes | None = None
+    exempt_funds: Annotated[tuple[Code, ...], Field(min_length=1, max_length=EXEMPT_FUNDS_MAX)] | None = None
     on_net_purchases: Annotated[bool | None, AfterValidator(true_or_absent)] = None
 
     @model_validator(mode="after")

@@ -188,7 +188,8 @@ class _Part:
 
     def _extras(self) -> dict[str, Any]:
         step_out = {"step_out": {}} if "step_out" in self.said else {}
-        return self._reference() | self._settlement() | step_out
+        order_format = {"order_format": self.said["format"]} if "format" in self.said else {}
+        return self._reference() | self._settlement() | step_out | order_format
 
     def _converted(self) -> dict[str, Any]:
         if "settles" not in self.said:

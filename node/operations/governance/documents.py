@@ -6,6 +6,8 @@ Only the nodes of the two sides can read such a document.
 import tomli_w
 
 from adapters.errors import YakujoError
+from canonical.contracts.facade import Feature
+from canonical.rules.versioned import list_matching7_settings
 from node.consortium.encryption.document import PrivateDocument, encrypt_document
 from node.consortium.encryption.document_store import (
     has_document,
@@ -14,8 +16,10 @@ from node.consortium.encryption.document_store import (
     parse_rules_document,
 )
 from node.consortium.network.act import AgreeRules, DocumentAgreement, GovernanceAct
+from node.consortium.network_state.proposals import ActRejectedError
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.rules_history import matches_agreement
+from node.consortium.network_state.vote_checks import check_releases, list_versions_with
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.key_protection import load_key_protection
 from node.core.keys.keyring import KeyRing
@@ -108,7 +112,15 @@ def _in_vain(view: StoreReader, document: PrivateDocument) -> str | None:
     chosen = view.register.contracts.at(read_ledger_head(view.connection).size).contract
     if rules is None:
         return None
-    return describe_rule_errors(rules.rules) or find_version_problem(rules.rules, chosen)
+    if text := describe_rule_errors(rules.rules) or find_version_problem(rules.rules, chosen):
+        return text
+    if keys := list_matching7_settings(rules.rules):  # a vote can pass while a member has an earlier release
+        state, versions = view.register, list_versions_with(Feature.PART_TARIFFS)
+        try:
+            check_releases(f"rules.{keys[0]}", versions, state.installed, state.public)
+        except ActRejectedError as error:
+            return str(error)
+    return None
 
 
 def format_document(document: PrivateDocument) -> bytes:

@@ -51,7 +51,7 @@ from node.pipeline.tables.units import OF_BLOCK
 from node.pipeline.tables.unread import AMEND, CANCEL
 from node.pipeline.terms.defaults import DefaultsFiller
 from node.pipeline.terms.mapped_figures import get_amount, mark_derived
-from node.pipeline.terms.trade_rules import TradeRules, select_trade_rules
+from node.pipeline.terms.trade_rules import TradeRules, narrow_to_fund, select_trade_rules
 from node.pipeline.terms.upload_defaults import generate_reference
 
 _REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
@@ -314,10 +314,12 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules)
             {**one, "settlement_currency": currency} for one, currency in zip(shares, currencies, strict=True)
         ]
     amounts, funds = list[Tree](), list[tuple[Row, RowBasis]]()
+    codes = {id(row): code for row, code, _ in draft.shares}
     for row in draft.rows:
+        covering = narrow_to_fund(rules, layout.known.directory, document, {"code": codes.get(id(row))})
         own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
         funds.append(
-            (row, RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent=False))
+            (row, RowBasis(total(own) or document["block"]["quantity"], draft.terms, covering, is_sent=False))
         )
     if draft.cancels:  # its amounts only tell which version it means
         apply_rates(layout, funds, [], [])

@@ -55,12 +55,14 @@ class MasterDataIndex:
     """Looks up parties, securities and fund accounts by any of their codes. Built once per network.
 
     source: a node's network state. Tools without a ledger pass a network file.
+    sender: the firm whose messages this index reads, if it comes from `for_firm`.
     """
 
     def __init__(self, source: NetworkState | Network) -> None:
         self.state = source if isinstance(source, NetworkState) else NetworkState(source)
         network = self.network = self.state.now
         self._parties = {i.lei: _party_of(i) for i in network.institutions}
+        self.sender = ""
         self._views: dict[tuple[str, int], MasterDataIndex] = {}
         self._successions: dict[str, list[date]] = {}
         self._index_firms((), None)
@@ -68,15 +70,15 @@ class MasterDataIndex:
 
     def for_firm(self, lei: str, trade_date: date | None = None) -> "MasterDataIndex":
         """Return the index for one firm's messages, in which real codes also name its guests."""
-        if not self.network.sponsors:
-            return self
         if lei not in self._successions:
             successors = (one.successor for one in self.state.guests.of_sponsor(lei))
             self._successions[lei] = sorted(one.from_trade_date for one in successors if one)
         key = lei, bisect_right(self._successions[lei], trade_date or date.min)
         if key not in self._views:
             view = copy(self)
-            view._index_firms(self.state.guests.list_known(lei), trade_date if key[1] else None)
+            view.sender = lei
+            if self.network.sponsors:
+                view._index_firms(self.state.guests.list_known(lei), trade_date if key[1] else None)
             self._views[key] = view
         return self._views[key]
 

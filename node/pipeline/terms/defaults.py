@@ -9,19 +9,23 @@ is rejected at the second. Codes that the network does not know are ignored.
 """
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal, localcontext
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.bond_terms import QUOTE
 from adapters.mapping.paths import Tree
+from adapters.mapping.tax_default import states_tax
 from adapters.messages import CodedText
 from canonical.amounts import plain
+from canonical.calculation.selection import group_parts
 from canonical.calendar import calendar_named
 from canonical.identifiers import AccountScheme, FundAccount, Party
 from canonical.message import Role
 from canonical.problems import Problem, Rule
 from canonical.release.arithmetic import CONTEXT
+from canonical.rules.charges import Level
 from node.consortium.network.network_file import Institution
 from node.pipeline.terms.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.terms.block_net import apply_block_net, check_block_net_scale
@@ -56,7 +60,13 @@ from node.pipeline.terms.stated_charges import (
     move_vat_to_tax,
     restate_gross,
 )
-from node.pipeline.terms.trade_rules import SETTLES_AFTER, TradeRules, select_trade_rules
+from node.pipeline.terms.trade_rules import (
+    SETTLES_AFTER,
+    TradeRules,
+    find_fund_code,
+    narrow_to_fund,
+    select_trade_rules,
+)
 
 _RATE, _PERCENT_RATE = "rate", "percent"
 # The parties that the message names on the investor's side and on the opposite side.
@@ -161,17 +171,31 @@ class DefaultsFiller:
         block = {} if whole and len(funds) == 1 else document.get("block", {})  # its net amount is stated
         deriver = AmountDeriver(terms, covering, read_factor(document), flags, evidence.minor_unit, block)
         doubt = deriver.check_block_gross(funds) if open_funds and is_sound else ""
+        untaxed = [number for number, fund in enumerate(funds) if "net" not in fund and not states_tax(fund)]
+        derivers = [self._for_fund(deriver, document, fund) for fund in funds]
         for number, fund in enumerate(funds):
             if doubt and "net" not in fund and "gross" not in fund:
                 problems.append(_require_net(number, doubt))
             is_covered = whole and "net" not in fund  # by the block's stated net amount
-            if (cause := self._complete_fund(fund, document, deriver)) and is_sound and not is_covered:
+            if (
+                (cause := self._complete_fund(fund, document, derivers[number]))
+                and is_sound
+                and not is_covered
+            ):
                 problems.append(_require_net(number, cause))
+        if covering.rules.consumption_tax.level is Level.ACCOUNT and is_sound and not problems:
+            codes = [find_fund_code(self._directory, document, fund.get("account")) for fund in funds]
+            for group in group_parts(Level.ACCOUNT, codes, untaxed):
+                derivers[group[0]].tax_together([funds[number] for number in group])
         if whole and is_sound and not problems:
             problems += check_block_net_scale(document, whole)
         if whole and open_funds and is_sound and not problems:
-            problems += apply_block_net(document, whole, open_funds, covering)
+            problems += apply_block_net(document, whole, open_funds, derivers[0].covering)
         return problems
+
+    def _for_fund(self, deriver: AmountDeriver, document: Tree, fund: Tree) -> AmountDeriver:
+        own = narrow_to_fund(deriver.covering, self._directory, document, fund.get("account"))
+        return deriver if own is deriver.covering else replace(deriver, covering=own)
 
     def _complete_fund(self, fund: Tree, document: Tree, deriver: AmountDeriver) -> str:
         if _is_whole(fund):

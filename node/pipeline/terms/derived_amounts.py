@@ -15,9 +15,10 @@ from adapters.mapping.paths import Tree
 from adapters.mapping.tax_default import TAX, states_tax
 from adapters.messages import CodedText
 from canonical.amounts import plain, total
-from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded
+from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded, spread
 from canonical.currencies import MINOR_UNITS
 from canonical.rules.rounding import Mode
+from canonical.rules.spread import By, Remainder
 from canonical.trade import Side
 from node.pipeline.terms.amount_flags import COMMISSION_CURRENCY, FACTOR, PRICE, AmountFlags, Flag
 from node.pipeline.terms.mapped_figures import BY, BY_UNIT, COMMISSION_BY
@@ -141,11 +142,33 @@ class AmountDeriver:
         if states_tax(fund):
             return ""
         rules, rate = self.covering.rules.consumption_tax, self.covering.tax_rate
-        fees = (fee["charge"] for fee in fund.get("fees", ()) if rules.on_fees and "charge" in fee)
-        taxed = total([one["amount"] for one in (fund["commission"], *fees)])
+        taxed = self._sum_taxed(fund)
         tax = rounded(EXACT.multiply(taxed, rate or _ZERO), _decimals(fund), rules.rounding)
         fund[TAX] = {"amount": tax, "currency": fund["price"]["currency"]}
         return CodedText("derive_tax_unknown") if taxed and rate is None else ""
+
+    def _sum_taxed(self, fund: Tree) -> Decimal:
+        on_fees = self.covering.rules.consumption_tax.on_fees
+        fees = (fee["charge"] for fee in fund.get("fees", ()) if on_fees and "charge" in fee)
+        return total([one["amount"] for one in (fund["commission"], *fees)])
+
+    def tax_together(self, parts: Sequence[Tree]) -> None:
+        """Derive the tax of one fund's completed parts in one sum, and spread it as the calculation does."""
+        if len(parts) == 1 or not all(self._has_inputs(one) and one["quantity"] > 0 for one in parts):
+            return
+        rules, decimals = self.covering.rules.consumption_tax, _decimals(parts[0])
+        exact = EXACT.multiply(total(map(self._sum_taxed, parts)), self.covering.tax_rate or _ZERO)
+        quantities = [one["quantity"] for one in parts]
+        gross = [self._gross(one, one["price"]["value"]) for one in parts]
+        weights = gross if rules.spread.by is By.GROSS else quantities
+        if exact <= 0 or min(weights) < 0:
+            return
+        whole, unit = rounded(exact, decimals, rules.rounding), Decimal(1).scaleb(-decimals)
+        taxes = spread(whole, weights, quantities, unit, rules.spread.remainder or Remainder.LARGER_FRACTION)
+        for part, tax in zip(parts, taxes, strict=True):
+            added = EXACT.subtract(tax, part[TAX]["amount"])
+            part["net"]["amount"] = net_of(Side(self.terms["side"]), part["net"]["amount"], added, _ZERO)
+            part[TAX]["amount"] = tax
 
     def _check_charges(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> str:
         is_read = "disclosed" in fund and "9" not in self.flags.texts("139")  # the tax may be flagged

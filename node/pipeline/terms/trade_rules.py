@@ -14,9 +14,10 @@ from canonical.calculation.arithmetic import tax_rate_on
 from canonical.calculation.selection import select_tax_rate
 from canonical.calendar import calendar_named
 from canonical.currencies import MINOR_UNITS
+from canonical.identifiers import FundAccount
 from canonical.market import Market, market_for
 from canonical.rules import Rules
-from canonical.rules.charges import ConsumptionTax
+from canonical.rules.charges import ConsumptionTax, Level
 from canonical.rules.reading import has_default_tax
 from canonical.rules.rounding import Mode
 from canonical.rules.scope import MissingFact, TradeFacts
@@ -68,6 +69,22 @@ def select_trade_rules(directory: MasterDataIndex, document: Tree) -> TradeRules
     if is_signed or _derives_alike(found, _narrow(_DEFAULT, directory, document, day)):
         return found
     return replace(found, unusable=CodedText("derive_rules_unsigned"))
+
+
+def narrow_to_fund(
+    covering: TradeRules, directory: MasterDataIndex, document: Tree, account: object
+) -> TradeRules:
+    """Return the rules for one of a document's mapped accounts: without tax if that fund is exempt."""
+    tax = covering.rules.consumption_tax
+    is_exempt = tax.exempt_funds is not None and tax.exempts(find_fund_code(directory, document, account))
+    return replace(covering, tax_rate=_ZERO) if is_exempt else covering
+
+
+def find_fund_code(directory: MasterDataIndex, document: Tree, account: object) -> str:
+    """Return the code by which rules name a fund, which its sender may know by an alias; empty if unknown."""
+    sides, stated = directory.find_relationship(document), try_validate(FundAccount, account)
+    found = directory.fund(sides[1], stated, directory.sender) if sides and stated else None
+    return found.code if found is not None else ""
 
 
 def is_japanese_trade(directory: MasterDataIndex, terms: Tree) -> bool:
@@ -196,6 +213,8 @@ def _derives_alike(one: TradeRules, other: TradeRules) -> bool:
             each.rules.settlement,
             each.rules.gross,
             each.rules.consumption_tax.rounding,
+            each.rules.consumption_tax.exempt_funds,
+            each.rules.consumption_tax.level is Level.ACCOUNT,
         )
         for each in (one, other)
     )

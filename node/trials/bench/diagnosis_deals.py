@@ -13,6 +13,7 @@ from canonical.rules import Rules
 from canonical.rules.spread import Remainder
 from canonical.trade import OrderFormat, Side
 
+_FORMATS = list(OrderFormat)[:4]  # those of every release, so that a seed draws the same trades in each
 REMAINDER = Remainder.LARGER_FRACTION
 HOLIDAYS = tuple(
     date.fromisoformat(f"2026-{day}")
@@ -69,7 +70,7 @@ def draw_deal(random: Random, funds: int | None = None) -> DiagnosisTrade:
         rules=draw_rules(random, yen=yen),
         side=random.choice(list(Side)),
         trade_date=random.choice(_TRADE_DATES),
-        order_format=random.choice(list(OrderFormat)),
+        order_format=random.choice(_FORMATS),
         venue=random.choice(VENUES),
         currency="JPY" if yen else "USD",
         executions=_executions(random, sum(quantities), yen=yen),
@@ -140,7 +141,7 @@ def _spread(random: Random) -> dict[str, str]:
 
 
 def _tariffs(random: Random, money: Decimal | int) -> list[dict[str, object]]:
-    formats = random.sample([each.value for each in OrderFormat], random.randrange(3))
+    formats = random.sample([each.value for each in _FORMATS], random.randrange(3))
     found = [{"order_format": each, **_tariff(random, money)} for each in formats]
     if _happens(random, 30):
         found.append({"venue": random.choice(VENUES), **_tariff(random, money)})

@@ -4,12 +4,15 @@ from dataclasses import replace
 
 from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
 from canonical.amounts import Money
+from canonical.calculation.calculation import Calculation
 from canonical.conditions import Conditions
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.calculation import calculate_trade
 from canonical.contracts.matching.v6.comparison import Comparison, State, compare_trade
 from canonical.contracts.matching.v6.fields import derive_status
 from canonical.contracts.matching.v6.figures import CONDITIONS, format_line, without_internals
 from canonical.contracts.matching.v6.lifecycle import Event
+from canonical.contracts.matching.v6.order_formats import OrderFormats
 from canonical.contracts.matching.v6.side import Revision, TradeSide
 from canonical.contracts.matching.v6.storage import (
     AgreedSecurity,
@@ -131,7 +134,9 @@ def assess_locked(trade: Trade) -> Comparison:
     """
     found = include_trust_bank(trade, compare_trade(trade))
     if found.status is TradeStatus.MATCH_AGREED or _is_revised(trade):
-        if trade.states(CONDITIONS) and _list_conditions(found) != _list_conditions(_compare_before(trade)):
+        if _is_repriced(trade) or (
+            trade.states(CONDITIONS) and _list_conditions(found) != _list_conditions(_compare_before(trade))
+        ):
             return replace(found, status=TradeStatus.MISMATCHED, waiting=None)
         return found
     before = _compare_before(trade)
@@ -139,6 +144,23 @@ def assess_locked(trade: Trade) -> Comparison:
     if not found.funds or not is_unchanged or not found.breaks <= before.breaks:
         return found
     return Comparison(TradeStatus.MATCH_AGREED, _waive(found.block), tuple(map(_waive, found.funds)))
+
+
+def _is_repriced(trade: Trade) -> bool:
+    """Return whether a late message's order format changes what the calculation has confirmed."""
+    if not (trade.rules.agreeing.confirm_by_calculation and OrderFormats(trade).is_used):
+        return False
+    if (earlier := _read_before(trade)).broker.is_complete:
+        return False  # the broker's own amounts were agreed
+    old, new = calculate_trade(earlier), calculate_trade(trade)
+    return (
+        isinstance(old, Calculation)
+        and isinstance(new, Calculation)
+        and (
+            sorted(one.commission.amount for one in old.funds)
+            != sorted(one.commission.amount for one in new.funds)
+        )
+    )
 
 
 def _is_revised(trade: Trade) -> bool:
@@ -172,9 +194,13 @@ def _waive(state: State) -> State:
     return state.model_copy(update={"status": derive_status(tolerated), "differences": tolerated})
 
 
-def _compare_before(trade: Trade) -> Comparison:
+def _read_before(trade: Trade) -> Trade:
     book = trade.context.open_book(trade.book.state.view)
-    earlier = read_trade(book, trade.context, book.find(trade.id) or book.get(trade.sides[0].id))
+    return read_trade(book, trade.context, book.find(trade.id) or book.get(trade.sides[0].id))
+
+
+def _compare_before(trade: Trade) -> Comparison:
+    earlier = _read_before(trade)
     return include_trust_bank(earlier, compare_trade(earlier))
 
 

@@ -6,7 +6,7 @@ from decimal import Decimal
 from functools import cache, partial
 
 import pytest
-from mapping_scene import codec, fix_bytes, given_for, mapping, sample
+from mapping_scene import SENDER, codec, fix_bytes, given_for, mapping, sample
 from network_setup import BROKER, INVESTOR, SERVED, founded
 
 from adapters.mapping.mapping import read_native
@@ -285,6 +285,22 @@ def test_omitted_amounts_follow_rules_only_in_their_currency(currency, tax, roun
     }
     found = select_trade_rules(MasterDataIndex(founded(SERVED, NEW, **rules)), document)
     assert (found.tax_rate, found.charge_rounding) == (tax, rounding)
+
+
+def test_a_derived_tax_follows_exemptions_and_is_spread_over_a_funds_parts():
+    """F1's tax is 10 % of 16,634, rounded once."""
+    network = founded(SERVED, consumption_tax={"level": "account", "exempt_funds": ["F2"]})
+    parts = "79=F1|366=2000|80=400|12=8296|13=3|79=F1|366=2010|80=400|12=8338|13=3|"
+    parts += "79=f2|366=2005|80=100|12=2305|13=3"
+    raw = fix_bytes(
+        f"35=J|70=J1|71=0|626=1|857=0|54=1|48={TOYOTA}|22=4|53=900|6=2005|15=JPY|75=20261113|64=20261117|"
+        f"453=2|448={BROKER}|447=N|452=1|448={INVESTOR}|447=N|452=13|78=3|{parts}|"
+    )
+    given = given_for("fix44/J") | {SENDER: INVESTOR}
+    rules, native = mapping("fix44/J"), codec("fix44/J").decode(raw)
+    found = read_trade(MasterDataIndex(network), rules, native, given, partial(read_native, rules, native))
+    amounts = [(one.consumption_tax.amount, one.net.amount) for one in message(found).funds]
+    assert amounts == [(829, 809_125), (834, 813_172), (0, 202_805)]
 
 
 def test_an_own_layout_names_a_security_by_cusip():
