@@ -6,7 +6,7 @@ from typing import Final, Literal
 
 COLUMNS_MAX: Final = 200
 """The maximum number of filled columns in a grid."""
-_LITERAL: Final = re.compile(r'"[^"]*"|\\.')  # in a number format
+_LITERAL: Final = re.compile(r'"[^"]*"|[\\_*].')  # in a number format
 
 
 @dataclass(frozen=True, slots=True)

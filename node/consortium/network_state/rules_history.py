@@ -144,6 +144,10 @@ class RulesHistory:
         """Record the ledger date of a version's first signature."""
         self._proposed_on[act.id] = day
 
+    def get_proposal_day(self, act: AgreeRules) -> datetime.date | None:
+        """Return the ledger date of a pending version's first signature."""
+        return self._proposed_on.get(act.id)
+
     def agree(self, act: AgreeRules, position: int, revised_on: datetime.date | None = None) -> None:
         """Record agreed rules, which apply to the entries after `position`.
 

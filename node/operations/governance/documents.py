@@ -63,7 +63,7 @@ def document_entries(
             " Ask a provider of one of them to submit both"
         )
     _check_is_named(act, document)
-    if text := _in_vain(view, document):
+    if text := find_signing_problem(view, document):
         raise DocumentSubmissionError(text)
     return [encrypt_document(document, long_lived_readers(register, act.broker, act.investor))]
 
@@ -101,12 +101,12 @@ def read_proposed_document(
             f"the document {act.document[:12]} does not contain the rules that the proposal is about, or has"
             " rules that this release does not know: do not approve it"
         )
-    if text := _in_vain(view, document):
+    if text := find_signing_problem(view, document):
         raise SetupError(text)
     return document
 
 
-def _in_vain(view: StoreReader, document: PrivateDocument) -> str | None:
+def find_signing_problem(view: StoreReader, document: PrivateDocument) -> str | None:
     """Describe why rules may not be signed, or not under the current matching version; else None."""
     rules = parse_rules_document(document)
     chosen = view.register.contracts.at(read_ledger_head(view.connection).size).contract

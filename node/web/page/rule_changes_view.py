@@ -1,6 +1,8 @@
-"""The screen for rule changes: the pending ones, their signing requests, and the upload of a signed file."""
+"""Settings, Rules: each counterparty's tariffs, pending changes, and the files for signing one."""
 
+import asyncio
 from dataclasses import dataclass
+from datetime import date
 from functools import partial
 from http import HTTPStatus
 from typing import Final
@@ -9,7 +11,7 @@ from zoneinfo import ZoneInfo
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.operations.governance.signing_requests import FILE_BYTES_MAX, parse_signed_rules
 from node.pipeline.clients.permissions import Permission
-from node.reporting.inspection.rule_proposals import RuleProposal, list_rule_proposals, load_replaced_rules
+from node.reporting.inspection.rule_proposals import RuleProposal, list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
@@ -17,26 +19,39 @@ from node.web.page.access import Form, PageAccess
 from node.web.page.multipart import MULTIPART, find_uploaded_file
 from node.web.page.node_client import ActionClient
 from node.web.page.renderer import get_translator
-from node.web.page.rule_labels import ChangedRule, list_changed_rules
+from node.web.page.rule_review import RuleReview, TariffTable, build_table, review_rules
+from node.web.page.rule_trial import FUNDS_MAX, RuleTrial, try_rules
+from node.web.page.rule_versions import SignedVersion, list_relationships, list_versions
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
 
 PATH: Final = "/rules"
+_DOCUMENT_POLLS, _POLL_SECONDS = 15, 0.2
 _SUCCESSES: Final = (ActionStatus.DONE, ActionStatus.PROPOSED)
 
 
 @dataclass(frozen=True, slots=True)
 class RuleChangeRow:
-    """A pending rule change as displayed. changes: None if this node cannot read the old or new rules."""
+    """A pending rule change as displayed. review, trial: None if this node cannot read the rules."""
 
     proposal: RuleProposal
     counterparty: str
-    changes: tuple[ChangedRule, ...] | None
+    review: RuleReview | None = None
+    trial: RuleTrial | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class CounterpartyTariffs:
+    """The tariffs with one counterparty. versions: today's and later ones; none if they are unreadable."""
+
+    lei: str
+    name: str
+    versions: list[tuple[SignedVersion, TariffTable]]
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
-    """Return the view of pending rule changes."""
-    return (PageView(PATH, Permission.INSTITUTION, partial(_show, sources)),)
+    """Return the view of tariffs and pending rule changes."""
+    return (PageView(PATH, Permission.INSTITUTION, partial(_show, sources), section="tariff_section"),)
 
 
 def routes(guard: PageAccess, sources: PageData, asking: ActionClient, framed: Framed) -> tuple[Route, ...]:
@@ -62,23 +77,32 @@ async def _show(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRes
 async def _build_page(sources: PageData, reader: Viewer, result: str, reason: str = "") -> ViewResult:
     today = sources.now().astimezone(ZoneInfo(sources.time_zone)).date()
 
-    def query(store: StoreReader, _: TradeIndex) -> list[RuleChangeRow]:
-        proposals = list_rule_proposals(store, reader.rights.institution, today)
-        return [
-            RuleChangeRow(one, store.name_of(one.counterparty), _changes(store, one, reader.language))
-            for one in proposals
-        ]
+    def query(store: StoreReader, index: TradeIndex) -> dict[str, object]:
+        firm, rows = reader.rights.institution, list[RuleChangeRow]()
+        proposals = list_rule_proposals(store, firm, today)
+        for one in proposals:
+            review, trial, share = None, None, FUNDS_MAX // len(proposals)
+            if one.document is not None:
+                proposed_on = store.register.agreed.get_proposal_day(one.act) or today
+                review = review_rules(store, one.document, reader, today, proposed_on)
+                trial = try_rules(store, index, one.document, firm, today, funds_max=share)
+            rows.append(RuleChangeRow(one, store.name_of(one.counterparty), review, trial))
+        return {
+            "rows": rows,
+            "counterparties": _list_tariffs(store, reader, today),
+            "has_guests": bool(store.register.guests.of_sponsor(firm)),
+        }
 
-    values = {"rows": await sources.ask(query, reader.language), "can_act": reader.person.may(Permission.ACT)}
+    values = await sources.ask(query, reader.language) | {"can_act": reader.person.may(Permission.ACT)}
     return ViewResult("rule_changes.html", {**values, "result": result, "reason": reason})
 
 
-def _changes(store: StoreReader, proposal: RuleProposal, language: str) -> tuple[ChangedRule, ...] | None:
-    new = proposal.document
-    old = load_replaced_rules(store, new) if new is not None else None
-    if old is None or new is None:
-        return None
-    return tuple(list_changed_rules(old, new, get_translator(language)))
+def _list_tariffs(store: StoreReader, reader: Viewer, today: date) -> list[CounterpartyTariffs]:
+    say, found = get_translator(reader.language), list[CounterpartyTariffs]()
+    for lei, sides in list_relationships(store, reader.rights.institution).items():
+        versions = [(one, build_table(one.rules, say)) for one in list_versions(store, sides, today)]
+        found.append(CounterpartyTariffs(lei, store.name_of(lei), versions))
+    return sorted(found, key=lambda one: one.name)
 
 
 async def _download(
@@ -101,6 +125,15 @@ async def _upload(
         return framed(await _build_page(sources, reader, "unsigned"), call, reader)
     response = await asking.ask(reader.person.name, "submit rules", {"file": signed.model_dump_json()})
     if response.told in _SUCCESSES:
+        await _await_document(sources, signed.statement.document)
         return see_other(f"{PATH}?result={response.told}")
     page = await _build_page(sources, reader, response.told, response.more.get("reason", ""))
     return framed(page, call, reader)
+
+
+async def _await_document(sources: PageData, name: str) -> None:
+    """Wait until the node has passed a new document to the page's process, which shows it next."""
+    for _ in range(_DOCUMENT_POLLS):
+        if await sources.ask(lambda store, _: name in store.rules()):
+            return
+        await asyncio.sleep(_POLL_SECONDS)

@@ -36,7 +36,7 @@ def list_changed_rules(old: RulesDocument, new: RulesDocument, say: Translator) 
     for one in diff_rules(old, new):
         place = one.place.removeprefix("rules.")
         values = (
-            _translate(text, say) for text in (before.get(place, one.before), after.get(place, one.after))
+            translate_rule(text, say) for text in (before.get(place, one.before), after.get(place, one.after))
         )
         yield ChangedRule(label_rule(one.place, say), one.place, *values)
 
@@ -55,7 +55,8 @@ def label_rule(key: str, say: Translator) -> str:
     return " / ".join(labels)
 
 
-def _translate(text: str | None, say: Translator) -> RuleValue | None:
+def translate_rule(text: str | None, say: Translator) -> RuleValue | None:
+    """Return a description or warning in the reader's language, if the catalogue has it."""
     if isinstance(text, CodedText):
         return RuleValue(render(say.language, text.code, **text.parameters), say.language)
     return RuleValue(text) if text else None

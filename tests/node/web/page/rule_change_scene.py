@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, closing
+from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass
 from datetime import date, timedelta
 from pathlib import Path
@@ -54,6 +54,13 @@ class Sides:
 @pytest_asyncio.fixture
 async def sides(tmp_path: Path) -> AsyncIterator[Sides]:
     scene = in_folder(tmp_path / "nodes", MemoryLedger(), agreeing=OPEN_FIGURES)
+    async with serve_sides(scene) as served:
+        yield served
+
+
+@asynccontextmanager
+async def serve_sides(scene: Scene) -> AsyncIterator[Sides]:
+    """Run a scene with both firms' pages."""
     for node in (scene.sp1, scene.sp2):
         node.desk = ActionDispatcher(node.settings, node.network, KeyRing(keys_of(node.sp)))
     async with running(scene), AsyncExitStack() as stack:
