@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from decimal import Decimal
 
+from adapters.messages import CodedText
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import charge_of
 from canonical.rules import Resolution, Rules, Tolerance
@@ -107,7 +108,7 @@ def _calculating(rules: Rules) -> Iterator[RuleWarning]:
     """Warn where the rules need the shared calculation but have no commission table."""
     if rules.commission is not None:
         return
-    text = "this needs the shared calculation, which needs a commission table: add [rules.commission]"
+    text = CodedText("lint_no_commission")
     agreeing = rules.agreeing
     if agreeing.auto_affirm:
         yield "agreeing.auto_affirm", text
@@ -129,19 +130,16 @@ def _commission(rules: Rules) -> Iterator[RuleWarning]:
         here = f"commission.tariffs[{place + 1}]"
         yield from ((f"{here}{inner}", text) for inner, text in _tariff(tariff))
         if any(_covers(earlier, tariff) for earlier in tariffs[:place]):
-            yield here, "this tariff is never used: an earlier one covers the same orders"
+            yield here, CodedText("lint_unreachable")
     if rules.names_order_format and rules.compare.block.order_format.code is Code.NUFM:
-        text = "if the firms state different order formats, the broker's then selects the tariff: compare it"
+        text = CodedText("lint_format_ignored")
         yield "compare.block.order_format", text
     general = [tariff for tariff in tariffs if tariff.order_format is None and tariff.venue is None]
     if general and all(tariff.funds or tariff.price_below for tariff in general):
-        text = "other funds and prices cannot be calculated: add a tariff without funds and price_below"
+        text = CodedText("lint_other_funds")
         yield "commission.tariffs", text
     if not general:
-        text = (
-            "an order that fits no tariff cannot be calculated: "
-            "add a tariff without order_format and venue for all others"
-        )
+        text = CodedText("lint_other_orders")
         yield "commission.tariffs", text
 
 
@@ -187,20 +185,18 @@ def _tariff(tariff: Tariff) -> Iterator[RuleWarning]:
     for place, band in enumerate(tariff.bands):
         here = f".bands[{place + 1}]"
         if band.rate > COMMISSION_RATE_MAX:
-            yield f"{here}.rate", f"the rate is {format_rate(band.rate)}, which is unusually high: check it"
+            yield f"{here}.rate", CodedText("lint_high_rate", rate=format_rate(band.rate))
         yield from ((f"{here}.flat", text) for text in _minor(band.flat, tariff.currency))
         if place:
             yield from ((here, text) for text in _falling(tariff, band.above))
     if tariff.maximum_rate is not None and not 0 < tariff.maximum_rate <= CAP_RATE_MAX:
         yield (
             ".maximum_rate",
-            f"the cap is {format_rate(tariff.maximum_rate)}: check it, as 1 % is written 0.01",
+            CodedText("lint_cap", rate=format_rate(tariff.maximum_rate)),
         )
     last = tariff.bands[-1]
     if len(tariff.bands) > 1 and last.rate and tariff.maximum is None:
-        text = (
-            "this band has no upper limit and the tariff no maximum: check the charge for very large trades"
-        )
+        text = CodedText("lint_no_maximum")
         yield f".bands[{len(tariff.bands)}]", text
     for name, limit in (("minimum", tariff.minimum), ("maximum", tariff.maximum)):
         yield from ((f".{name}", text) for text in _minor(limit, tariff.currency))
@@ -210,11 +206,12 @@ def _falling(tariff: Tariff, border: Decimal) -> Iterator[str]:
     """Warn where a larger trade pays less commission than a smaller one."""
     below, above = (charge_of(tariff, border + more, Decimal(0)) for more in (0, 1))
     if tariff.applied is Bands.WHOLE and above < below:
-        text = (
-            f"just above {format_number(border)} the commission falls from "
-            f"{format_number(below)} to {format_number(above)}"
+        yield CodedText(
+            "lint_falling",
+            border=format_number(border),
+            below=format_number(below),
+            above=format_number(above),
         )
-        yield f'{text}: check whether applied should be "marginal"'
 
 
 def _charges(rules: Rules) -> Iterator[RuleWarning]:
@@ -248,4 +245,4 @@ def _fee(place: str, fee: FeeRule) -> Iterator[RuleWarning]:
 def _minor(amount: Decimal | None, currency: str | None = None) -> Iterator[str]:
     """Warn of an amount with decimals, which yen do not have."""
     if amount is not None and amount % 1 and currency in (None, "JPY"):
-        yield f"{format_number(amount)} has decimals, but yen have none: use it for other currencies only"
+        yield CodedText("lint_decimals", amount=format_number(amount))

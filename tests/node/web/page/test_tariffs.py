@@ -132,6 +132,8 @@ async def test_both_firms_see_the_same_review_and_only_they(sides: Sides, monkey
         assert "No fund has the code <b>F99" in text
         assert "F1 56,910 → 45,528 5,691 → 4,552 56,972,601 → 56,960,080" in text
         assert re.search(r"paid \D*18,781\D* less", text)
+    await manager.get("/language/ja")
+    assert "この料率表は使われません" in text_of(await manager.get("/rules"))
     assert instructed(sides.scene) == AT_10_BP
     rival = await sign_in(sides.manager, "rival")
     assert "8 bp" not in text_of(await rival.get("/rules"))
