@@ -241,6 +241,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
                 "`level` in the rules",
             ),
             (Aspect.LEVEL, "block"): ("3,013.5 → 3,013: 1,005, 1,004, 1,004", ""),
+            (Aspect.LEVEL, "account"): ("two parts of one fund: 2,009 together", ""),
             (Aspect.DECIMALS, "0"): ("12.34 dollars → 12", "yen have no decimals, dollars two"),
             (Aspect.DECIMALS, "2"): ("12.34", ""),
             (Aspect.ROUNDING, "down"): ("2,845.5 → 2,845", "`rounding` of this amount in the rules"),

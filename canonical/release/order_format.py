@@ -26,7 +26,8 @@ def find_ignored_formats(record: AgreedTrade, evidence: Evidence, rules: TradeRu
     for part in record.parts:
         recorded = part.figures.order_format or record.terms.order_format
         for role in Role if recorded is None or not is_waived else ():
-            if (stated := evidence.find_order_format(role, part.figures)) and stated is not recorded:
+            stated = evidence.find_order_format(role, part.figures)
+            if stated and stated is not recorded and not rules.rules.is_mere_capacity(stated):
                 ignored.setdefault(part.id, (role, stated))
     if not ignored:
         return {}

@@ -32,6 +32,7 @@ from canonical.rules.rounding import Mode, PriceRounding
 from canonical.rules.spread import Allocation
 from canonical.rules.timetable import Deadlines, Settlement
 from canonical.rules.tolerance import Tolerance
+from canonical.trade import OrderFormat
 
 __all__ = [
     "BLOCK_FIELDS",
@@ -131,6 +132,18 @@ class Rules(Clause):
     def names_order_format(self) -> bool:
         """Whether the commission can depend on the order format."""
         return self.commission is not None and any(one.order_format for one in self.commission.tariffs)
+
+    def is_mere_capacity(self, order_format: OrderFormat | None) -> bool:
+        """Return whether a format is `principal`, and only other formats have tariffs.
+
+        FIX states it as the broker's capacity, beside the way in which the order was handled. It then yields
+        to any other stated format: an algorithmic order stays one if the broker fills it from its own book.
+        """
+        if order_format is not OrderFormat.PRINCIPAL or self.commission is None:
+            return False
+        return self.names_order_format and all(
+            one.order_format is not order_format for one in self.commission.tariffs
+        )
 
     def on(self, trade_date: date) -> "Rules":  # noqa: ARG002 - as versions of rules have it
         """These rules, for whatever trade date: see canonical.rules.versions."""

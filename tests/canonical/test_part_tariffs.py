@@ -88,6 +88,8 @@ def test_a_block_charge_is_spread_over_the_parts_of_its_own_tariff():
         ("EXCT", None, "algorithmic", AT_4),
         ("EXCT", "algorithmic", None, AT_4),
         ("EXCT", "basic", "algorithmic", []),
+        ("EXCT", "principal", "algorithmic", AT_4),
+        ("EXCT", "principal", None, AT_10),
         ("CPOP", None, "algorithmic", []),
         ("CPOP", "basic", "algorithmic", []),
         ("CPOP", "algorithmic", "algorithmic", AT_4),

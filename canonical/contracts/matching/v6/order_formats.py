@@ -45,7 +45,11 @@ class OrderFormats:
             self._of_orders = _list_order_formats(trade.broker.side)
             self._general = (self._of_orders[0] if len(self._of_orders) == 1 else None, None)
             broker, investor = self._collect(0, trade.broker), self._collect(1, trade.investor)
-            self.of_blocks = (broker.pop(), investor.pop()) if len(broker) == len(investor) == 1 else None
+            self.of_blocks = (
+                self._drop_capacity(broker.pop(), investor.pop())
+                if len(broker) == len(investor) == 1
+                else None
+            )
 
     def _collect(self, party: int, position: Position) -> set[OrderFormat | None]:
         """Collect the formats of a party's parts, and of those that it has yet to name."""
@@ -57,8 +61,14 @@ class OrderFormats:
         if not self.is_used:
             return None, None
         ours, theirs = pair
-        broker, investor = self._read_stated(ours) or self._general[0], self._read_stated(theirs)
+        confirmed, reported = self._drop_capacity(self._read_stated(ours), self._general[0])
+        broker, investor = self._drop_capacity(confirmed or reported, self._read_stated(theirs))
         return (broker, broker) if broker and ours is not None and ours.is_affirmed else (broker, investor)
+
+    def _drop_capacity(self, one: OrderFormat | None, other: OrderFormat | None) -> _Formats:
+        """Let a format that only states a capacity yield to the other of two."""
+        is_capacity = self._trade.rules.is_mere_capacity
+        return other if other and is_capacity(one) else one, one if one and is_capacity(other) else other
 
     def _read_stated(self, part: Part | None) -> OrderFormat | None:
         """Return the format in a part's lines, or else in the terms of their messages."""
