@@ -8,6 +8,7 @@ from pydantic import ValidationError
 from pydantic_core import PydanticCustomError
 
 from adapters.bounded_problem import build_problem
+from adapters.mapping.order_formats import WORD
 from adapters.mapping.paths import PRESENT, Tree
 from adapters.mapping.read import MessageReading, ValueOrigin
 from adapters.mapping.rules import HERE, FieldRule, MappingFile, RuleLevel
@@ -186,6 +187,8 @@ def _origin(places: dict[str, ValueOrigin], parts: list[str]) -> ValueOrigin | N
 
     Context values such as "@sender" are skipped, since the sender did not write them.
     """
+    if f"@{parts[-1]}" == WORD and (origin := places.get("/".join((*parts[:-1], WORD)))):
+        return origin
     for length in range(len(parts), 0, -1):
         origin = places.get("/".join(parts[:length]))
         if origin is not None and not origin.field.startswith("@"):

@@ -66,6 +66,12 @@ def read_capacities(kind: str, parts: Sequence[NativeMessage], message: Message)
     return message.model_copy(update={"capacities": tuple(shares)})
 
 
+def is_principal(kind: str, fields: Tree, side: str) -> bool:
+    """Return whether a standard message says that the broker dealt as principal. side: the investor's."""
+    paths = _PATHS[kind, Side(side)] if side in _BROKER else ()
+    return _CODES[kind].get(_read_code(fields, paths)) is Capacity.PRINCIPAL
+
+
 def _read_code(fields: Tree, paths: Sequence[Path]) -> str:
     """Return the standard code at the first path that has a value; empty for a proprietary one."""
     value: Any = next(filter(None, (get_first(fields, path) for path in paths)), "")

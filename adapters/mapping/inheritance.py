@@ -29,6 +29,8 @@ _CHOICE = re.compile(r"\[[^]]*\]")
 _IGNORABLE = re.compile(
     r"terms/(bond/|@index_ratio)|settlement_(amount|currency)|@rate_by|@original_net|@quote|step_out"
 )
+_LATER_COLUMNS = ("明細執行区分", "order_format")
+"""Optional columns of shipped layouts, which a [layout] that was written for an earlier release lacks."""
 
 
 class ExtensionError(ValueError):
@@ -38,6 +40,8 @@ class ExtensionError(ValueError):
 def merge_mappings(base: Table, own: Table) -> Table:
     """Return the mapping table `base` with the overrides and additions of `own`. Raises ExtensionError."""
     classes = field_classes(str(base.get("format", "")))
+    if "layout" in own:
+        base = _without_columns(base, [one for one in _LATER_COLUMNS if repr(one) not in repr(own["layout"])])
     named = (base.get(IGNORES, []), own.get(IGNORES, []))
     if not all(isinstance(each, str | list) for each in named):
         return _extended(base, own, classes, "")  # validation reports the error
@@ -45,6 +49,17 @@ def merge_mappings(base: Table, own: Table) -> Table:
     joined = _extended(_not_reading(base, unread, "") if unread else base, own, classes, "")
     ignored = [*_several(named[0]), *_several(named[1]), *_left_unread(own, classes, "")]
     return {**joined, IGNORES: ignored} if ignored else joined
+
+
+def _without_columns(base: Table, columns: list[str]) -> Table:
+    """Return a file whose groups of rows have no rules for some columns."""
+    groups = [
+        {**one, "field": [rule for rule in one.get("field", ()) if rule.get("at") not in columns]}
+        if one.get("at") == "rows"
+        else one
+        for one in base.get("group", ())
+    ]
+    return {**base, "group": groups} if groups else base
 
 
 def _not_reading(level: Table, ignored: list[str], holder: str) -> Table:

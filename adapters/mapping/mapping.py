@@ -26,6 +26,7 @@ from adapters.mapping.read import LINE, MessageReading, ReadContext
 from adapters.mapping.rules import MappingFile, RuleLevel, SaysRule
 from adapters.mapping.second_currency import complete_settlement_amounts, restore_trade_currency
 from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.stated_amounts import states_amounts
 from adapters.mapping.write import write_native
 from canonical.identifiers import Reference
 from canonical.message import CLASSES, Kind, Message, part_reference
@@ -124,7 +125,8 @@ def _read(
     head: NativeMessage,
 ) -> MappingResult:
     says = tuple(rule for rule in mapping.says if rule.holds(head.fields))
-    if any(rule.if_amounts for rule in says) and all(mapping.lacks_amounts(part.fields) for part in parts):
+    has_amounts = (states_amounts(mapping, part.fields) for part in parts)
+    if any(rule.if_amounts for rule in says) and not any(has_amounts):
         says = tuple(rule for rule in says if not rule.if_amounts)
     kinds = tuple(rule.kind for rule in says)
     if not kinds and mapping.is_silent(head.fields):

@@ -32,6 +32,7 @@ _COMPLETED = {
         "per_piece",
         "security_terms",
         "market_country",
+        "order_format",
     ),
     "block": ("settlement_currency",),
 }

@@ -103,6 +103,7 @@ from node.web.page.child import PageSupervisor
 from node.web.users.publisher import publish_people
 
 log = structlog.get_logger(__name__)
+_build_api = partial(build_api, export=export_for_api)  # the API's package cannot import the page's
 
 
 async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: None) -> None:
@@ -231,19 +232,7 @@ async def serve(
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
-    api = build_api(
-        settings,
-        state,
-        clients,
-        parser,
-        store,
-        accepts,
-        first.now,
-        changed.add(),
-        speak,
-        desk,
-        export=partial(export_for_api, settings),
-    )
+    api = _build_api(settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk)
     publisher = Publisher(blocks, replica, store, ledger, to_publish)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)

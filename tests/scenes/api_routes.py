@@ -61,10 +61,10 @@ def _backend(queries: QueryRunner, rights: dict[str, AccessRights], desk: Any) -
     return ApiBackend(*parts[: len(fields(ApiBackend))])  # scripts/compare also runs earlier releases
 
 
-def _export(queries: QueryRunner, *arguments: Any):
+def _export(*arguments: Any):
     from node.web.page.api_exports import export_for_api  # noqa: PLC0415 - earlier releases lack it
 
-    return export_for_api(queries._settings, queries, *arguments)
+    return export_for_api(*arguments)
 
 
 def _no_reader() -> Any:

@@ -14,7 +14,7 @@ from pydantic import TypeAdapter, ValidationError
 from adapters.errors import YakujoError
 from adapters.links.fix.settings import CompId, FixLinkSettings
 from adapters.mapping.file import load_mapping
-from canonical.message import Role
+from canonical.message import Kind, Role
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings
 from node.onboarding.fix_tools.conventions import InferenceConfidence
@@ -115,6 +115,9 @@ def _put_messages(
             else (InferenceConfidence.GUESS, "usual")
         )
         draft.put("copies", kind.value, mapping, sure, why)
+    if (mapping := example.staff.get(Kind.CONFIRMATION, "")) and sent.keys().isdisjoint(("AK", "J")):
+        why = "the figures of trades that the rules calculate"
+        draft.put("copies", Kind.CONFIRMATION.value, mapping, InferenceConfidence.GUESS, why)
 
 
 def _is_read(mapping: Path) -> bool:

@@ -13,6 +13,7 @@ from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage, text_at
+from node.pipeline.clients.open_orders import OpenOrder
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
@@ -65,7 +66,8 @@ class TrialParser:
     def items(self, raw: bytes) -> Iterator[Item]:
         """Parse raw bytes into items; a fragment yields nothing until its message is complete."""
         for item in self._parser.items(self.client, hashlib.sha256(raw).hexdigest(), raw):
-            yield from self._whole(item) if isinstance(item, UnresolvedMessage) else (item,)
+            if not isinstance(item, OpenOrder):
+                yield from self._whole(item) if isinstance(item, UnresolvedMessage) else (item,)
 
     @property
     def incomplete(self) -> int:

@@ -8,6 +8,7 @@ from stdnum import bic
 
 from adapters.layout import LayoutSketch, SampleColumn
 from adapters.mapping.market_names import find_mic
+from adapters.mapping.order_formats import WORD, is_order_format_column
 from canonical.fund_amounts import SINGLE_AMOUNTS
 from canonical.message import Kind, Role
 from canonical.problems import shortened
@@ -342,9 +343,19 @@ class MappingDraft:
         if venue := self._of("terms/venue"):
             has_names = any(find_mic(one) not in ("", one) for one in venue.values)
             yield self._guessed("terms/venue", **({"convert": "market_name"} if has_names else {}))
+        yield from self._order_format(of_fund=False)
         if self._of("remarks"):
             yield self._guessed("remarks")
         yield from () if self._joins else self._guard_unassigned()
+
+    def _order_format(self, *, of_fund: bool) -> Iterator[DraftRule]:
+        """Yield the rule for the block's or a fund's order format, if a free field has one."""
+        taken = {*self._chosen, *(guess.column.place for guess in self._found.values())}
+        for one in self._sketch.columns:
+            is_free = one.place not in taken and bool(one.group or self._joins) is of_fund
+            if is_free and is_order_format_column(one.name, one.values):
+                yield self._rule(WORD if of_fund else f"terms/{WORD}", one, "the order format")
+                return
 
     def _guard_unassigned(self) -> Iterator[DraftRule]:
         taken = {*self._chosen, *(guess.column.place for guess in self._found.values())}
@@ -444,6 +455,7 @@ class MappingDraft:
         if self._of(FUND + "reference"):
             yield self._guessed(FUND + "reference", "reference")
         yield self._guessed(FUND + "quantity", "quantity", convert="grouped_decimal", required=True)
+        yield from self._order_format(of_fund=True)
         if self._of(SETTLEMENT_CURRENCY):
             yield self._guessed(SETTLEMENT_CURRENCY, currency_place, convert="currency")
         yield from self._guard_unassigned() if self._joins else ()

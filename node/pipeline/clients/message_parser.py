@@ -35,6 +35,7 @@ from node.pipeline.clients.direct_replies import DirectReply, build_recorded_rec
 from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
+from node.pipeline.clients.open_orders import OpenOrder, read_open_order
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
 from node.pipeline.clients.stored_upload import digest_upload_source
@@ -51,6 +52,7 @@ from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.bonds import WAS_PERCENT
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.minor_units import with_minor_unit_advice
+from node.pipeline.terms.order_formats import find_priced_formats
 from node.pipeline.terms.security_kind import KIND, detect_security_kind, mark_units
 from node.pipeline.terms.self_check import check_consistency
 from node.pipeline.terms.trade_reader import read_trade
@@ -117,7 +119,14 @@ class ParsedCustodianResponse:
     confirms: ConfirmedDetails | None = None
 
 
-Item = UnresolvedMessage | ParsedSubmission | DirectReply | ParsedCustodianResponse | ParsedNetworkReport
+Item = (
+    UnresolvedMessage
+    | ParsedSubmission
+    | DirectReply
+    | ParsedCustodianResponse
+    | ParsedNetworkReport
+    | OpenOrder
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,6 +172,7 @@ class MessageParser:
         self._directory = directory
         self._contract = contract
         self.speaks_for = speaks_for
+        self.find_priced_formats = partial(find_priced_formats, directory)
 
     @property
     def directory(self) -> MasterDataIndex:
@@ -231,7 +241,7 @@ class MessageParser:
         found = list(self.build_item(client, name, parts, source, checked))
         if client.cites_own_message(name, decoded) and any(isinstance(item, DirectReply) for item in found):
             return [UnresolvedMessage(name, decoded, source)]
-        return found
+        return found or [*read_open_order(client, name, decoded, source)]
 
     def read(
         self, client: Client, name: str, parts: Sequence[NativeMessage], source: str, counterparty: str | None
@@ -332,7 +342,7 @@ class MessageParser:
             messages, problems = apply_sender_role(client, messages, is_known=self.all_fields_known)
             if not self.all_fields_known and any(map(cancels_one_fund, messages)):
                 problems = (*problems, _WHOLE_ALONE)
-        problems = problems or fit_to_version(messages, self._contract()).problems
+        problems = problems or fit_to_version(messages, self._contract(), self.find_priced_formats).problems
         problems = problems or tuple(check_own_parties(messages, client.institution))
         problems = problems or check_counterparty(self._directory.state, messages, client.institution.role)
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
@@ -369,7 +379,7 @@ class MessageParser:
         if not self.speaks_for(client.institution.lei):
             problem = Problem(field="message", rule=Rule.NOT_ALLOWED, text=_NO_DELEGATION)
             return build_rejection(client, name, said, source, echo, (problem,))
-        messages, problems = fit_to_version(messages, self._contract())
+        messages, problems = fit_to_version(messages, self._contract(), self.find_priced_formats)
         if problems:  # the version has changed since the message was checked
             return build_rejection(client, name, said, source, echo, problems)
         submission = Submission(sender=client.institution.lei, source=source, messages=messages)

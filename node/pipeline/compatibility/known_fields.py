@@ -4,7 +4,8 @@ Until the network has chosen a version that those releases lack, a field that ch
 and a message with one that does is rejected.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from collections.abc import Set as AbstractSet
 from typing import NamedTuple
 
 from adapters.bounded_problem import build_problem
@@ -20,15 +21,22 @@ from canonical.message import (
     TrustBankAffirmation,
 )
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
-from canonical.trade import Settlement, Terms
+from canonical.trade import OrderFormat, Settlement, Terms
 from node.pipeline.compatibility.known_charges import (
     find_later_figures,
     has_later_figures,
     without_later_figures,
 )
+from node.pipeline.compatibility.known_order_formats import (
+    find_lost_formats,
+    has_later_formats,
+    with_block_format,
+)
 from node.pipeline.compatibility.known_settlement import fit_settlement, has_unknown_settlement, number_agents
 
 WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
+PricedFormats = Callable[[Stating], AbstractSet[OrderFormat]]
+"""Returns the order formats that the tariffs of a message's trade name."""
 
 
 class FittedMessages(NamedTuple):
@@ -38,8 +46,15 @@ class FittedMessages(NamedTuple):
     problems: tuple[Problem, ...]
 
 
-def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
+def fit_to_version(
+    messages: tuple[Message, ...],
+    contract: str | None,
+    priced: PricedFormats = lambda _: frozenset(OrderFormat),
+) -> FittedMessages:
     """Fit one submission's messages to a matching version. contract: its name or id; None if stopped."""
+    messages, problems = _fit_order_formats(messages, contract, priced)
+    if problems:
+        return FittedMessages(messages, problems)
     messages = tuple(fit_settlement(number_agents(_fit_market(one, contract)), contract) for one in messages)
     if not supports_as_stated(contract):
         messages = tuple(map(without_as_stated, messages))
@@ -52,6 +67,22 @@ def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> Fitte
             found += no_trade((message,))  # a repo or loan would lose its type, and settle as a trade
     problems = tuple(dict.fromkeys(found))[:PROBLEMS_PER_MESSAGE_MAX]
     return FittedMessages(tuple(with_known_fields(one, contract) for one in messages), problems)
+
+
+def _fit_order_formats(
+    messages: tuple[Message, ...], contract: str | None, priced: PricedFormats
+) -> FittedMessages:
+    """Keep only the block's format. Stated amounts need none: a wrong calculation would not match them."""
+    if has_feature(contract, Feature.PART_TARIFFS) or not any(map(has_later_formats, messages)):
+        return FittedMessages(messages, ())
+    has_amounts = any(isinstance(one, Confirmation | InvestorCalculation) for one in messages)
+    problems = tuple(
+        _needs_newer_version(path, value, "version_order_formats", contract, frozenset({"matching/7"}))
+        for one in messages
+        if isinstance(one, Stating) and not has_amounts
+        for path, value in find_lost_formats(one, priced(one))
+    )
+    return FittedMessages(with_block_format(messages), problems[:PROBLEMS_PER_MESSAGE_MAX])
 
 
 def _fit_market(message: Message, contract: str | None) -> Message:
@@ -116,7 +147,8 @@ def has_unsupported_fields(message: Message, contract: str | None) -> bool:
     """Return whether a message has fields that some nodes on this matching version do not know."""
     if isinstance(message, TrustBankAffirmation) and message.parts is not None:
         return (contract or "").partition(":")[0] not in WITH_AGREED_TRADE
-    if has_unknown_settlement(message, contract) or _has_unknown_market(message, contract):
+    has_formats = not has_feature(contract, Feature.PART_TARIFFS) and has_later_formats(message)
+    if has_formats or has_unknown_settlement(message, contract) or _has_unknown_market(message, contract):
         return True
     if isinstance(message, Stating) and message.terms.instrument.codes is not None:
         return True  # the sender's node resolves them

@@ -29,6 +29,7 @@ from node.pipeline.clients.message_parser import (
     reject_valid_message,
 )
 from node.pipeline.clients.network_reports import ParsedNetworkReport
+from node.pipeline.clients.open_orders import OpenOrder
 from node.pipeline.history import waiting_messages
 from node.pipeline.history.message_state import (
     MessageState,
@@ -59,6 +60,7 @@ from node.pipeline.inbound.steps.counterparty import (
     build_reference_problem,
     find_counterparty,
 )
+from node.pipeline.inbound.steps.earlier_formats import record_open_order
 from node.pipeline.inbound.steps.reuploads import may_reuse_reference
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
@@ -272,7 +274,7 @@ class MessageProcessor:
                 failed = build_failure(self._clients[raw.client], item, item.source, error)
                 self.process_item(connection, raw, number, failed)
 
-    def process_item(
+    def process_item(  # noqa: C901 - one case for each kind of item
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem
     ) -> str:
         """Store one parsed message, and return the resulting state of its raw message."""
@@ -307,9 +309,11 @@ class MessageProcessor:
                 apply_report(connection, self._deliveries, client, item)
                 state = MessageState.RECORDED
                 record_message(connection, item.source, raw.client, state, mapping="", echo={}, raw=raw.id)
-                return ANSWERED
+            case OpenOrder():
+                record_open_order(connection, raw, item)
             case ParsedCustodianResponse():
                 return self._take_response(connection, raw, number, item)
+        return ANSWERED
 
     def _take_response(
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ParsedCustodianResponse

@@ -279,10 +279,8 @@ class DeliveryRouter:
 
     def _is_silent(self, connection: sqlite3.Connection, client: Client, lei: str) -> bool:
         """Return whether a client is a backup that its institution is not using now."""
-        return client.settings.backup and decrypted_table.last_provider(connection, lei) not in (
-            None,
-            self.sp,
-        )
+        used = decrypted_table.last_provider(connection, lei) if client.settings.backup else None
+        return used not in (None, self.sp)
 
     def _backups(self, lei: str) -> list[str]:
         return [one.name for one in self._by_institution.get(lei, ()) if one.settings.backup]

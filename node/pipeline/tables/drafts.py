@@ -43,6 +43,7 @@ from node.pipeline.tables.meanings import (
     TRADE_DATE,
     label_of,
 )
+from node.pipeline.tables.order_formats import add_order_formats
 from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.rates import apply_rates
 from node.pipeline.tables.row_groups import iter_versions
@@ -228,6 +229,8 @@ def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     if "settlement_date" not in document["terms"] and (rules.unusable or not rules.has_cycle):
         _ask_settlement_date(layout, document["terms"])
     _add_shares(layout, draft, document, rules)
+    if not draft.cancels:
+        draft.errors += add_order_formats(layout, [one[0] for one in draft.shares] or draft.rows, document)
     evidence = price_evidence(document, draft.rows[0].price_unit)
     problems = DefaultsFiller(layout.known.directory)(document, evidence=evidence)
     draft.errors += (draft.locate(layout, one) for one in problems if one.path.endswith(_EXPLAINED))

@@ -36,6 +36,7 @@ BLOCK_QUANTITY: Final = "block/quantity"
 REMARKS: Final = "remarks"
 ACCOUNT: Final = f"{FUND}account/code"
 ALLOCATION_ID: Final = f"{FUND}reference"
+ORDER_FORMAT: Final = f"{FUND}order_format"
 QUANTITY: Final = f"{FUND}quantity"
 GROSS: Final = f"{FUND}gross"
 COMMISSION: Final = f"{FUND}commission"
@@ -69,7 +70,7 @@ OF_TRADE: Final = (
 """The meanings in which all rows of one trade agree."""
 MEANINGS: Final = (
     *(IGNORED, *OF_TRADE, ACCOUNT, ALLOCATION_ID, QUANTITY, *AMOUNTS),
-    *(SETTLEMENT_CURRENCY, SETTLEMENT_AMOUNT, EXCHANGE_RATE, REMARKS),
+    *(SETTLEMENT_CURRENCY, SETTLEMENT_AMOUNT, EXCHANGE_RATE, ORDER_FORMAT, REMARKS),
 )
 REPEATABLE: Final = frozenset((IGNORED, SECURITY, SECURITY_NAME, REMARKS, *FEES))
 """The meanings that several columns can have."""

@@ -38,6 +38,7 @@ from adapters.formats.delimited.hints import find_hints, is_ordinary_status
 from adapters.formats.delimited.recogniser import NAMED, SUGGESTIVE
 from adapters.formats.delimited.table import TableColumn
 from adapters.layout import SampleColumn
+from adapters.mapping.order_formats import is_order_format_column
 from canonical.message import Role
 from node.pipeline.tables.action_codes import is_action_word
 from node.pipeline.tables.amounts import infer_amount_columns, is_net_amount, prove_amount_columns
@@ -66,6 +67,7 @@ from node.pipeline.tables.meanings import (
     IGNORED,
     MEANINGS,
     NET,
+    ORDER_FORMAT,
     PRICE,
     QUANTITY,
     QUANTITY_OF,
@@ -99,6 +101,9 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
     found |= {
         one.place: IGNORED for one in named if one.name == SHEET_COLUMN or is_named(one.name, FUND_NAMES)
     }
+    formats = [one for one in named if is_order_format_column(one.name, one.values)]
+    formats.sort(key=lambda one: not is_order_format_column(one.name, ()))  # a plain heading goes first
+    found |= {one.place: ORDER_FORMAT for one in formats[:1]}
     rest = [one for one in named if one.place not in found]
     found |= _recognise(rest, set(found.values()), known)
     by_words = recognise_by_words([one for one in named if one.place not in found], found)

@@ -26,6 +26,7 @@ class FundSummary:
     settlement_currency: str | None = None
     settlement_amount: SettlementAmount | None = None
     allocation_id: str | None = None
+    order_format: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +100,13 @@ def summarise(messages: Sequence[Message], role: Role) -> UploadedTrade | None:
 def _summarise_fund(part: Allocation | FundFigures) -> FundSummary:
     if isinstance(part, Allocation):
         return FundSummary(
-            part.account.code, part.quantity, {}, part.settlement_currency, None, part.reference
+            part.account.code,
+            part.quantity,
+            {},
+            part.settlement_currency,
+            None,
+            part.reference,
+            part.order_format,
         )
     amounts = {name: found for name, one in FUND_AMOUNTS.items() if (found := one.read(part)) is not None}
     return FundSummary(
@@ -109,6 +116,7 @@ def _summarise_fund(part: Allocation | FundFigures) -> FundSummary:
         other_currency(part),
         part.settlement_amount,
         part.reference,
+        part.order_format,
     )
 
 

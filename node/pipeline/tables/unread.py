@@ -16,6 +16,7 @@ from adapters.formats.delimited.column_names import PEOPLE, expand_words, is_nam
 from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
 from adapters.formats.delimited.table import column_letter
+from adapters.mapping.order_formats import parse_order_format
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened
 from node.consortium.securities.descriptions import read_product
@@ -27,6 +28,7 @@ from node.pipeline.tables.meanings import (
     COMMISSION,
     IGNORED,
     NET,
+    ORDER_FORMAT,
     REMARKS,
     SECURITY_NAME,
     SETTLEMENT_CURRENCY,
@@ -46,6 +48,7 @@ _WHOLE_AMOUNT: Final = re.compile(r"(?i:total|flat|abs(?:olute)?|amount|amt|é‡‘é
 _UNREAD: Final[dict[str, Callable[[str], bool]]] = {
     IGNORED: bool,
     REMARKS: bool,
+    ORDER_FORMAT: lambda text: not parse_order_format(text),
     PRODUCT: lambda text: not is_known_product(text),
     SECURITY_NAME: is_contract_name,
 }

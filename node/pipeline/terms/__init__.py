@@ -9,5 +9,6 @@ stated_charges, block_net          the charges and net amounts that a message st
 derived_amounts, derived_interest  derive a missing net amount, unless amount_flags forbid it
 bonds, quoted_prices               prices in percent, or as a yield; security_kind tells bonds from shares
 self_check, scale                  find figures that contradict each other, or are in another unit
+order_formats                      the order format in codes or words, where a tariff depends on it
 as_stated                          the sender's symbol, code and preliminary commissions, for copies
 """

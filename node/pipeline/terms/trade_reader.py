@@ -24,6 +24,7 @@ from node.pipeline.terms.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.defaults import ConsistencyChecker
 from node.pipeline.terms.market_dates import apply_market_clock
+from node.pipeline.terms.order_formats import read_format_codes, read_format_words
 from node.pipeline.terms.security_kind import gather_price_evidence
 from node.pipeline.terms.security_lookup import get_currency, get_trade_date, note_listing
 from node.pipeline.terms.stated_codes import SecurityReading
@@ -60,6 +61,8 @@ def read_trade(
             if is_itemised:
                 _separate_markets(terms, listing, venue)
         problems += apply_market_clock(mapping, parts[0].fields, document, directory)
+        read_format_codes(directory, mapping, parts, document)
+        problems += read_format_words(directory, document)
         problems += checker(document, evidence, flags)
         if mapping.format in _TYPE_BY_SIDE and _needs_transaction_type(document, directory):
             document["terms"].setdefault("transaction_type", TransactionType.TRADE.value)

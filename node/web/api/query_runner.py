@@ -34,7 +34,7 @@ class QueryRunner:
         rules: KnownRules = dict,
     ) -> None:
         self._rules = rules
-        self._settings = settings
+        self.settings = settings
         self._network = network
         self.time_zone = network.time_zone
         self._seconds_max = seconds_max
@@ -82,5 +82,5 @@ class QueryRunner:
         return found.result()
 
     def _answered(self, question: StoreQuery[Answer]) -> Answer:
-        given = self._settings, self._network, self._readers
+        given = self.settings, self._network, self._readers
         return run_query(*given, question, self._seconds_max, lambda: self._is_ending, rules=self._rules)

@@ -290,5 +290,5 @@ def _fund_values(part: Allocation | FundFigures) -> dict[str, str]:
     else:
         values = {"quantity": plain(part.quantity), "price": plain(part.price.value) if part.price else ""}
         values["settlement_currency"] = part.settlement_currency or ""
-    values |= flatten_settlement(part.settlement)
+    values |= flatten_settlement(part.settlement) | {"order_format": str(part.order_format or "")}
     return {name: text for name, text in values.items() if text}

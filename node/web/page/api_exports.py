@@ -5,7 +5,6 @@ from contextlib import ExitStack, aclosing, closing
 from dataclasses import replace
 
 from adapters.links.http.call import HttpResponse
-from node.consortium.setup.settings import NodeSettings
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.search_query import SearchQuery
@@ -20,12 +19,12 @@ from node.web.page.trades_view import export_funds
 
 
 async def export_for_api(
-    settings: NodeSettings,
     queries: QueryRunner,
     rights: AccessRights,
     query: CashExportQuery | FundExportQuery,
 ) -> HttpResponse:
     """Stream the export that a user with a client's rights would download, in English."""
+    settings = queries.settings
     with ExitStack() as stack:
         sources = stack.enter_context(closing(PageData(settings, queries, StoreChangeWatcher(settings))))
         if isinstance(query, CashExportQuery):

@@ -22,8 +22,9 @@ from canonical.message import (
     Message,
 )
 from canonical.settlement.agreed import other_currency, without_cash
+from canonical.settlement.annotations import list_parts
 from canonical.settlement.conditions import adopt_conditions
-from canonical.trade import Allocation, BlockFigures, BondTerms, FundFigures, Settlement, Terms
+from canonical.trade import Allocation, BlockFigures, BondTerms, FundFigures, OrderFormat, Settlement, Terms
 
 UNNAMED = "-"
 
@@ -103,6 +104,12 @@ class _Restater:
         self._bond = with_figures[-1].terms.bond if with_figures else None
         self._block = last_block(heard) if with_block else None
         self._theirs, self._matched = figures_by_account(heard, matched), matched
+        self._formats = {
+            account_key(fund.account): fund.order_format or one.terms.order_format
+            for one in stating
+            for fund in list_parts(one)
+        }
+        self._has_one_format = len(set(self._formats.values())) <= 1
         own = [one for together in said for one in together if isinstance(one, Calculated)]
         ours = figures_by_account(own)
         more = [key for key in self._theirs if key not in ours]
@@ -163,10 +170,20 @@ class _Restater:
             elif key not in told and self._first[key] == message.reference:
                 told.add(key)
                 for number, part in enumerate(self._theirs.get(key, ())):
-                    own = {"account": fund.account, "settlement": _own_details(fund, part)}
+                    own = {
+                        "account": fund.account,
+                        "settlement": _own_details(fund, part),
+                        "order_format": self._order_format(fund, part),
+                    }
                     yield part.model_copy(update={**own, "reference": None if number else fund.reference})
         if message.reference == self._takes_more:
             yield from self._more
+
+    def _order_format(self, own: Allocation | FundFigures, theirs: FundFigures) -> OrderFormat | None:
+        """Return their order format of a fund, else ours. If both state only a block's, the terms have it."""
+        if own.order_format is None and self._has_one_format:
+            return theirs.order_format
+        return theirs.order_format or self._formats[account_key(theirs.account)] or own.order_format
 
     def _allocations(self, message: AllocationInstruction) -> Iterator[Allocation]:
         told = set[str]()
@@ -177,12 +194,16 @@ class _Restater:
             elif key not in told:
                 told.add(key)
                 for number, fund in enumerate(self._theirs.get(key, ())):
-                    yield _allocated(part, fund, is_first=not number)
+                    taken = _allocated(part, fund, is_first=not number)
+                    yield taken.model_copy(update={"order_format": self._order_format(part, fund)})
         for key, funds in self._theirs.items():
             if key not in told:
                 yield from (
                     Allocation(
-                        account=one.account, quantity=one.quantity, settlement_currency=other_currency(one)
+                        account=one.account,
+                        quantity=one.quantity,
+                        settlement_currency=other_currency(one),
+                        order_format=one.order_format,
                     )
                     for one in funds
                 )

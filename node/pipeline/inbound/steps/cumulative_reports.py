@@ -70,8 +70,7 @@ def link_earlier_report(
     """
     message = submission.messages[0]
     before = find_changed_notice(connection, message)
-    corrects = message.replaces is not None or bool(echo.get(_CORRECTED_EXECUTION))
-    is_change = isinstance(message, Cancellation) or (before is None and corrects)
+    is_change = isinstance(message, Cancellation) or (before is None and is_correction(message, echo))
     if is_change and not (before and before.is_agreed) and (problem := _check_booked(connection, message)):
         return problem
     if isinstance(message, ExecutionNotice):
@@ -88,6 +87,11 @@ def link_earlier_report(
         return submission
     told = (message.model_copy(update=update), *submission.messages[1:])
     return submission.model_copy(update={"messages": told})
+
+
+def is_correction(report: Message, echo: Mapping[str, str]) -> bool:
+    """Return whether a report busts or corrects a fill."""
+    return report.replaces is not None or bool(echo.get(_CORRECTED_EXECUTION))
 
 
 def _check_booked(connection: sqlite3.Connection, message: Message) -> Problem | None:

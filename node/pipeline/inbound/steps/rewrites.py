@@ -38,6 +38,7 @@ from node.pipeline.inbound.steps.correction import (
 from node.pipeline.inbound.steps.correction_blockers import find_correction_blocker
 from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
 from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
+from node.pipeline.inbound.steps.earlier_formats import with_earlier_format
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.implied_block import with_implied_block
 from node.pipeline.inbound.steps.link_changes import apply_table_rows
@@ -138,6 +139,10 @@ def _add_implied_block(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_implied_block(sent.connection, said, sent.parser.contract) if may_lack_one else said
 
 
+def _add_earlier_format(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_earlier_format(sent.connection, sent.client.name, sent.parser, said, sent.ready.echo)
+
+
 def _apply_ssis(sent: RewriteContext, said: Submission) -> RewriteResult:
     if is_guest_id(said.sender):  # its sponsor reads the SSI itself; a copy would outlive a change of it
         return said
@@ -174,6 +179,7 @@ REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (_with_store(with_earlier_names),),
     (_apply_ssis, "all_fields", "ssis"),
     (lambda sent, said: mark_unapproved(sent.connection, said, sent.client.institution), "ssis"),
+    (_add_earlier_format, "cumulative"),
     (
         lambda sent, said: link_earlier_report(sent.connection, sent.parser, said, sent.ready.echo),
         "cumulative",

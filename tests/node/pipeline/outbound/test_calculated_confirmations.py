@@ -84,6 +84,18 @@ async def test_the_brokers_book_follows_an_amendment_and_a_bust(tmp_path: Path):
             assert {name: booked(scene, name) for name in PATTERNS} == dict.fromkeys(PATTERNS, nets)
 
 
+async def test_a_recalculation_replaces_the_brokers_confirmations(tmp_path: Path):
+    free = {"手数料": "0", "消費税": "0", "受渡金額": "56910000|28455000"}
+    async with running(calculating(tmp_path)) as scene:
+        await send(scene, "broker", execution())
+        await send(scene, "investor", allocation(), change("A2", "訂正", "A1", **free))
+        await send(scene, "broker", tagged("35=P 70=A2 87=0 75=20261120"))
+        await send(scene, "investor", change("A3", "試算採用", "A2"))
+        assert booked(scene) == [56_910_000, 28_455_000]
+        await send(scene, "broker", tagged("35=P 70=A3 87=0 75=20261120"))
+        assert booked(scene) == AT_10_BP
+
+
 async def test_a_broker_that_confirms_gets_no_second_confirmation(tmp_path: Path):
     async with running(calculating(tmp_path)) as scene:
         await send(scene, "broker", report("S1", order="O1"))

@@ -1,0 +1,38 @@
+"""Read the order format from a FIX report that is not yet a block trade, as the last report may omit it."""
+
+from collections.abc import Iterator, Mapping
+from hashlib import sha256
+from typing import NamedTuple
+
+from adapters.format import NativeMessage
+from adapters.mapping.order_formats import list_fix_formats
+from canonical.trade import OrderFormat
+from node.pipeline.clients.client import Client
+
+
+class OpenOrder(NamedTuple):
+    """The formats in an order's acknowledgement or partial fill. name: of its mapping."""
+
+    name: str
+    source: str
+    key: str
+    formats: tuple[OrderFormat, ...]
+
+
+def read_open_order(client: Client, name: str, decoded: NativeMessage, source: str) -> Iterator[OpenOrder]:
+    """Yield what a report says of its order's format, if anything. A capacity is only that of one fill."""
+    if not client.is_cumulative(name):
+        return
+    mapping, fields = client.mapping(name), decoded.fields
+    if key := build_order_key(mapping.read_echo(fields), str(fields.get("11", ""))):
+        stated = list_fix_formats(fields, mapping.ignores)
+        if formats := tuple(one for one in stated if one is not OrderFormat.PRINCIPAL):
+            yield OpenOrder(name, source, key, formats)
+
+
+def build_order_key(echo: Mapping[str, str], client_order: str) -> str:
+    """Identify a report's order; empty if it has no number. An OrderID (37) may recur on the next day."""
+    if echo.get("37", "NONE") in ("NONE", "MANUAL"):
+        return ""
+    names = (echo["37"], echo.get("54"), echo.get("48") or client_order)
+    return f"order {sha256(ascii(names).encode()).hexdigest()[:32]}"
