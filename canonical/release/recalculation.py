@@ -7,7 +7,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
-from canonical.amounts import difference
+from canonical.amounts import Money, difference, total
 from canonical.calculation.conversion import convert_net
 from canonical.calculation.revision import revise_figures
 from canonical.calendar import calendar_named
@@ -60,6 +60,12 @@ class Recalculation:
         return day if day != self.old.terms.settlement_date else None
 
     @property
+    def net(self) -> Money:
+        """The new net amount of all funds."""
+        nets = [one.net for one in self.new.funds]
+        return Money(amount=total(one.amount for one in nets), currency=nets[0].currency)
+
+    @property
     def differs(self) -> bool:
         """Whether an amount or the settlement date changes."""
         return bool(self.new_date or self.funds)
@@ -70,16 +76,18 @@ class Recalculation:
         days = set[date]()
         for message in messages:
             if isinstance(message, CalculationRequest) and message.adopts:
-                return self.new_date is None
+                return self.new_date is None and message.net in (None, self.net)
             if isinstance(terms := getattr(message, "terms", None), Terms):
                 days.add(terms.settlement_date)
             due -= {(one.account.code, one.net) for one in getattr(message, "funds", ())}
         return not due and self.new.terms.settlement_date in days
 
 
-def recalculate(record: AgreedTrade, old: TradeRules, new: TradeRules) -> Recalculation:
+def recalculate(
+    record: AgreedTrade, old: TradeRules, new: TradeRules, *, keeps_date: bool = False
+) -> Recalculation:
     """Apply the differences between two sets of rules and calendars to an agreed trade."""
-    moved = _move(record, _revise_date(record.terms, old, new))
+    moved = record if keeps_date else _move(record, _revise_date(record.terms, old, new))
     before, after = old.calculate(record), new.calculate(moved)
     has_interest = any(one.accrued and one.accrued.amount for one in record.funds)
     knows_interest = before is not None and after is not None and after.days_accrued is not None

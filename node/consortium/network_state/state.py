@@ -123,6 +123,7 @@ class NetworkState:
         self._digest: bytes | None = None
         self.encoder = StateEncoder()
         self._history: list[tuple[int, Network]] = [(-1, genesis)]
+        self.calendar_history = [(-1, genesis.calendars)]  # each with the position that set them
         self._security_list, self._fund_list = SecurityListIndex(), FundListIndex()
         self.cross_reference = CrossReference()
         self._securities: SecurityDirectory | None = None
@@ -293,6 +294,8 @@ class NetworkState:
                 in_effect = self._apply_statement(act, position, day)
         if self.public is not before:
             self._history.append((position, self.public))
+            if isinstance(act, SetCalendar):
+                self.calendar_history.append((position, self.public.calendars))
         return in_effect
 
     def digest(self) -> bytes:

@@ -61,6 +61,7 @@ class Act(StrEnum):
     PAIR = "pair"  # correct one's own trade so that it pairs with a likely partner
     RELEASE = "release"  # have the custodian settle the instructions that it has on hold
     REINSTRUCT = "reinstruct"  # amend an agreed trade to the present SSIs, which replaces its instructions
+    RECALCULATE = "recalculate"  # amend an agreed trade to corrected rules or a corrected calendar
     FURTHER_TRADE = "further_trade"  # a possible duplicate is a trade of its own
     REPLACE_EARLIER = "replace_earlier"  # it is not: withdraw the earlier trade
     CUSTODIAN_CANCELLED = "custodian_cancelled"  # the custodian has cancelled or reversed instructions

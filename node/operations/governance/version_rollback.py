@@ -6,7 +6,7 @@ each member checks before it votes, and the ledger's rules stay the same for all
 
 from collections.abc import Iterator
 
-from canonical.contracts import CONTRACTS
+from canonical.contracts import CONTRACTS, WITH_AGREED_TRADE
 from canonical.contracts.facade import Half, Stating, says_more
 from canonical.message import Message
 from node.consortium.network.act import ActivateContract
@@ -25,6 +25,10 @@ def find_rollback_problem(view: StoreReader, act: ActivateContract) -> str | Non
     current = next((one.contract for one in reversed(history.all) if one.contract), "").partition(":")[0]
     if target not in _VERSIONS or current not in _VERSIONS:
         return None
+    if target not in WITH_AGREED_TRADE and view.register.agreed.has_backdated:
+        return (
+            f"{target} would apply backdated rules to trades agreed before them: choose matching/6 or later"
+        )
     dropped = _VERSIONS[_VERSIONS.index(target) + 1 : _VERSIONS.index(current) + 1]
     fields, references = set[str](), dict[frozenset[str | None], str]()
     for side in iter_open_sides(view.connection) if dropped else ():

@@ -45,6 +45,10 @@ _FUNDS_MANAGED = (
 )
 _TAKEOVER_ENABLED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"enable_takeover"%'"""
 _RELATIONSHIP_ENDED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"end_relationship"%'"""
+_RULES_BACKDATED = """
+    SELECT 1 FROM act WHERE fault IS NULL AND act LIKE '{"act":"agree_rules"%'
+    AND CASE WHEN json_valid(act) THEN act ->> 'from_trade_date' <= day END
+"""
 
 
 def downgrade(data_folder: Path) -> Path:
@@ -63,6 +67,11 @@ def downgrade(data_folder: Path) -> Path:
             if reading.execute(_RELATIONSHIP_ENDED).fetchone():
                 raise StoreError(
                     "a firm has ended a relationship, which no earlier release supports: stay on this release"
+                )
+            if reading.execute(_RULES_BACKDATED).fetchone():
+                raise StoreError(
+                    "a firm has signed backdated rules, which an earlier release would reject:"
+                    " stay on this release"
                 )
             if list_institutions(reading):
                 raise StoreError(

@@ -16,6 +16,7 @@ _DONE: Final = {
     "dispute": "rejected the counterparty's trade",
     "retract": "withdrew the firm's rejection or request",
     "pair": "corrected the firm's trade to pair it",
+    "recalculate": "asked to recalculate the trade",
     "reinstruct": "amended the trade to the present SSIs",
 }
 """By the name of an act."""

@@ -35,6 +35,8 @@ class QueueCause(StrEnum):
     RULES = "rules"  # the counterparty has signed a change of the rules
     RELATIONSHIP = "relationship"  # the counterparty has ended the relationship
     WAITING = "waiting"  # messages of the institution wait for an unknown fund or security
+    RECALCULATION = "recalculation"  # corrected rules or a corrected calendar would change an agreed trade
+    OWED = "owed"  # corrected rules give other amounts for a trade that has settled
 
 
 class QueuedTrade(OutputModel):
@@ -75,6 +77,19 @@ class ComparedTrade(OutputModel):
     more_funds: int
 
 
+class RevisedFund(OutputModel):
+    """A fund's net amount as agreed, and by corrected rules.
+
+    owed: what the fund owes the broker if the agreed amount settles; negative if the broker owes it.
+    """
+
+    account: str
+    agreed_net: str
+    revised_net: str
+    owed: str
+    currency: str
+
+
 class QueuedProposal(OutputModel):
     """A pending proposal. act: as in the API's actions, or "list" or "ssi". person: who made it."""
 
@@ -99,6 +114,7 @@ class QueueItem(OutputModel):
     compared: the earlier trade for which this one's instructions wait, and then this one.
     waits_for: "us" for all of the queue's `items`, even if the task is only to chase another party.
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
+    revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     """
 
     key: str
@@ -129,6 +145,8 @@ class QueueItem(OutputModel):
     compared: tuple[ComparedTrade, ...] | None = None
     waits_for: WaitsFor = WaitsFor.US
     difference: str | None = None
+    revised_funds: tuple[RevisedFund, ...] | None = None
+    revised_date: date | None = None
 
 
 class WorkQueue(OutputModel):

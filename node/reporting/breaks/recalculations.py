@@ -19,12 +19,12 @@ _DEFAULT_CYCLE: Final = Rules().settlement
 
 
 def recalculate_trade(
-    view: StoreReader, trade: TradeSummary, draft: Rules | None = None
+    view: StoreReader, trade: TradeSummary, draft: Rules | None = None, *, keeps_date: bool = False
 ) -> Recalculation | None:
     """Compare a trade with the present rules, or with a draft, under the present calendars.
 
     Return None if it is not agreed, or if this node cannot read its rules. Without a draft, also if neither
-    its rules nor a calendar have changed since its first message.
+    its rules nor a calendar have changed since its first message. keeps_date: revise only the amounts.
     """
     state, which = view.register, (trade.broker, trade.investor)
     if state.agreed.missing(*which):
@@ -38,9 +38,9 @@ def recalculate_trade(
     kept = state.rules_for(*which, record.terms.trade_date, record.rules_as_of)
     latest = draft or state.rules_for(*which, record.terms.trade_date)
     new = _complete_rules(state, record, latest, state.public)
-    found = recalculate(record, _complete_rules(state, record, kept, first), new)
+    found = recalculate(record, _complete_rules(state, record, kept, first), new, keeps_date=keeps_date)
     last = state.at(record.position)
-    if found.new_date is None and last.calendars not in (first.calendars, state.public.calendars):
+    if not (keeps_date or found.new_date) and last.calendars not in (first.calendars, state.public.calendars):
         return recalculate(record, _complete_rules(state, record, kept, last), new)  # a second correction
     return found
 

@@ -188,6 +188,20 @@ class TradeIndex:
         )
         return self._joined(written, institution, lambda one: one.would_fail)
 
+    def list_opened_before(
+        self, institution: str, position: int, counterparty: str, days: tuple[date, date, date]
+    ) -> list[str]:
+        """List the ids of the trades that began before a ledger position.
+
+        counterparty: empty for all. days: the first and last trade date, and the first settlement date.
+        """
+        query = (
+            f"SELECT id FROM {_TABLES} WHERE trade_date BETWEEN ?3 AND ?4 AND settlement_date >= ?5"  # noqa: S608 - constants
+            " AND +number < ?6 AND ?1 IN (broker, investor) AND ?2 IN ('', broker, investor)"
+        )
+        values = (institution, counterparty, *map(date.toordinal, days), position * PLACES)
+        return [name for (name,) in self._rows(query, *values)]
+
     def list_open_halves(self) -> set[str]:
         """Return the ids of both halves of all institutions' open trades, and of some that just closed."""
         with self._file.open() as index:

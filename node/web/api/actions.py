@@ -47,6 +47,7 @@ FURTHER: Final = (
     Act.RETRACT,
     Act.PAIR,
     Act.REINSTRUCT,
+    Act.RECALCULATE,
     Act.REPLACE_EARLIER,
     *DECISIONS,
 )
@@ -332,7 +333,8 @@ def _further(standing: PartyTradeState, offer: TradeAction) -> FurtherAct:
         name=offer.name,
         act=offer.act,
         needs_reason=offer.act is Act.DISPUTE,
-        needs_consent=offer.act in (Act.WITHDRAW, Act.REINSTRUCT, Act.REPLACE_EARLIER) and standing.is_agreed,
+        needs_consent=offer.act in (Act.WITHDRAW, Act.REINSTRUCT, Act.RECALCULATE, Act.REPLACE_EARLIER)
+        and standing.is_agreed,
         partner=offer.partner.trade if offer.partner is not None else offer.earlier or None,
         instructions=tuple(one.reference for one in offer.instructions),
         changes=tuple(ChangedFigure(**one._asdict()) for one in list_changes(standing, offer)),

@@ -32,6 +32,7 @@ from node.reporting.breaks.queue_models import (
     sum_amounts,
 )
 from node.reporting.breaks.relationship_items import list_relationship_items
+from node.reporting.breaks.revision_items import RevisionItems
 from node.reporting.breaks.ssi_items import list_choice_items, list_market_items, list_ssi_items
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.breaks.waiting_items import list_waiting_items
@@ -80,6 +81,7 @@ class WorkQueueReader:
         self._institution = institution
         self._facts = OpenTradeReader()
         self._settlement = SettlementItems()
+        self._revisions = RevisionItems()
         self._approvals = ApprovalItems()
         self._uploads = UnsentUploadItems()
         self._guests = dict[str, WorkQueueReader]()
@@ -106,7 +108,8 @@ class WorkQueueReader:
         breaks = list(
             list_break_items(builder, self._listed, self._facts, rejected, with_waiting=with_waiting)
         )
-        items = {one.key: one for one in breaks if one.waits_for is WaitsFor.US}
+        items = {one.key: one for one in self._revisions.list_items(builder, index, seconds_max)}
+        items |= {one.key: one for one in breaks if one.waits_for is WaitsFor.US}
         items |= {one.key: one for one in self._approvals.list_items(builder, items)}
         items |= {one.key: one for one in self._settlement.list_items(builder, failing, rejected)}
         items |= {one.key: one for one in self._uploads.list_items(builder)}
@@ -128,7 +131,7 @@ class WorkQueueReader:
             totals=sum_amounts(items.values()),
             items=sort_items(items.values()),
             waiting=sort_items(waiting),
-            complete=progress.is_whole and rejected.is_complete,
+            complete=progress.is_whole and rejected.is_complete and self._revisions.is_complete,
         )
 
     def _list_guest_items(

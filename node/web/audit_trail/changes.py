@@ -34,7 +34,7 @@ Values = dict[tuple[str, str], str]
 
 _ADOPTING = ("accept", "affirm", "confirm", "pair")
 _CONSENTING = ("consent", "cancel")
-_AMENDING = ("correct", "reinstruct", "consent")
+_AMENDING = ("correct", "reinstruct", "recalculate", "consent")
 _OPTIONAL = ("gross", "isin", "japan_code")  # some formats have no place for them
 _FUND_ORDER = ("quantity", "price", *FUND_AMOUNTS)
 SETTLEMENT_PREFIXES = ("broker_", "investor_", "settlement_place", "standing_instruction")

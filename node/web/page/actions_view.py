@@ -7,6 +7,7 @@ from functools import partial
 from types import MappingProxyType
 from urllib.parse import quote, urlencode
 
+from adapters.clock import current_time
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from canonical.contracts.facade import block_values, figures_of, terms_values
 from canonical.settlement.conditions import adopt_conditions, flatten_settlement
@@ -14,6 +15,7 @@ from canonical.trade import FundFigures
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.due_revisions import DueRevision, find_due_revision
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.position_items import compare_trades, find_earlier_trade
 from node.reporting.breaks.queue_models import ComparedTrade
@@ -31,7 +33,8 @@ from node.web.page.previews import read_previewed
 from node.web.page.views import Viewer
 from node.web.trade_actions.amendments import build_figure_form
 from node.web.trade_actions.amounts import WrongAmount
-from node.web.trade_actions.available_actions import find_available_actions
+from node.web.trade_actions.available_actions import AvailableActions, find_available_actions
+from node.web.trade_actions.bulk import find_own_trade
 from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
 from node.web.trade_actions.corrections import CorrectionForm
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
@@ -92,6 +95,7 @@ class ActionPanel:
     keep_keys: tuple[str, ...] = ()  # the queue items of the instructions that an SSI contradicts
     warnings: AmendmentWarnings | None = None
     compared: tuple[ComparedTrade, ...] = ()  # the trade for which this one waits, and this one
+    revision: DueRevision | None = None  # by corrected rules or calendars, unless a button shows it
 
     @property
     def names(self) -> Mapping[str, Words]:
@@ -110,8 +114,9 @@ def build_action_panel(
     found = find_available_actions(view, rights, trade)
     earlier = find_earlier_trade(view, rights.institution, trade) if rights.hears is None else None
     compared = compare_trades(view, rights.institution, earlier[0], trade) if earlier else ()
+    revision = _find_revision(view, rights, trade, found)
     if found.standing is None or found.is_under_way:
-        return ActionPanel(is_under_way=found.is_under_way, compared=compared)
+        return ActionPanel(is_under_way=found.is_under_way, compared=compared, revision=revision)
     own = build_figure_form(found.standing, typed)
     pairings = [_content(one) for one in found.offers if one.act is Act.PAIR]
     offers = (
@@ -128,11 +133,26 @@ def build_action_panel(
             if one.is_sent and not (found.standing.requested or found.standing.asked)
         ),
         compared=compared,
+        revision=revision,
         warnings=find_amendment_warnings(view, rights.institution, found, own.offer),
         is_agreed=found.standing.is_agreed,
         is_bound=found.standing.is_agreed and all(one.act not in _CHANGING for one in found.offers),
         wrong_amounts=tuple((field_name(one.error.field), one) for one in found.wrong_amounts),
     )
+
+
+def _find_revision(
+    view: StoreReader, rights: AccessRights, trade: str, found: AvailableActions
+) -> DueRevision | None:
+    """Return the revision of a settled trade, also for a mere reader, or one that cannot be requested."""
+    if (state := found.standing) is None:
+        own = find_own_trade(view, rights, trade)
+        due = find_due_revision(view, own, current_time()) if own is not None else None
+        return due if due is not None and due.is_settled and not due.is_refused else None
+    if (due := state.revision) is None or due.is_refused:
+        return None
+    is_shown = state.asked or state.requested or any(one.act is Act.RECALCULATE for one in found.offers)
+    return due if due.is_settled or not (is_shown or found.is_under_way) else None
 
 
 def _content(offer: TradeAction) -> list[object]:

@@ -89,6 +89,7 @@ class BulkRow:
 
     breaches: the fields in which it would adopt figures that break the rules.
     has_settled: it changes or cancels a fund that has settled, wholly or partly.
+    was_off_rules: it recalculates a commission that the firms had agreed apart from their tariff.
     """
 
     label: TradeLabel
@@ -99,11 +100,12 @@ class BulkRow:
     person: str = ""
     breaches: tuple[Words, ...] = ()
     has_settled: bool = False
+    was_off_rules: bool = False
 
     @property
     def is_ticked(self) -> bool:
         """Whether the row is ticked in advance."""
-        return not (self.breaches or self.has_settled)
+        return not (self.breaches or self.has_settled or self.was_off_rules)
 
 
 @dataclass(frozen=True, slots=True)
@@ -273,7 +275,11 @@ def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequen
             effect, choice = describe_action(one.standing, one.offer), f"{one.trade.id}.{one.offer.name}"
             needs_consent = action == BulkAction.WITHDRAW and one.standing.is_agreed
             request = request_action(one.trade.id, one.offer.name, one.offer.act)
-            rows.append(BulkRow(label(one.trade), choice, effect, request, needs_consent))
+            due = one.standing.revision if action == BulkAction.RECALCULATE else one.standing.asked_revision
+            is_special = due is not None and due.recalculation.was_off_rules and action != BulkAction.REFUSE
+            rows.append(
+                BulkRow(label(one.trade), choice, effect, request, needs_consent, was_off_rules=is_special)
+            )
     for number, row in enumerate(rows):
         fields = list_rule_breaches(store, reader.rights.institution, row.label.id, row.effect.offer)
         rows[number] = replace(row, breaches=tuple(map(field_label, fields)))

@@ -39,6 +39,7 @@ _NUMBERS: Final = (*FIGURES, "funds_quantity", "settlement_amount")
 _BULK_ACTIONS: Final = {
     QueueCause.UNSENT: "accept dispute",
     QueueCause.CONSENT: "consent refuse",
+    QueueCause.RECALCULATION: "recalculate",
     QueueCause.REJECTED: "",
     QueueCause.REMINDER: "withdraw",
     QueueCause.OVERDUE: "withdraw",

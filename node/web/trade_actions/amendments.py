@@ -41,9 +41,7 @@ def restate_as_agreed(standing: PartyTradeState) -> tuple[Group, ...]:
         return ()
     if any(part.terms.settlement_date != agreed.terms.settlement_date for part in agreed.parts):
         return ()
-    try:
-        record = _as_message(standing, agreed)
-    except ValidationError:  # no one message can state it
+    if (record := build_agreed_confirmation(standing, agreed)) is None:
         return ()
     if len(own) == len(own[0] if own else ()) == 1 and isinstance(
         allocation := own[0][0], AllocationInstruction
@@ -63,7 +61,7 @@ def _build_amendment(
     is_moved = day.now not in ("", day.own)
     editable = replace(
         standing,
-        said=tuple(_settling_on(one, date.fromisoformat(day.now)) for one in own) if is_moved else own,
+        said=tuple(move_settlement(one, date.fromisoformat(day.now)) for one in own) if is_moved else own,
         heard=(_as_message(standing, agreed),),
         matched=frozenset[str](),
         is_open=True,
@@ -82,6 +80,14 @@ def _build_amendment(
     is_too_long = form.offer is not None and len(form.offer.said) > 1  # a request is one submission
     offer = None if day.fault or is_too_long else form.offer
     return CorrectionForm(tuple(funds), offer, is_amendment=True, is_too_long=is_too_long)
+
+
+def build_agreed_confirmation(standing: PartyTradeState, agreed: AgreedTrade) -> Confirmation | None:
+    """Return a record as one confirmation; None if no one message can state it."""
+    try:
+        return _as_message(standing, agreed)
+    except ValidationError:
+        return None
 
 
 def _as_message(standing: PartyTradeState, agreed: AgreedTrade) -> Confirmation:
@@ -124,7 +130,8 @@ def _read_date(agreed: AgreedTrade, typed: Mapping[str, str]) -> EditedFigure:
     return wrong if day < agreed.terms.trade_date else replace(wrong, now=day.isoformat(), fault=None)
 
 
-def _settling_on(messages: Group, day: date) -> Group:
+def move_settlement(messages: Group, day: date) -> Group:
+    """Return the statements among some messages, with another settlement date."""
     return tuple(
         one.model_copy(update={"terms": one.terms.model_copy(update={"settlement_date": day})})
         for one in messages

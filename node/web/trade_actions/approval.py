@@ -52,7 +52,7 @@ def serialize_correction(offer: TradeAction) -> str:
 
     Earlier releases at the firm's other SPs show any stored messages as a correction.
     """
-    is_correction = offer.act in (Act.CORRECT, Act.PAIR, Act.REINSTRUCT)
+    is_correction = offer.act in (Act.CORRECT, Act.PAIR, Act.REINSTRUCT, Act.RECALCULATE)
     return _SAID.dump_json(offer.said, exclude_none=True).decode() if is_correction else ""
 
 
@@ -90,7 +90,7 @@ def _rebuild(view: StoreReader, deed: UserAction) -> ActionProposal | None:
     standing = load_party_state(view, deed.institution, deed.trade)
     if standing is None or standing.position != deed.position:
         return None
-    if not deed.messages or deed.act in (Act.PAIR, Act.REINSTRUCT):
+    if not deed.messages or deed.act in (Act.PAIR, Act.REINSTRUCT, Act.RECALCULATE):
         offers = (with_reason(standing, one, deed.words) for one in build_all_actions(standing))
         return next((ActionProposal(deed, one, standing) for one in offers if one.name == deed.offer), None)
     said: tuple[Group, ...] = _SAID.validate_json(deed.messages)

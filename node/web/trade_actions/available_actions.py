@@ -15,6 +15,7 @@ from node.web.trade_actions.cancellations import build_cancellations
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, build_actions
 from node.web.trade_actions.pairing import build_pairings
 from node.web.trade_actions.party_state import load_party_state
+from node.web.trade_actions.recalculation import build_recalculations
 from node.web.trade_actions.reinstruction import build_reinstructions, keeps_agreed_figures
 
 _WITHOUT_DRY_RUN = (Act.CONSENT, Act.CANCEL, Act.REFUSE, *DECISIONS)
@@ -80,7 +81,9 @@ def find_available_actions(
         return AvailableActions(standing=standing, is_under_way=True)
     found, failing, wrong = list[TradeAction](), set[Act](), dict[WrongAmount, None]()
     for one in filter(is_wanted, build_all_actions(standing)):
-        if one.act is Act.REINSTRUCT:
+        if one.act is Act.RECALCULATE and any(each.act is one.act for each in found):
+            continue  # the first request that works is enough
+        if one.act in (Act.REINSTRUCT, Act.RECALCULATE):
             found += [one] if keeps_agreed_figures(view, rights.institution, standing, one) else []
         elif one.act is Act.REPLACE_EARLIER:
             found += [one] if find_withdrawal(view, rights, one.earlier) else []
@@ -118,6 +121,7 @@ def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
         *build_actions(standing),
         *standing.decisions,
         *build_reinstructions(standing),
+        *build_recalculations(standing),
         *build_cancellations(standing),
     )
 

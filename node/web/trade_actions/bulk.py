@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from decimal import Decimal
 from enum import StrEnum
 from typing import Final, NamedTuple
@@ -19,7 +20,7 @@ from node.reporting.inspection.trades import find_trade_ids
 from node.web.trade_actions.approval import list_proposals
 from node.web.trade_actions.available_actions import AvailableActions, find_available_actions, would_reopen
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, list_touched
-from node.web.trade_actions.preview import TradeAmount
+from node.web.trade_actions.preview import TradeAmount, list_changes
 from node.web.trade_actions.restatement import figures_by_account
 
 TRADES_MAX: Final = 500
@@ -34,6 +35,7 @@ class BulkAction(StrEnum):
     DISPUTE = "dispute"
     CONSENT = "consent"
     REFUSE = "refuse"
+    RECALCULATE = "recalculate"  # also consents, if the counterparty has asked for it first
 
 
 _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is available is taken
@@ -43,6 +45,7 @@ _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is avai
     BulkAction.DISPUTE: (Act.DISPUTE,),
     BulkAction.CONSENT: (Act.CONSENT, Act.CANCEL),
     BulkAction.REFUSE: (Act.REFUSE,),
+    BulkAction.RECALCULATE: (Act.RECALCULATE, Act.CONSENT),
 }
 
 
@@ -68,6 +71,9 @@ class Exclusion(StrEnum):
     ALREADY_SENT = "already_sent"
     ALREADY_DISPUTED = "already_disputed"
     NOT_POSSIBLE = "not_possible"
+    UNCHANGED = "unchanged"
+    SETTLED = "settled"
+    NEEDS_AMENDMENT = "needs_amendment"
     NO_PROPOSAL = "no_proposal"
     OWN_PROPOSAL = "own_proposal"
     SEVERAL_PROPOSALS = "several_proposals"
@@ -137,7 +143,7 @@ def _review(
     if any(one.offer.act in acts for one in list_proposals(view, rights.institution, trade=trade.id)):
         return Exclusion.PROPOSED
     offer = min(now.offers, key=lambda one: acts.index(one.act), default=None)
-    if offer is None:
+    if offer is None or (action is BulkAction.RECALCULATE and not _recalculates(now.standing, offer)):
         return _explain(action, now.standing, now)
     if offer.partner is not None and not offer.partner.apart:
         return Exclusion.SEVERAL_PARTNERS
@@ -146,16 +152,30 @@ def _review(
     return IncludedTrade(trade, now.standing, offer)
 
 
+def _recalculates(standing: PartyTradeState, offer: TradeAction) -> bool:
+    """Return whether an action asks for the recalculation, or consents to that and to nothing else."""
+    if offer.act is Act.RECALCULATE:
+        return True
+    if (due := standing.asked_revision) is None or due.is_settled:
+        return False
+    expected = list_changes(standing, replace(offer, revised=due.recalculation.new))
+    return all(one in expected or one.field == "gross" for one in list_changes(standing, offer))
+
+
 def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableActions) -> Exclusion:
     """Return the first reason why an action is not available."""
     if now.wrong_amounts:
         return Exclusion.WRONG_AMOUNT
     if action in (BulkAction.CONSENT, BulkAction.REFUSE):
-        return Exclusion.NOT_ASKED
+        return Exclusion.SETTLED if standing.asked_revision else Exclusion.NOT_ASKED
+    due, recalculates = standing.revision, action is BulkAction.RECALCULATE
     accepts, disputes = action is BulkAction.ACCEPT, action is BulkAction.DISPUTE
     has_figures = bool(figures_by_account(standing.heard, standing.matched))
     reasons = {
+        Exclusion.SETTLED: recalculates and due is not None and due.is_settled,
         Exclusion.CHANGE_PENDING: bool(standing.asked or standing.requested),
+        Exclusion.UNCHANGED: recalculates and due is None,
+        Exclusion.NEEDS_AMENDMENT: recalculates,
         Exclusion.NOT_SENT: action is BulkAction.WITHDRAW and not standing.has_sent,
         Exclusion.AGREED: action is not BulkAction.WITHDRAW and standing.is_agreed,
         Exclusion.ALREADY_DISPUTED: action is not BulkAction.WITHDRAW and standing.is_disputed,

@@ -22,6 +22,7 @@ from canonical.message import (
     Affirmation,
     AllocationResponse,
     BlockResponse,
+    CalculationRequest,
     Cancellation,
     ChangeResponse,
     Message,
@@ -44,6 +45,8 @@ from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.trade_view.dry_run import MatchRun, PredictedResult, try_messages
 from node.pipeline.trade_view.sides import PendingChange, read_sides
 from node.pipeline.trade_view.trade_ids import find_halves
+from node.pipeline.trade_view.trade_summary import read_trade
+from node.reporting.breaks.recalculations import recalculate_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.restatement import Calculated, Group, Parts, figures_by_account, last_block
 from node.web.trade_actions.withdrawals import list_replaced, withdrawn_from, withdrawn_references
@@ -161,7 +164,20 @@ def _effect(view: StoreReader, institution: str, said: Sequence[Group]) -> Actio
     if Act.ACCEPT in acts and amounts:
         taken = (trade.theirs,) if simulation.agrees else ()
         amounts = _largest(amounts, _peak_value(trade), *map(_value, (*trade.earlier, *taken)))
+    if (
+        trade.is_agreed
+        and simulation.results
+        and _is_recalculation(view, simulation.results[-1].trade, messages)
+    ):
+        acts |= {Act.RECALCULATE, Act.CORRECT}
     return ActionEffect(acts, amounts)
+
+
+def _is_recalculation(view: StoreReader, trade: str, messages: Group) -> bool:
+    """Return whether messages ask to amend an agreed trade to corrected rules or calendars."""
+    stored = read_trade(view.connection, trade)
+    found = recalculate_trade(view, stored.summary) if stored is not None else None
+    return found is not None and found.differs and found.is_asked_by(messages)
 
 
 def _trade_before(view: StoreReader, institution: str, messages: Group, simulation: MatchRun) -> _Trade:
@@ -175,6 +191,8 @@ def _trade_before(view: StoreReader, institution: str, messages: Group, simulati
     )
     parties = first.broker.lei or "", first.investor.lei or ""
     cited = [(*parties, role, name) for name in withdrawn] + [(*parties, other, name) for name in answered]
+    adoptions = (one for one in messages if isinstance(one, CalculationRequest) and one.adopts)
+    cited += ((*parties, author, one.about) for one in adoptions for author in Role)
     named = read_sides(connection, *find_halves(connection, cited))
     ids = {name for half in (*named, *simulation.sides) for name in (half.id, half.other) if name}
     halves = read_sides(connection, *sorted(ids))

@@ -39,6 +39,7 @@ from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
 from node.pipeline.preview.models import add_by_currency
 from node.pipeline.settlement.contradictions import OutdatedInstruction
+from node.reporting.breaks.due_revisions import SETTLED_REMARK, DueRevision
 from node.web.trade_actions.restatement import (
     UNNAMED,
     Group,
@@ -120,6 +121,14 @@ class PartyTradeState:
     superseded: tuple[Group, ...] = ()  # own statements in whose place a consent to an amendment stands
     decisions: tuple["TradeAction", ...] = ()
     outdated: tuple[OutdatedInstruction, ...] = ()
+    revision: DueRevision | None = None  # how corrected rules or calendars would change it
+    adopted: AgreedTrade | None = None  # the record after consent, if `asked` adopts the calculation
+
+    @property
+    def asked_revision(self) -> DueRevision | None:
+        """The revision, if the counterparty has asked for it."""
+        due = self.revision
+        return due if due is not None and due.recalculation.is_asked_by(self.asked) else None
 
     @property
     def has_sent(self) -> bool:
@@ -163,6 +172,7 @@ class TradeAction:
     earlier: str = ""
     details: tuple[UnapprovedDetail, ...] = ()  # those that it approves
     outdated: tuple[OutdatedInstruction, ...] = ()  # those that it replaces
+    revised: AgreedTrade | None = None  # the record after a recalculation
 
     @property
     def name(self) -> str:
@@ -186,6 +196,8 @@ class TradeAction:
 def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build the actions that a trade's state allows: accept, affirm, confirm or answer a change."""
     if standing.asked:
+        if (due := standing.asked_revision) is not None and due.has_moved:
+            return (_answering(standing, Act.REFUSE),)  # a consent would cancel the rest of its instructions
         consenting = Act.CANCEL if standing.cancels else Act.CONSENT
         return tuple(_answering(standing, act) for act in (consenting, Act.REFUSE))
     theirs = figures_by_account(standing.heard, standing.matched)
@@ -259,11 +271,17 @@ def _answering(standing: PartyTradeState, act: Act) -> TradeAction:
         answers=asking.reference,
         agreed=act is not Act.REFUSE,
     )
+    if act is Act.REFUSE and (due := standing.asked_revision) is not None and due.is_settled:
+        message = message.model_copy(update={"remarks": SETTLED_REMARK})
     funds = figures_by_account(standing.asked) if act is not Act.REFUSE else {}
     told = tuple(part for of in funds.values() for part in of)
     must_confirm = bool(told) and standing.has_trust_bank and standing.role is Role.BROKER
     groups = (_confirm_amendment(standing) if must_confirm else ()) or ((message,),)
-    return TradeAction(act, assign_references(standing, act, groups), told, is_bond=standing.is_bond)
+    adopted = standing.adopted if act is Act.CONSENT else None
+    told = tuple(one.figures for one in adopted.parts) if adopted else told
+    return TradeAction(
+        act, assign_references(standing, act, groups), told, is_bond=standing.is_bond, revised=adopted
+    )
 
 
 def _confirm_amendment(standing: PartyTradeState) -> tuple[Group, ...]:

@@ -5,12 +5,14 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from adapters.clock import current_time
+from canonical.agreed.record import AgreedTrade
 from canonical.identifiers import Party
-from canonical.message import Kind, Message, Role
+from canonical.message import CalculationRequest, Kind, Message, Role
 from canonical.result import Partner, Result, TradeStatus, parting
 from canonical.rules import Rules
 from canonical.settlement.agreed import AgreedFund, add_settlement_details
-from node.consortium.network_state.rules_history import RulesUnavailableError
+from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
 from node.core.store.archive_table import count_entries
 from node.pipeline.compatibility.known_fields import is_known_to_all
 from node.pipeline.history.agreed_trades import states_agreement
@@ -18,10 +20,12 @@ from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.facts import load_detail_inputs
 from node.pipeline.settlement.provisional_ssis import without_provisional_ssis
+from node.pipeline.trade_view.dry_run import build_consent, try_messages
 from node.pipeline.trade_view.own_terms import find_record
 from node.pipeline.trade_view.pairing import find_near_match
-from node.pipeline.trade_view.sides import TradeSide, is_withheld, read_side
+from node.pipeline.trade_view.sides import PendingChange, TradeSide, is_withheld, read_side
 from node.pipeline.trade_view.trade_summary import read_trade
+from node.reporting.breaks.due_revisions import find_due_revision
 from node.reporting.breaks.ssi_items import list_unkept
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
@@ -76,13 +80,15 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         gives_way=is_known_to_all(contract),
         parties=(Party(lei=half.broker), Party(lei=half.investor)),
         is_agreed=half.agreed,
-        rules=_load_rules(view, half),
+        rules=_load_rules(view, half, agreed),
         is_near_match=meant is not None and half.role is not role,
         alleged=theirs.sources if theirs is not None else (),
         responses=_list_responses(theirs) if theirs is not None else (),
         requested=change.messages if change is not None and change.by is role else (),
         partners=_list_partners(view, role, half, meant),
         agreed=agreed,
+        revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
+        adopted=_try_adoption(view, half, change) if change is not None and change.by is not role else None,
         agreed_details=_load_details(view, half) if change is not None and change.by is not role else (),
         outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         decisions=tuple(list_decisions(view, institution, trade, agreed)),
@@ -94,6 +100,15 @@ def _load_cancelled(view: StoreReader, lei: str, state: PartyTradeState) -> Part
     """Complete the state of a cancelled trade whose instructions may still be live; else return None."""
     decisions = tuple(list_decisions(view, lei, state.trade, None))
     return replace(state, is_open=False, decisions=decisions) if decisions else None
+
+
+def _try_adoption(view: StoreReader, half: TradeSide, change: PendingChange) -> AgreedTrade | None:
+    """Return the record that consent to an adoption would give. The request itself has no figures."""
+    if not all(isinstance(one, CalculationRequest) for one in change.messages):
+        return None
+    consent = build_consent(half.broker if change.by is Role.BROKER else half.investor, change.messages[0])
+    results = try_messages(view.connection, view.register, consent.sender, [consent.messages]).results
+    return results[-1].agreed if results else None
 
 
 def _load_details(view: StoreReader, first: TradeSide) -> tuple[AgreedFund, ...]:
@@ -156,10 +171,12 @@ def _read_sides(view: StoreReader, role: Role, halves: Iterable[TradeSide]) -> _
     return _Sides(last, tuple(said), tuple(heard), bool(waiting))
 
 
-def _load_rules(view: StoreReader, half: TradeSide) -> Rules:
+def _load_rules(view: StoreReader, half: TradeSide, agreed: AgreedTrade | None) -> Rules:
     """Return the trade's rules. A reader without the signed documents gets the defaults."""
     try:
-        return view.register.rules_for(half.broker, half.investor, half.terms.trade_date)
+        return view.register.rules_for(
+            half.broker, half.investor, half.terms.trade_date, agreed.rules_as_of if agreed else LATEST
+        )
     except RulesUnavailableError:
         return DEFAULT_RULES
 

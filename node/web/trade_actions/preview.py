@@ -51,7 +51,9 @@ class TradeAmount(NamedTuple):
 def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureChange, ...]:
     """List the figures that an action changes for the firm: the block's first, then each fund's."""
     own = tuple(chain.from_iterable(standing.said))
-    if offer.act is Act.CONSENT:
+    if offer.revised is not None and standing.agreed is not None:
+        before, after = _snapshot_of_record(standing.agreed), _snapshot_of_record(offer.revised)
+    elif offer.act is Act.CONSENT:
         after = _snapshot([_with_custodians(one) for one in _applied(standing.heard, standing.asked)])
         before = _snapshot_before_consent(standing, after)
     elif offer.act in _CORRECTING:
@@ -70,6 +72,13 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
     else:
         return tuple(FigureChange(one.account or None, *one[1:]) for one in offer.details)
     return tuple(_differences(before, after))
+
+
+def _snapshot_of_record(record: AgreedTrade) -> _Snapshot:
+    """Return a record's values, without the gross amounts that only some sources of figures have."""
+    terms = replace(record.terms, bond=record.parts[0].terms.bond)
+    funds = _snapshot_of_funds(replace(one.figures, gross=None) for one in record.parts)
+    return {_BLOCK: _list_block_values(terms, replace(record.block, gross=None))} | funds
 
 
 def _with_custodians(message: Message) -> Message:
@@ -135,6 +144,8 @@ def _snapshot_of_details(offer: TradeAction, *, is_new: bool) -> _Snapshot:
 def list_amounts(standing: PartyTradeState, offer: TradeAction) -> tuple[TradeAmount, ...]:
     """Return the amount that an action leaves the trade with, or cancels; none if it is not known."""
     own = tuple(chain.from_iterable(standing.said))
+    if offer.revised is not None:
+        return _agreed_amounts(offer.revised)
     if offer.act is Act.CONSENT:
         sides = [_applied(standing.heard, standing.asked)]
     elif offer.act in _CORRECTING:

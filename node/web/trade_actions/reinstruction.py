@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts.facade import account_key
-from canonical.message import Confirmation, Message, Role
+from canonical.message import CalculationRequest, Confirmation, Message, Role
 from canonical.settlement.annotations import (
     AnnotationKind,
     annotate,
@@ -96,11 +96,17 @@ def _with_ssis(message: Message, role: Role, ssis: Mapping[str, StandingDetail])
 
 
 def keeps_agreed_figures(view: StoreReader, lei: str, state: PartyTradeState, action: TradeAction) -> bool:
-    """Dry-run an amendment with its consent; return whether the trade stays agreed at the same figures."""
+    """Dry-run an amendment with its consent; return whether the trade stays agreed at the same figures.
+
+    For a recalculation, those are the revised ones.
+    """
     result = try_messages(view.connection, view.register, lei, action.said, with_consent=True)
     # A result has no record before matching/6, or while a trust bank has yet to affirm.
     agreed = result.results[-1].agreed if result.results else None
-    is_same = agreed is None or _list_figures(agreed) == _list_figures(state.agreed)
+    is_adoption = isinstance(action.said[0][0], CalculationRequest)
+    is_same = (agreed is None and not is_adoption) or _list_figures(agreed) == _list_figures(
+        action.revised or state.agreed
+    )
     return result.predicted is PredictedResult.AGREES and is_same
 
 
