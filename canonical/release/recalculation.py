@@ -80,7 +80,7 @@ class Recalculation:
             if isinstance(terms := getattr(message, "terms", None), Terms):
                 days.add(terms.settlement_date)
             due -= {(one.account.code, one.net) for one in getattr(message, "funds", ())}
-        return not due and self.new.terms.settlement_date in days
+        return not due and (self.new_date is None or self.new_date in days)
 
 
 def recalculate(

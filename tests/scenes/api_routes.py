@@ -48,7 +48,9 @@ async def serve_operation(
     [found] = (one for one in OPERATIONS if one.name == operation)
     raw = body if isinstance(body, bytes) else json.dumps(body).encode()
     request = HttpRequest(rights.client, {"name": name}, query, body=raw)
-    with QueryRunner(node.settings, node.network, 1, 30.0) as queries:
+    with QueryRunner(
+        node.settings, node.network, 1, 30.0, node.desk.get_rules if node.desk else dict
+    ) as queries:
         response = await found.serve(_backend(queries, {rights.client: rights}, node.desk), request)
         if response.events is None:
             return response

@@ -64,7 +64,7 @@ async def sources_of(
 ) -> AsyncIterator[tuple[PageData, StoreChangeWatcher]]:
     """What the page of a node reads."""
     changes = StoreChangeWatcher(node.settings)
-    questions = QueryRunner(node.settings, node.network, 4, 20.0)
+    questions = QueryRunner(node.settings, node.network, 4, 20.0, node.desk.get_rules if node.desk else dict)
     with closing(PageData(node.settings, questions, changes, clock)) as sources, questions:
         yield sources, changes
 

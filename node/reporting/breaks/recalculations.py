@@ -31,7 +31,7 @@ def recalculate_trade(
         return None
     first = state.at(trade.opened)  # the firms worked out the settlement date by its calendars
     versions = {state.agreed.find_version(which, trade.trade_date, at) for at in (trade.opened, LATEST)}
-    if draft is None and len(versions) == 1 and first.calendars == state.public.calendars:
+    if draft is None and len(versions) == 1 and state.calendar_history[-1][0] < trade.opened:
         return None
     if (record := find_agreed(view.connection, trade.id)) is None:
         return None

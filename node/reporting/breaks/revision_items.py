@@ -5,8 +5,10 @@ somebody, so the cost of a later reading depends on those alone.
 """
 
 import time
+from calendar import monthrange
+from collections import deque
 from collections.abc import Iterator
-from datetime import date, timedelta
+from datetime import UTC, date, datetime, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -23,12 +25,13 @@ from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.due_revisions import DueRevision, find_due_revision
 from node.reporting.breaks.models import Words
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_item_builder import END_OF_DAY, NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, RevisedFund
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
 
+LISTED_MAX: Final = 1_000  # trades at a time, so that a long correction leaves the rest of the queue quick
 NAMED_FUNDS_MAX: Final = 3  # in an item's note; `revised_funds` has all
 _LONGEST_SETTLEMENT: Final = timedelta(days=92)  # a corrected holiday is not sought in older trades
 
@@ -66,23 +69,24 @@ class RevisionItems:
         state = saved = _Checkpoint.model_validate_json(index.load_checkpoint(name) or "{}")
         latest = max(one.position for one in corrections)
         if latest > saved.position and index.catch_up(view, seconds_max).is_whole:
-            new = (one for one in corrections if one.position > saved.position)
+            new = (one for one in sorted(corrections, reverse=True) if one.position > saved.position)
             found = (trade for one in new for trade in index.list_opened_before(lei, *one))
-            unchecked = tuple(sorted({*saved.unchecked, *found}.difference(saved.watched)))
-            state = _Checkpoint(position=latest, unchecked=unchecked, watched=saved.watched)
+            unchecked = tuple(dict.fromkeys((*found, *saved.watched, *saved.unchecked)))
+            state = _Checkpoint(position=latest, unchecked=unchecked)
         self._forget_instructed(StoreSnapshot(view.connection))
-        watched, left = self._check(builder, state.watched, latest), list(state.unchecked)
+        watched, left = self._check(builder, state.watched, latest), deque(state.unchecked)
         end = time.monotonic() + seconds_max
-        while left:
-            watched |= self._check(builder, (left.pop(),), latest)
+        while left and len(watched) < LISTED_MAX:
+            watched |= self._check(builder, (left.popleft(),), latest)
             if time.monotonic() > end:
                 break
         self._known = {trade: self._known[trade] for trade in watched}
         state = _Checkpoint(position=state.position, unchecked=tuple(left), watched=tuple(watched))
         if state != saved and latest >= saved.position:  # else another reader has seen a later store
             index.save_checkpoint(name, state.model_dump_json())
-        self.is_complete = not left and state.position >= latest
-        return [one for one in watched.values() if one is not None]
+        self.is_complete = state.position >= latest and (not left or len(watched) >= LISTED_MAX)
+        items = [one for one in watched.values() if one is not None]
+        return [*items, _build_rest_item(builder, len(left))] if left and self.is_complete else items
 
     def _check(
         self, builder: QueueItemBuilder, names: tuple[str, ...], latest: int
@@ -98,7 +102,11 @@ class RevisionItems:
             if name not in self._known or self._known[name][0] != stamp:
                 if (trade := read_indexed_trade(view.connection, name, lei)) is None:
                     continue
-                item = build_revision_item(builder, trade)
+                try:
+                    item = build_revision_item(builder, trade)
+                except ValueError as error:  # such as an amount with too many digits
+                    view.report_error(f"recalculating trade {name}", "The work queue does not list it", error)
+                    continue
                 if not (item or trade.is_open or view.register.agreed.missing(trade.broker, trade.investor)):
                     continue
                 self._known[name] = stamp, item
@@ -139,7 +147,7 @@ def build_revision_item(builder: QueueItemBuilder, trade: IndexedTrade) -> Queue
         "revision", trade.id, str(found.new_date), *(f"{one.account} {one.owed}" for one in funds)
     )
     name = builder.view.name_of(trade.investor if trade.broker == builder.institution else trade.broker)
-    return builder.for_trade(
+    item = builder.for_trade(
         trade,
         QueueCause.OWED if due.is_settled else QueueCause.RECALCULATION,
         key=key if due.is_settled else trade.id,  # bulk actions take the items that have their trade's id
@@ -150,6 +158,25 @@ def build_revision_item(builder: QueueItemBuilder, trade: IndexedTrade) -> Queue
         note=join_words("join_sentences", _iter_notes(due, funds)),
         revised_funds=funds,
         revised_date=found.new_date,
+    )
+    if not due.is_settled:
+        return item
+    # A payment has no cut-off, and must not push the day's breaks down the queue.
+    today = builder.at.astimezone(builder.view.zone).date()
+    month_end = datetime.combine(
+        today.replace(day=monthrange(today.year, today.month)[1]), END_OF_DAY, builder.view.zone
+    )
+    return item.model_copy(update={"deadline": month_end.astimezone(UTC), "overdue": False})
+
+
+def _build_rest_item(builder: QueueItemBuilder, count: int) -> QueueItem:
+    return builder.without_trade(
+        builder.at,
+        QueueCause.RECALCULATION,
+        key="revision-rest",
+        reference=NO_NAME,
+        title=words("revision_rest", count=count),
+        step=words("revision_rest_step"),
     )
 
 

@@ -191,13 +191,14 @@ class TradeIndex:
     def list_opened_before(
         self, institution: str, position: int, counterparty: str, days: tuple[date, date, date]
     ) -> list[str]:
-        """List the ids of the trades that began before a ledger position.
+        """List the ids of the trades that began before a ledger position, the latest first.
 
         counterparty: empty for all. days: the first and last trade date, and the first settlement date.
         """
         query = (
             f"SELECT id FROM {_TABLES} WHERE trade_date BETWEEN ?3 AND ?4 AND settlement_date >= ?5"  # noqa: S608 - constants
             " AND +number < ?6 AND ?1 IN (broker, investor) AND ?2 IN ('', broker, investor)"
+            " ORDER BY +number DESC"
         )
         values = (institution, counterparty, *map(date.toordinal, days), position * PLACES)
         return [name for (name,) in self._rows(query, *values)]

@@ -121,6 +121,30 @@ def test_rules_that_cannot_be_are_refused(register: NetworkState):
     assert "already 2026-11-21: choose a later from_trade_date" in refusal(register, "sp1", late, 7, NEXT_DAY)
 
 
+def install_version_7(register: NetworkState, *members: str) -> None:
+    for sp in members:
+        register.apply(sp, InstalledContracts(contracts=("matching/7:" + "ab" * 32,)), 1, DAY)
+
+
+def test_backdating_needs_version_7_in_force_and_at_every_member(register: NetworkState):
+    today = agreed(BROKER, from_trade_date=DAY)
+    install_version_7(register, "sp1", "sp2")
+    assert "wait until sp3" in refusal(register, "sp1", today)
+    install_version_7(register, "sp3")
+    register.contracts.activate("matching/6", 3, 2)
+    assert "vote in matching/7" in refusal(register, "sp1", today)
+
+
+def test_a_backdated_version_leaves_a_future_one_in_place(register: NetworkState):
+    install_version_7(register, "sp1", "sp2", "sp3")
+    say_rules(register, 10, from_trade_date=NEXT_WEEK)
+    say_rules(register, 20, 2, Rules(provisional_after_seconds=5), version=3, from_trade_date=DAY)
+    days, versions = (DAY, NEXT_DAY, NEXT_WEEK), register.rules_versions(BROKER, INVESTOR, 30)
+    assert [waits(register, day, 30) for day in days] == [5, 5, 60]
+    assert [versions.on(day).provisional_after_seconds for day in days] == [5, 5, 60]
+    assert [versions.before(15).on(day).provisional_after_seconds for day in days] == [None, None, 60]
+
+
 def test_two_sides_that_say_different_things_have_agreed_on_nothing(register: NetworkState):
     """And once one of both is agreed, the other has no purpose any more."""
     assert not register.apply("sp1", agreed(BROKER), 10, DAY)

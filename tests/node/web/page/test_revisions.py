@@ -3,3 +3,357 @@
 Each trade buys 20,000 and 10,000 shares at 2,845.5 yen. The amounts at 10 and 8 basis points, with 10 % tax
 and rounded down, are written out here.
 """
+
+import itertools
+import re
+import shutil
+from contextlib import closing
+from dataclasses import replace
+from datetime import date, timedelta
+from html import unescape
+
+import messages as samples
+import pytest
+import pytest_asyncio
+from acting_firms import firms
+from amended_trades import Step, answer, figures, notice, report, single, state
+from api_routes import call_operation
+from custodians import custodian_settings
+from forged_blocks import act, say
+from instructed_custodians import Custodians, found, status
+from memory_ledger import MemoryLedger
+from native_messages import broker_cancellation
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from page_users import person
+from rule_agreements import agreement, document, sealed
+from scene import in_folder, running
+from settlement_views import confirmation
+from standby_hosts import Connection
+from trades import message
+
+from adapters.clock import current_time
+from canonical.calendar import Calendar
+from canonical.contracts import NEWEST
+from canonical.rules import Rules
+from node.consortium.network.act import SetCalendar
+from node.core.store.store import StoreError
+from node.operations.recovery.downgrade import downgrade
+from node.operations.recovery.restore import restore_store
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.replica.assembly import business_date
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.work_queue import WorkQueueReader
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+__all__ = ["firms"]
+AT_10, AT_8 = ["56972601", "28486300"], ["56960080", "28480040"]
+YESTERDAY = date(2026, 11, 19)
+JPX = Calendar(name="JPX", first=date(2026, 11, 9), last=date(2026, 12, 30), closed=(date(2026, 11, 23),))
+NUMBERS, VERSIONS = itertools.count(), itertools.count(2)
+AUTOMATIC = {"auto_affirm": True, "confirm_by_calculation": True}
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def scene(tmp_path_factory):
+    made = in_folder(tmp_path_factory.mktemp("revisions"), MemoryLedger(), {})
+    network = founded(SERVED, NEWEST, tuple(f"{fund}{n}" for fund in "PQ" for n in range(60)))
+    for node in made.nodes.values():
+        node.network, node.ledger = network, Connection(node.ledger)
+    for node, lei in ((made.sp1, BROKER), (made.sp2, INVESTOR)):
+        node.clients = (custodian_settings("mt", {"MT548": "MT548", "MT545": "MT545"}, institution=lei),)
+        node.desk, node.today = ActionDispatcher(node.settings, network), business_date(network)
+    made.sp1.clients += (client("broker", reads={"AS": "AS", "8": "8"}),)
+    made.sp2.clients += (client("investor"),)
+    with pytest.MonkeyPatch.context() as patch:
+        for module in ("forged_blocks", "rule_agreements"):
+            patch.setattr(f"{module}.network", lambda: network)
+        async with running(made):
+            await vote(made, JPX)
+            yield made
+
+
+async def vote(scene, calendar):
+    for node in (scene.sp1, scene.sp2):
+        await say(scene, node, act(SetCalendar(calendar=calendar)))
+
+
+class Case:
+    """One trade of two funds that no other test has. name: the broker's reference, and then its id."""
+
+    def __init__(self, scene, firms):
+        self.scene, self.firms, self.custodians, number = scene, firms, Custodians(scene), next(NUMBERS)
+        self.sent, self.allocated, self.funds = (
+            f"S{number}",
+            f"J{number}",
+            [f"P{number} 20000", f"Q{number} 10000"],
+        )
+        self.terms = {"quantity": "30000", "price": "2845.5", "links": {"client_order": f"O{number}"}}
+
+    async def sign(self, rate, **agreeing):
+        tariffs, version = [{"bands": [{"rate": rate}]}], next(VERSIONS)
+        rules = Rules.model_validate(
+            {"commission": {"tariffs": tariffs}, "agreeing": AUTOMATIC | agreeing}, strict=False
+        )
+        named = document(rules, YESTERDAY, version=version)
+        signatures = (agreement(lei, named, YESTERDAY, version - 1, version) for lei in self.firms)
+        await say(self.scene, self.scene.sp1, sealed(named), *signatures)
+
+    async def play(self, *steps):
+        for party, messages, *_ in steps:
+            lei = BROKER if party == "broker" else INVESTOR
+            parsed = tuple(message({"broker": BROKER, "investor": INVESTOR, **one}) for one in messages)
+            raw = encode_staff_messages(parsed).replace(b'"jasdec"', b'"proprietary"')
+            await self.firms[lei].node.arrives(staff_name(lei), raw)
+            await self.scene.settled()
+
+    async def agree(self, style="stated", corrected_to="0.0008"):
+        """Agree the trade at 10 basis points, and then correct the tariff."""
+        await self.sign("0.001")
+        await self.read_custodians()
+        terms, names = self.terms, (self.sent, f"{self.sent}b")
+        stated, bare = (
+            figures(self.allocated, self.funds, **terms),
+            state("manager", "instruction", self.allocated, self.funds, **terms),
+        )
+        steps = {
+            "stated": [stated, report(self.sent, self.funds, **terms)],
+            "calculated": [bare, notice(self.sent, **terms)],
+            "singly": [bare, *(single(*one, **terms) for one in zip(names, self.funds, strict=True))],
+        }
+        await self.play(*steps[style])
+        self.name, self.first = self.firms[BROKER].trade(self.sent).trade, await self.read_custodians()
+        assert list(map(nets, self.first)) == [AT_10, AT_10]
+        if corrected_to:
+            await self.sign(corrected_to)
+        assert await self.read_custodians() == [[], []]
+
+    async def read_custodians(self):
+        return [await self.custodians.told(sp) for sp in ("sp1", "sp2")]
+
+    async def confirm_cancellations(self):
+        """Answer both custodians' cancellations, and return the instructions that follow."""
+        for firm, texts in zip(self.firms.values(), await self.read_custodians(), strict=True):
+            assert found(r":23G:(\w+)", texts) == ["CANC", "CANC"]
+            for reference in found(r"SEME//(\w+)", texts):
+                await firm.node.arrives("custodian", status(reference, "CPRC//CAND"))
+        return await self.read_custodians()
+
+    async def items(self):
+        """Return the broker's and the manager's item; None for a firm without one."""
+        items = []
+        for lei, firm in self.firms.items():
+            queue = await call_operation(firm.node, "get_queue", person("system", lei).rights)
+            own = (one for one in queue["items"] if one["cause"] in ("recalculation", "owed"))
+            items.append(next((one for one in own if one["trade"]["id"] == self.name), None))
+        return items
+
+    async def review(self, lei, action):
+        return await self.firms[lei].bulk_api("review", {"action": action, "trades": [self.name]})
+
+    async def bulk(self, lei, action):
+        """Review and send a bulk action on the page, and return the review."""
+        clerk = self.firms[lei].clerk
+        text = (await clerk.post("/bulk", action=action, trade=self.name)).text
+        ticked = re.findall(r'name="chosen" value="([^"]+)" checked', text)
+        assert ticked, plain(text)
+        seen = dict(re.findall(r'name="(previewed-\w+)" value="([^"]*)"', text))
+        await clerk.post("/bulk/send", action=action, chosen=ticked[0], **seen)
+        await self.scene.settled()
+        return plain(text)
+
+
+@pytest.fixture
+def case(scene, firms):
+    return Case(scene, firms)
+
+
+def nets(texts):
+    return sorted(found(r":19A::SETT//JPY(\d+),", texts), reverse=True)
+
+
+def plain(html):
+    return unescape(re.sub("<[^>]+>", "", html.partition("<main")[2]))
+
+
+def shows_both_amounts(text):
+    return all(f"{int(one):,}" in text for one in AT_10 + AT_8)
+
+
+def owed(items):
+    return [(one["cause"], [fund["owed"] for fund in one["revised_funds"]]) for one in items]
+
+
+@pytest.mark.parametrize("style", ["stated", "calculated", "singly"])
+@pytest.mark.parametrize(
+    ("asks", "answers", "by"), [(BROKER, INVESTOR, "consent"), (INVESTOR, BROKER, "recalculate")]
+)
+async def test_a_corrected_tariff_is_instructed_after_consent(case, style, asks, answers, by):
+    await case.agree(style)
+    assert owed(await case.items()) == [("recalculation", ["-12521", "-6260"])] * 2
+    assert shows_both_amounts(await case.bulk(asks, "recalculate"))
+    assert await case.read_custodians() == [[], []]
+    assert shows_both_amounts(await case.bulk(answers, by))
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
+    assert await case.items() == [None, None]
+    await case.sign("0.001")  # the correction was itself a mistake
+    await case.bulk(answers, "recalculate")
+    await case.bulk(asks, "consent")
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_10, AT_10]
+
+
+@pytest.mark.parametrize("style", ["stated", "calculated", "singly"])
+async def test_requests_that_cross_are_each_others_consent(case, style):
+    await case.agree(style)
+    acts = {lei: (await case.review(lei, "recalculate"))["included"][0]["name"] for lei in case.firms}
+    for lei, firm in case.firms.items():
+        firm.node.ledger.cut()
+        assert (await firm.bulk_api("act", {"acts": {case.name: acts[lei]}}))["sent"]
+    for firm in case.firms.values():
+        firm.node.ledger.restore()
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
+
+
+def execution_report(reference, kind, *more):
+    body = f"35=8 49=BROKER 56=YAKUJO 34=1 52=20261120-06:31:00 37=BE 11=OE 17={reference} 150={kind} 54=1 55=[N/A]"
+    body += " 48=JP3633400001 22=4 38=30000 32=30000 31=2845.5 151=0 15=JPY 75=20261120 64=20261125"
+    body += " 453=1 448=ASMGJPJT 447=B 452=13 60=20261120-06:31:00"
+    return samples.fix(*(tuple(one.split("=")) for one in (*body.split(), *more)))
+
+
+@pytest.mark.parametrize(
+    ("order", "sent", "cancellation"),
+    [
+        ("OS", samples.report("OS"), broker_cancellation("OSX", "OS")),
+        (
+            "OE",
+            execution_report("E1", "F", "39=2", "14=30000", "6=2845.5"),
+            execution_report("E2", "H", "19=E1", "39=4", "14=0", "6=0"),
+        ),
+    ],
+    ids=["allocation report", "execution report"],
+)
+async def test_a_fix_system_can_still_cancel_by_its_own_reference(case, order, sent, cancellation):
+    await case.sign("0.001")
+    await case.scene.sp1.arrives("broker", sent)
+    await case.scene.sp2.arrives("investor", samples.file(samples.block(f"A{order}", order=order)))
+    await case.read_custodians()
+    case.name = case.firms[INVESTOR].trade(f"A{order}").trade
+    await case.sign("0.0008")
+    await case.bulk(BROKER, "recalculate")
+    await case.bulk(INVESTOR, "consent")
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
+    await case.scene.sp1.arrives("broker", cancellation)
+    await case.scene.settled()
+    await case.firms[INVESTOR].press(case.name, "Consent to cancel")
+    assert await case.confirm_cancellations() == [[], []]
+
+
+async def test_consent_to_an_adoption_shows_the_amounts(case):
+    await case.agree("calculated")
+    await case.play(Step("broker", [{"calculation_request": "ADOPT", "about": case.sent, "adopts": True}]))
+    assert shows_both_amounts(plain((await case.firms[INVESTOR].open(case.name))[0]))
+    assert shows_both_amounts(await case.bulk(INVESTOR, "consent"))
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
+
+
+async def test_after_a_refusal_even_an_amendment_keeps_the_old_tariff(case):
+    await case.agree("calculated")
+    await case.bulk(INVESTOR, "recalculate")
+    await case.bulk(BROKER, "refuse")
+    assert (await case.items(), await case.read_custodians()) == ([None, None], [[], []])
+    await case.play(notice("LATE", replaces=case.sent, settlement_date="2026-11-27", **case.terms))
+    assert (await case.review(INVESTOR, "recalculate"))["excluded"][0]["why"] == "change_pending"
+    await case.play(answer("manager", "LATE"))
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_10, AT_10]
+    assert await case.items() == [None, None]
+    results = str(case.scene.sp1.rows("SELECT outcome FROM outcome WHERE trade = ?", case.name))
+    assert (AT_10[0] in results, AT_8[0] in results) == (True, False)
+
+
+@pytest.mark.parametrize("rule", ["correct", "recalculate"])
+async def test_approval_rules_hold_a_recalculation(case, rule):
+    await case.agree("calculated")
+    firm = case.firms[BROKER]
+    with firm.requiring(rule, above=80_000_000):
+        await case.bulk(BROKER, "recalculate")
+        assert firm.status(case.name) == "MAGR"
+        text = (await firm.approver.post("/bulk", action="approve", trade=case.name)).text
+        assert shows_both_amounts(plain(text))
+        await firm.approver.post(
+            "/bulk/send", action="approve", chosen=re.search(r'"chosen" value="([^"]+)', text)[1]
+        )
+    await case.scene.settled()
+    assert firm.status(case.name) == "CREQ"
+    assert "Recalculation" in (await firm.clerk.get(f"/audit?trade={case.sent}")).text
+
+
+@pytest.mark.parametrize(("quantity", "amount"), [(20_000, 56_972_601), (10_000, 28_486_300)])
+async def test_a_settled_trade_shows_what_each_fund_is_owed(case, quantity, amount):
+    await case.agree()
+    [text] = (one for one in case.first[1] if AT_10[0] in one)
+    reference, account = (re.search(rf"{tag}//(\S+)", text)[1] for tag in ("SEME", "SAFE"))
+    await case.scene.sp2.arrives("custodian", confirmation(reference, quantity, amount, account))
+    await case.scene.settled()
+    assert (await case.review(INVESTOR, "recalculate"))["excluded"][0]["why"] == "settled"
+    await case.bulk(BROKER, "recalculate")  # its own custodian has reported nothing
+    assert (await case.review(INVESTOR, "consent"))["excluded"][0]["why"] == "settled"
+    await case.bulk(INVESTOR, "refuse")
+    assert owed(await case.items()) == [("owed", ["-12521", "-6260"])] * 2
+    for firm in case.firms.values():
+        page, buttons = await firm.open(case.name)
+        assert ("12,521 yen" in page, "Recalculate" in buttons) == (True, False)
+    assert await case.read_custodians() == [[], []]
+
+
+async def test_a_trade_past_its_date_is_owed_until_it_is_dismissed(case):
+    await case.agree()
+    firm, node = case.firms[BROKER], case.scene.sp1
+    with closing(node.reading()) as connection, TradeIndex(node.folder) as index:
+        view = StoreReader(node.settings, node.network, connection, node.desk.get_rules)
+        items = WorkQueueReader(BROKER).read(view, index, current_time() + timedelta(days=6), 60).items
+    assert [one.cause for one in items if one.revised_funds and one.trade.id == case.name] == ["owed"]
+    await firm.page.look()
+    await firm.clerk.post("/dismiss", trade=case.name, reason="Paid with the monthly invoice")
+    assert list(map(bool, await case.items())) == [False, True]
+
+
+@pytest.mark.parametrize("style", ["stated", "calculated", "singly"])
+@pytest.mark.parametrize(("asks", "answers"), [(BROKER, INVESTOR), (INVESTOR, BROKER)])
+async def test_a_corrected_calendar_moves_the_date_and_back(case, style, asks, answers):
+    await case.agree(style, corrected_to=None)
+    closed = replace(JPX, closed=(*JPX.closed, date(2026, 11, 24)))
+    for calendar, day in ((closed, "2026-11-26"), (JPX, "2026-11-25")):
+        await vote(case.scene, calendar)
+        assert [one["revised_date"] for one in await case.items()] == [day, day]
+        await case.bulk(asks, "recalculate")
+        await case.bulk(answers, "recalculate")
+        for texts in await case.confirm_cancellations():
+            assert (nets(texts), set(found(r":98A::SETT//(\d+)", texts))) == (AT_10, {day.replace("-", "")})
+        assert await case.items() == [None, None]
+
+
+async def test_a_restored_node_keeps_the_rules_and_the_item(case):
+    await case.agree("calculated")
+    node, before = case.scene.sp2, await case.items()
+    await node.stop()
+    with pytest.raises(StoreError, match="backdated rules"):
+        downgrade(node.folder)
+    shutil.rmtree(node.folder)
+    restore_store(node.folder)
+    await node.start()
+    await case.scene.settled()
+    assert owed(await case.items()) == owed(before)
+    query = "SELECT outcome, agreed FROM outcome WHERE kind = 'result' ORDER BY position, id"
+    assert node.rows(query) == case.scene.sp1.rows(query)
+
+
+async def test_a_long_list_begins_with_the_latest_trade(case, monkeypatch):
+    await Case(case.scene, case.firms).agree()
+    await case.agree()
+    monkeypatch.setattr("node.reporting.breaks.revision_items.LISTED_MAX", 1)
+    queue = await call_operation(
+        case.scene.sp1, "get_queue", person("system", BROKER).rights, cause="recalculation"
+    )
+    assert {one.get("trade") and one["trade"]["id"] for one in queue["items"]} == {case.name, None}
