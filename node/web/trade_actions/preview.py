@@ -54,7 +54,8 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
     if offer.revised is not None and standing.agreed is not None:
         before, after = _snapshot_of_record(standing.agreed), _snapshot_of_record(offer.revised)
     elif offer.act is Act.CONSENT:
-        after = _snapshot([_with_custodians(one) for one in _applied(standing.heard, standing.asked)])
+        amended = [_with_custodians(one) for one in _applied(standing.heard, standing.asked)]
+        after = _with_total_quantity(_snapshot(amended), amended)
         before = _snapshot_before_consent(standing, after)
     elif offer.act in _CORRECTING:
         own = tuple(chain.from_iterable(restate_as_agreed(standing))) or own
@@ -79,6 +80,15 @@ def _snapshot_of_record(record: AgreedTrade) -> _Snapshot:
     terms = replace(record.terms, bond=record.parts[0].terms.bond)
     funds = _snapshot_of_funds(replace(one.figures, gross=None) for one in record.parts)
     return {_BLOCK: _list_block_values(terms, replace(record.block, gross=None))} | funds
+
+
+def _with_total_quantity(snapshot: _Snapshot, messages: Sequence[Message]) -> _Snapshot:
+    """Add up the blocks of a side that states one for each fund, as MT515 does."""
+    blocks = {one.reference: one.block.quantity for one in messages if isinstance(one, Stating) and one.block}
+    quantity = total(Decimal(one["quantity"]) for place, one in snapshot.items() if place != _BLOCK)
+    if len(blocks) <= 1 or total(blocks.values()) != quantity:
+        return snapshot
+    return snapshot | {_BLOCK: snapshot[_BLOCK] | {"quantity": plain(quantity)}}
 
 
 def _with_custodians(message: Message) -> Message:

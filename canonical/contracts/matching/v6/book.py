@@ -118,7 +118,7 @@ class Book:
         side: one that may be agreed, and then keeps its rules.
         """
         assert self._rules is not None, "prices are compared only while an entry is applied"
-        rules = rules_before(self._rules, side and self.find_rules_position(side))
+        rules = rules_before(self._rules, self.find_rules_position(side) if side else None)
         return rules.on(terms.trade_date).average_price.decimals + (2 if terms.bond else 0)
 
     def fits_average(

@@ -7,6 +7,8 @@ from dataclasses import replace
 from canonical.message import Cancellation, Message
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
+from node.pipeline.history.own_references import find_original_reference, is_generated
+from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.versions import find_own_versions, number_version
 from node.pipeline.inbound.unknown_codes.supersession import retarget
 
@@ -20,6 +22,24 @@ def cite_standing_version(connection: sqlite3.Connection, said: Submission) -> S
     if first.replaces == first.reference and not isinstance(first, Cancellation):
         said = replace(said, messages=tuple(replace(one, reference=versions.free) for one in said.messages))
     return retarget(said, target, versions.standing)
+
+
+def cite_generated_version(connection: sqlite3.Connection, said: Submission) -> Submission:
+    """Let a system cite its own message after an action on the page, such as Recalculate, has replaced it."""
+    first = said.messages[0]
+    target = first.cancels if isinstance(first, Cancellation) else first.replaces
+    if not target or is_generated(target):
+        return said
+    standing = find_own_versions(connection, said, target).standing
+    if not is_generated(standing):
+        return said
+    replacement = (
+        one
+        for one in resolve_sent(connection, said.sender, standing).find_ordered(first)
+        if one.reference == standing
+    )
+    is_own = any(find_original_reference(connection, said.sender, one) == target for one in replacement)
+    return retarget(said, target, standing) if is_own else said
 
 
 def may_reuse_reference(client: Client, name: str) -> bool:

@@ -45,7 +45,12 @@ from node.pipeline.inbound.steps.link_changes import apply_table_rows
 from node.pipeline.inbound.steps.part_answers import answer_whole_request
 from node.pipeline.inbound.steps.repeated_amendments import check_repeated_amendment
 from node.pipeline.inbound.steps.repeated_confirmation import check_repeated_date
-from node.pipeline.inbound.steps.reuploads import cite_standing_version, may_reuse_reference, rewrite_reupload
+from node.pipeline.inbound.steps.reuploads import (
+    cite_generated_version,
+    cite_standing_version,
+    may_reuse_reference,
+    rewrite_reupload,
+)
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
 from node.pipeline.tables.identity import IDENTITY
@@ -85,6 +90,7 @@ def apply_rewrites(sent: RewriteContext) -> RewriteResult:
         "single_funds": client.format.names_blocks_alike or client.may_confirm_singly,
         "cumulative": client.is_cumulative(name),
         "versions": may_reuse_reference(client, name),
+        "new_references": not (may_reuse_reference(client, name) or client.is_cumulative(name)),
         "upload": client.restates(name),
         "ssis": sent.has_book(said.sender),
     }
@@ -169,6 +175,7 @@ REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (_with_store(with_new_terms), "before_v6"),
     (_with_store(check_repeated_amendment), "versions"),
     (_with_store(cite_standing_version), "versions"),
+    (_with_store(cite_generated_version), "new_references", "since_v6"),
     (_check_blockers,),
     (lambda sent, said: check_repeated_date(sent.connection, said) or said,),
     (_cancel_unsubmitted,),

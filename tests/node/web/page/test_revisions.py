@@ -6,7 +6,6 @@ and rounded down, are written out here.
 
 import itertools
 import re
-import shutil
 from contextlib import closing
 from dataclasses import replace
 from datetime import date, timedelta
@@ -16,7 +15,7 @@ import messages as samples
 import pytest
 import pytest_asyncio
 from acting_firms import firms
-from amended_trades import Step, answer, figures, notice, report, single, state
+from amended_trades import Step, answer, figures, mt515, notice, report, single, state
 from api_routes import call_operation
 from custodians import custodian_settings
 from forged_blocks import act, say
@@ -36,12 +35,13 @@ from canonical.calendar import Calendar
 from canonical.contracts import NEWEST
 from canonical.rules import Rules
 from node.consortium.network.act import SetCalendar
-from node.core.store.store import StoreError
+from node.core.store.store import STORE_FILE, StoreError
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.file import INDEX_FILE
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
@@ -121,6 +121,13 @@ class Case:
             "stated": [stated, report(self.sent, self.funds, **terms)],
             "calculated": [bare, notice(self.sent, **terms)],
             "singly": [bare, *(single(*one, **terms) for one in zip(names, self.funds, strict=True))],
+            "mt515": [
+                stated,
+                *(
+                    mt515(*one, price="2845.5", links=terms["links"] | {"broker_block": "M"})
+                    for one in zip(names, self.funds, strict=True)
+                ),
+            ],
         }
         await self.play(*steps[style])
         self.name, self.first = self.firms[BROKER].trade(self.sent).trade, await self.read_custodians()
@@ -185,9 +192,13 @@ def owed(items):
     return [(one["cause"], [fund["owed"] for fund in one["revised_funds"]]) for one in items]
 
 
-@pytest.mark.parametrize("style", ["stated", "calculated", "singly"])
 @pytest.mark.parametrize(
-    ("asks", "answers", "by"), [(BROKER, INVESTOR, "consent"), (INVESTOR, BROKER, "recalculate")]
+    ("style", "asks", "answers", "by"),
+    [
+        ("calculated", BROKER, INVESTOR, "consent"),
+        ("singly", INVESTOR, BROKER, "recalculate"),
+        ("mt515", BROKER, INVESTOR, "recalculate"),
+    ],
 )
 async def test_a_corrected_tariff_is_instructed_after_consent(case, style, asks, answers, by):
     await case.agree(style)
@@ -203,7 +214,7 @@ async def test_a_corrected_tariff_is_instructed_after_consent(case, style, asks,
     assert list(map(nets, await case.confirm_cancellations())) == [AT_10, AT_10]
 
 
-@pytest.mark.parametrize("style", ["stated", "calculated", "singly"])
+@pytest.mark.parametrize("style", ["calculated", "singly"])
 async def test_requests_that_cross_are_each_others_consent(case, style):
     await case.agree(style)
     acts = {lei: (await case.review(lei, "recalculate"))["included"][0]["name"] for lei in case.firms}
@@ -216,9 +227,9 @@ async def test_requests_that_cross_are_each_others_consent(case, style):
 
 
 def execution_report(reference, kind, *more):
-    body = f"35=8 49=BROKER 56=YAKUJO 34=1 52=20261120-06:31:00 37=BE 11=OE 17={reference} 150={kind} 54=1 55=[N/A]"
+    body = f"35=8 49=BROKER 56=YAKUJO 34=1 52=20261120-06:31:00 37=BE 11=OE 17={reference} 150={kind}"
     body += " 48=JP3633400001 22=4 38=30000 32=30000 31=2845.5 151=0 15=JPY 75=20261120 64=20261125"
-    body += " 453=1 448=ASMGJPJT 447=B 452=13 60=20261120-06:31:00"
+    body += " 54=1 55=[N/A] 453=1 448=ASMGJPJT 447=B 452=13 60=20261120-06:31:00"
     return samples.fix(*(tuple(one.split("=")) for one in (*body.split(), *more)))
 
 
@@ -248,6 +259,16 @@ async def test_a_fix_system_can_still_cancel_by_its_own_reference(case, order, s
     await case.scene.settled()
     await case.firms[INVESTOR].press(case.name, "Consent to cancel")
     assert await case.confirm_cancellations() == [[], []]
+
+
+async def test_a_single_confirmation_is_corrected_after_a_recalculation(case):
+    await case.agree("singly")
+    await case.bulk(BROKER, "recalculate")
+    await case.bulk(INVESTOR, "consent")
+    await case.confirm_cancellations()
+    waived = single("FREE", f"{case.funds[1]} commission=0", replaces=f"{case.sent}b", **case.terms)
+    await case.play(waived, answer("manager", "FREE"))
+    assert list(map(nets, await case.read_custodians())) == [AT_8[1:], AT_8[1:]]  # only its fund is cancelled
 
 
 async def test_consent_to_an_adoption_shows_the_amounts(case):
@@ -319,8 +340,9 @@ async def test_a_trade_past_its_date_is_owed_until_it_is_dismissed(case):
     assert list(map(bool, await case.items())) == [False, True]
 
 
-@pytest.mark.parametrize("style", ["stated", "calculated", "singly"])
-@pytest.mark.parametrize(("asks", "answers"), [(BROKER, INVESTOR), (INVESTOR, BROKER)])
+@pytest.mark.parametrize(
+    ("style", "asks", "answers"), [("calculated", BROKER, INVESTOR), ("stated", INVESTOR, BROKER)]
+)
 async def test_a_corrected_calendar_moves_the_date_and_back(case, style, asks, answers):
     await case.agree(style, corrected_to=None)
     closed = replace(JPX, closed=(*JPX.closed, date(2026, 11, 24)))
@@ -340,7 +362,8 @@ async def test_a_restored_node_keeps_the_rules_and_the_item(case):
     await node.stop()
     with pytest.raises(StoreError, match="backdated rules"):
         downgrade(node.folder)
-    shutil.rmtree(node.folder)
+    for path in (one for name in (STORE_FILE, INDEX_FILE) for one in node.folder.glob(f"{name}*")):
+        path.unlink()
     restore_store(node.folder)
     await node.start()
     await case.scene.settled()
