@@ -200,6 +200,7 @@ Act = Literal[
     "pair",
     "release",
     "reinstruct",
+    "recalculate",
     "further_trade",
     "replace_earlier",
     "custodian_cancelled",
@@ -231,7 +232,7 @@ AuditOutcome = Literal[
 ]
 Awaited = Literal["trust_bank"]
 Bands = Literal["whole", "marginal"]
-BulkAction = Literal["accept", "pair", "withdraw", "dispute", "consent", "refuse"]
+BulkAction = Literal["accept", "pair", "withdraw", "dispute", "consent", "refuse", "recalculate"]
 By = Literal["quantity", "gross"]
 Capacity = Literal[
     "agency", "agent_for_member", "individual", "principal", "proprietary", "riskless_principal"
@@ -261,6 +262,9 @@ Exclusion = Literal[
     "already_sent",
     "already_disputed",
     "not_possible",
+    "unchanged",
+    "settled",
+    "needs_amendment",
     "no_proposal",
     "own_proposal",
     "several_proposals",
@@ -327,6 +331,8 @@ QueueCause = Literal[
     "rules",
     "relationship",
     "waiting",
+    "recalculation",
+    "owed",
 ]
 Remainder = Literal["largest_fund", "larger_fraction", "larger_order", "receipt"]
 Resolution = Literal["tell", "propose"]
@@ -1995,6 +2001,7 @@ class QueueItem(TypedDict):
     compared: the earlier trade for which this one's instructions wait, and then this one.
     waits_for: "us" for all of the queue's `items`, even if the task is only to chase another party.
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
+    revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     """
 
     key: str
@@ -2025,6 +2032,8 @@ class QueueItem(TypedDict):
     compared: NotRequired[list[ComparedTrade]]
     waits_for: WaitsFor
     difference: NotRequired[str]
+    revised_funds: NotRequired[list[RevisedFund]]
+    revised_date: NotRequired[str]
 
 
 class QueuedGroup(TypedDict):
@@ -2090,6 +2099,19 @@ class Reminder(TypedDict):
     remarks: NotRequired[str]
     replaces: NotRequired[str]
     trade_date: str
+
+
+class RevisedFund(TypedDict):
+    """A fund's net amount as agreed, and by corrected rules.
+
+    owed: what the fund owes the broker if the agreed amount settles; negative if the broker owes it.
+    """
+
+    account: str
+    agreed_net: str
+    revised_net: str
+    owed: str
+    currency: str
 
 
 class RuleFigures(TypedDict):
