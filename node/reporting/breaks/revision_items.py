@@ -4,7 +4,6 @@ Each correction is looked up in the trade index once. A checkpoint there keeps t
 somebody, so the cost of a later reading depends on those alone.
 """
 
-import time
 from calendar import monthrange
 from collections import deque
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from datetime import UTC, date, datetime, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from adapters.clock import monotonic
 from canonical.amounts import plain
 from canonical.calendar import calendar_named
 from canonical.diagnosis.written import grouped
@@ -75,10 +75,10 @@ class RevisionItems:
             state = _Checkpoint(position=latest, unchecked=unchecked)
         self._forget_instructed(StoreSnapshot(view.connection))
         watched, left = self._check(builder, state.watched, latest), deque(state.unchecked)
-        end = time.monotonic() + seconds_max
+        end = monotonic() + seconds_max
         while left and len(watched) < LISTED_MAX:
             watched |= self._check(builder, (left.popleft(),), latest)
-            if time.monotonic() > end:
+            if monotonic() > end:
                 break
         self._known = {trade: self._known[trade] for trade in watched}
         state = _Checkpoint(position=state.position, unchecked=tuple(left), watched=tuple(watched))

@@ -336,12 +336,16 @@ def assign_references(standing: PartyTradeState, act: Act, groups: Iterable[Grou
     whole = "\n".join((standing.trade, str(standing.position), act, *digests))
     name = base64.b32encode(hashlib.sha256(f"yakujo act 1\n{whole}".encode()).digest()).decode()
     kinds, found = Counter[Kind](), list[list[Message]]()
+    replaced = dict[str | None, int]()
     is_long = sum(map(len, every)) > len(_NUMBERS)
     for together in every:
         if not found or len(found[-1]) + len(together) > MESSAGES_MAX:
             found.append([])
         for message in together:
-            tens, ones = divmod(kinds[message.kind], len(_NUMBERS))
+            count = kinds[message.kind]
+            if act is Act.RECALCULATE:  # one reference for each replaced one, which its system may still cite
+                count = replaced.setdefault(message.replaces, len(replaced))
+            tens, ones = divmod(count, len(_NUMBERS))
             number = f"{_NUMBERS[tens] if is_long else ''}{_NUMBERS[ones]}"
             reference = f"P{name}"[: REFERENCE_CHARACTERS - len(number)] + number
             found[-1].append(message.model_copy(update={"reference": reference}))

@@ -62,7 +62,6 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     change = half.find_change()
     sides = _read_sides(view, role, filter(None, (half, other)))
     theirs = next((one for one in (half, paired) if one is not None and one.role is not role), None)
-    contract = view.register.contracts.at(count_entries(view.connection)).contract
     agreed = find_record(view.connection, stored.summary)
     return PartyTradeState(
         trade=trade,
@@ -77,7 +76,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         block_differs=meant is not None or bool(parting(told.block_differences)),
         asked=change.messages if change is not None and change.by is not role else (),
         cancels=change is not None and change.cancels,
-        gives_way=is_known_to_all(contract),
+        gives_way=is_known_to_all(view.register.contracts.at(count_entries(view.connection)).contract),
         parties=(Party(lei=half.broker), Party(lei=half.investor)),
         is_agreed=half.agreed,
         rules=_load_rules(view, half, agreed),

@@ -7,8 +7,9 @@ from dataclasses import replace
 from canonical.message import Cancellation, Message
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
-from node.pipeline.history.own_references import find_original_reference, is_generated
+from node.pipeline.history.own_references import find_accepted, find_original_reference, is_generated
 from node.pipeline.history.references import resolve_sent
+from node.pipeline.history.sides import is_replaceable, list_superseded, load_side
 from node.pipeline.history.versions import find_own_versions, number_version
 from node.pipeline.inbound.unknown_codes.supersession import retarget
 
@@ -25,21 +26,37 @@ def cite_standing_version(connection: sqlite3.Connection, said: Submission) -> S
 
 
 def cite_generated_version(connection: sqlite3.Connection, said: Submission) -> Submission:
-    """Let a system cite its own message after an action on the page, such as Recalculate, has replaced it."""
+    """Let a system cite its own message after an action on the page, such as Recalculate, has replaced it.
+
+    This applies only to an agreed trade, so the counterparty's consent guards what the action has changed.
+    """
     first = said.messages[0]
     target = first.cancels if isinstance(first, Cancellation) else first.replaces
-    if not target or is_generated(target):
+    if not target or is_generated(target) or not (standing := _find_generated(connection, said, target)):
         return said
-    standing = find_own_versions(connection, said, target).standing
-    if not is_generated(standing):
-        return said
-    replacement = (
-        one
-        for one in resolve_sent(connection, said.sender, standing).find_ordered(first)
-        if one.reference == standing
-    )
-    is_own = any(find_original_reference(connection, said.sender, one) == target for one in replacement)
-    return retarget(said, target, standing) if is_own else said
+    if first.replaces == first.reference:
+        free = find_own_versions(connection, said, target).free
+        said = replace(said, messages=tuple(replace(one, reference=free) for one in said.messages))
+    return retarget(said, target, standing)
+
+
+def _find_generated(connection: sqlite3.Connection, said: Submission, target: str) -> str | None:
+    """Find the generated reference in force that stands for a replaced message, and for no other."""
+    first = said.messages[0]
+    records = resolve_sent(connection, said.sender, target).list_accepted(first)
+    if not records or any(is_replaceable(connection, one) for one in records):
+        return None
+    if (side := load_side(connection, records[0].half)) is None or not side.agreed:
+        return None
+    sources = (*(one.source for one in side.statements), *list_superseded(connection, side))
+    originals = {one.reference: set[str]() for one in sources if is_generated(one.reference)}
+    for name, known in originals.items():
+        accepted = None if known else find_accepted(connection, said.sender, name, first)
+        for one in accepted.messages if accepted else ():  # one action's messages are read together
+            if one.reference in originals:
+                originals[one.reference].add(find_original_reference(connection, said.sender, one))
+    names = [name for name, known in originals.items() if target in known]
+    return names[0] if len(names) == 1 and originals[names[0]] == {target} else None
 
 
 def may_reuse_reference(client: Client, name: str) -> bool:

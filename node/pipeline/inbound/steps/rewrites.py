@@ -90,7 +90,7 @@ def apply_rewrites(sent: RewriteContext) -> RewriteResult:
         "single_funds": client.format.names_blocks_alike or client.may_confirm_singly,
         "cumulative": client.is_cumulative(name),
         "versions": may_reuse_reference(client, name),
-        "new_references": not (may_reuse_reference(client, name) or client.is_cumulative(name)),
+        "not_cumulative": not client.is_cumulative(name),
         "upload": client.restates(name),
         "ssis": sent.has_book(said.sender),
     }
@@ -175,7 +175,7 @@ REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (_with_store(with_new_terms), "before_v6"),
     (_with_store(check_repeated_amendment), "versions"),
     (_with_store(cite_standing_version), "versions"),
-    (_with_store(cite_generated_version), "new_references", "since_v6"),
+    (_with_store(cite_generated_version), "not_cumulative", "since_v6"),
     (_check_blockers,),
     (lambda sent, said: check_repeated_date(sent.connection, said) or said,),
     (_cancel_unsubmitted,),

@@ -261,6 +261,25 @@ async def test_a_fix_system_can_still_cancel_by_its_own_reference(case, order, s
     assert await case.confirm_cancellations() == [[], []]
 
 
+async def test_a_file_still_corrects_and_cancels_after_a_recalculation(case):
+    await case.sign("0.001")
+    await case.scene.sp1.arrives("broker", samples.report("OF"))
+    await case.scene.sp2.arrives("investor", samples.file(samples.block("AF", order="OF")))
+    await case.read_custodians()
+    case.name = case.firms[INVESTOR].trade("AF").trade
+    await case.sign("0.0008")
+    await case.bulk(INVESTOR, "recalculate")
+    await case.bulk(BROKER, "consent")
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
+    for action, due in (("訂正", ["56965691", AT_10[1]]), ("取消", [])):
+        rows = samples.block("AF", order="OF", commission="50000", remark="AF").replace("新規", action)
+        text = samples.HEADER.replace("備考", "元参照番号") + rows
+        await case.scene.sp2.arrives("investor", text.encode("cp932"))
+        await case.scene.settled()
+        await case.firms[BROKER].press(case.name, "Consent" if due else "Consent to cancel")
+        assert list(map(nets, await case.confirm_cancellations())) == [due, due]
+
+
 async def test_a_single_confirmation_is_corrected_after_a_recalculation(case):
     await case.agree("singly")
     await case.bulk(BROKER, "recalculate")
