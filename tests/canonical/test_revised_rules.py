@@ -6,7 +6,7 @@ The trade is 600 and 400 shares at 1,000 yen. The tariff falls from 10 to 8 basi
 from datetime import date
 
 import pytest
-from amended_trades import AUTOMATIC, CALCULATED, Step, answer, figures, notice, report
+from amended_trades import AUTOMATIC, CALCULATED, Step, answer, notice, report, state
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.calendar import Calendar
@@ -46,7 +46,9 @@ def nets(found):
 
 
 def agree(funds, **terms):
-    return play(Replica(), figures("J", funds, **terms), report("S", funds, **terms)).agreed
+    return play(
+        Replica(), state("manager", "calculation", "J", funds, **terms), report("S", funds, **terms)
+    ).agreed
 
 
 @pytest.mark.parametrize(("first", "then"), [(6, 7), (7, 7), (7, 6)])
