@@ -17,7 +17,7 @@ from canonical.contracts.matching.v6.trade import Position, Trade
 from canonical.problems import Problem, Rule
 from canonical.result import Difference
 from canonical.rules.tolerance import EXACT, Code
-from canonical.trade import OrderFormat
+from canonical.trade import FundFigures, OrderFormat, Terms
 
 _FIELD: Final = "order_format"
 _Formats = tuple[OrderFormat | None, OrderFormat | None]
@@ -83,6 +83,15 @@ class OrderFormats:
         """Return the format that selects a part's tariff. Of two different ones, it is the broker's."""
         broker, investor = self.read(pair)
         return broker or investor
+
+    def record_in_terms(self, terms: Terms) -> Terms:
+        """Return agreed terms with the format of the whole block, or with none if each part has its own."""
+        shared = next(filter(None, self.of_blocks or ()), None)
+        return terms.model_copy(update={_FIELD: shared}) if self.is_used else terms
+
+    def record_in_figures(self, figures: FundFigures, pair: PartPair) -> FundFigures:
+        """Return a part's agreed figures with its format, unless the terms have that."""
+        return figures.model_copy(update={_FIELD: self.choose(pair)}) if self.of_blocks is None else figures
 
     def find_problem(self) -> Problem | None:
         """Return a problem if a block combines orders in different formats, and a part's own is unknown."""

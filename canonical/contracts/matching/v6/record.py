@@ -39,24 +39,14 @@ def build_record(
     currencies: dict[str, str] = {}
     known_terms: dict[tuple[Statement | None, ...], Terms] = {}
     has_extras = trade.states(PAID_CURRENCY) or trade.states(CONDITIONS)
-    formats, block_terms = OrderFormats(trade), trade.terms
-    if formats.is_used:  # the block records the format that all parts share; otherwise each part's figures do
-        block_terms = block_terms.model_copy(
-            update={"order_format": next(filter(None, formats.of_blocks or ()), None)}
-        )
+    formats = OrderFormats(trade)
     for (ours, theirs), state in matched:
         assert ours is not None, "a part matches only with the broker's figures"
         line, basis = _choose_tolerated(ours, theirs, state, calculated) or _choose_undisputed(ours, theirs)
         statements = (ours.statement, theirs.statement if theirs else None)
-        terms = known_terms[statements] = known_terms.get(statements) or _complete_terms(
-            trade.terms, *statements
-        )
-        terms = _with_own_date(terms, ours)
+        terms = known_terms.get(statements) or _complete_terms(trade.terms, *statements)
+        known_terms[statements] = terms
         figures = parse_fund(ours.account, line.figures.values, is_bond=terms.bond is not None)
-        if formats.is_used:
-            terms = terms.model_copy(update={"order_format": block_terms.order_format})
-            if formats.of_blocks is None:
-                figures = figures.model_copy(update={"order_format": formats.choose((ours, theirs))})
         stated = [trade.read_part(one) for one in (ours, theirs) if one] if has_extras else []
         for values in stated:
             if values.get(PAID_CURRENCY) not in (None, figures.net.currency):
@@ -64,9 +54,9 @@ def build_record(
         own = parts.setdefault(ours.account, [])
         part = AgreedPart(
             id=f"{ours.account}/{len(own) + 1}",
-            figures=figures,
+            figures=formats.record_in_figures(figures, (ours, theirs)),
             basis=basis,
-            terms=terms,
+            terms=formats.record_in_terms(_with_own_date(terms, ours)),
             origin=line.statement.source if line.statement else None,
             sources=state.sources,
             broker_reference=state.broker_reference,
@@ -83,7 +73,7 @@ def build_record(
         rules_position=trade.rules_position,
         broker=trade.book.broker,
         investor=trade.book.investor,
-        terms=block_terms,
+        terms=formats.record_in_terms(trade.terms),
         block=parse_block((stating.block or {}) | _list_applying(block.differences)),
         funds=tuple(
             AgreedFund(account=account_of(key), parts=tuple(own), settlement_currency=currencies.get(key))
