@@ -1,5 +1,6 @@
 """A client whose mapping `client add` drafts from a table, in a dry run of a node's pipeline."""
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -83,12 +84,17 @@ class Link:
 
 
 @contextmanager
-def add(folder: Path, sample: bytes, *options: str) -> Iterator[Link]:
+def add(folder: Path, sample: bytes, *options: str, contract: str | None = None) -> Iterator[Link]:
+    """Draft a client. contract: replaces the keys under [table]; empty for a mapping as 0.6.0 saved it."""
     node, path = folder / "sp1", folder / "sample"
     path.write_bytes(sample)
     yakujo("init", node)
     done = yakujo("client", "add", "desk", node, "--sample", path, "--institution", MANAGER, *options)
     assert "trades agreed: 1" in done.stdout, done.stdout + done.stderr
+    for mapping in node.rglob("*.toml") if contract is not None else ():
+        if "[table.columns]" in (text := mapping.read_text()):
+            text = re.sub(r"(?m)^(\[table]|key = |files = ).*\n", "", text)
+            mapping.write_text(text.replace("[table.columns]", f"[table]\n{contract}\n[table.columns]"))
     plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
     with plan.run(plan.drafts) as run:
         yield Link(plan, run)

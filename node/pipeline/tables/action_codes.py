@@ -25,6 +25,21 @@ _FAMILIES = (  # each row is one system's codes for new, corrected and cancelled
     ("0", "1", "2"),
 )
 _AMENDED = ("AMEND", "CORRECT", "REPLAC", "MODIF", "CHANGE", "UPDATE", "訂正", "変更", "修正")
+_PLAIN_ACTIONS = {  # not REPLACED or REVERSED, which may mark the old row or the new one
+    word: action
+    for action, words in {
+        "new": "N NEW NEWM NEWT INSERT 新規",
+        "amend": "AMEND AMENDED AMENDMENT AMD AMND CORRECT CORRECTED CORRECTION CORR REPLACE REPL MODIFY "
+        "MODIFIED UPDATE UPDATED 訂正 変更 修正",
+        "cancel": "CANCEL CANCELED CANCELLED CANCELLATION CANC CNCL CXL CXLD DELETE DELETED BUST BUSTED "
+        "取消 取消し 取り消し キャンセル 削除",
+    }.items()
+    for word in words.split()
+}
+_SHORT_SIDES = {
+    **dict.fromkeys(("SS", "SELLSHORT", "SHORTSELL", "SHORTSALE", "SOLDSHORT", "SELLSHORTEXEMPT"), "sell"),
+    **dict.fromkeys(("BC", "BUYCOVER", "BUYTOCOVER", "COVERSHORT"), "buy"),
+}
 _EXCHANGE = {"1": "sell", "3": "buy"}  # as Japan's exchanges number the sides
 _FIX = {"1": "buy", "2": "sell"}
 
@@ -64,6 +79,16 @@ def infer_action_codes(column: SampleColumn | None) -> ActionCodes:
     cancel += filter(is_cancelled, others)
     amend += filter(_is_amended, others)
     return ActionCodes([*new, *(value for value in others if value not in (*amend, *cancel))], amend, cancel)
+
+
+def read_action_word(text: str) -> str:
+    """Return "new", "amend" or "cancel" for a word that has this meaning in every system; else empty."""
+    return _PLAIN_ACTIONS.get(text.upper(), "")
+
+
+def read_short_side(text: str) -> str:
+    """Return "sell" for a short sale and "buy" for its cover; else empty."""
+    return _SHORT_SIDES.get(re.sub(r"[ _-]", "", text.upper()), "")
 
 
 def is_action_word(text: str) -> bool:

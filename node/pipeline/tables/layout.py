@@ -41,11 +41,13 @@ from node.pipeline.tables.column_guess import (
     format_examples,
     states_side,
 )
+from node.pipeline.tables.contract import RowKey, TableContract
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.meanings import (
     ACCOUNT,
     ACCRUED,
+    ALLOCATION_ID,
     BLOCK_QUANTITY,
     COMMISSION,
     GROSS,
@@ -55,6 +57,7 @@ from node.pipeline.tables.meanings import (
     PRICE,
     QUANTITY,
     QUANTITY_OF,
+    REFERENCE,
     REPEATABLE,
     SECURITY_NAME,
     SETTLEMENT_DATE,
@@ -69,7 +72,7 @@ from node.pipeline.tables.notes import Note, mask_numbers, read_notes
 from node.pipeline.tables.proposals import has_no_effect, is_copy, propose_meanings
 from node.pipeline.tables.questions import Option, Question, Questionnaire, Scope, options_of
 from node.pipeline.tables.sheets import sheet_of
-from node.pipeline.tables.units import FACE_WORDS, OTHER, UnitFinder
+from node.pipeline.tables.units import FACE_WORDS, OF_BLOCK, OTHER, PER_TRADE, UnitFinder
 
 TAX_ADDED, TAX_INCLUDED, NO_TAX = "added", "included", "none"
 
@@ -85,8 +88,14 @@ class Layout:
     """Answers how the cells of a table are read, and asks the person where the file leaves doubt."""
 
     def __init__(
-        self, table: Table, known: MasterDataLookup, form: Questionnaire, uploaded: date | None
+        self,
+        table: Table,
+        known: MasterDataLookup,
+        form: Questionnaire,
+        uploaded: date | None,
+        contract: TableContract | None = None,
     ) -> None:
+        self.contract = contract or TableContract()
         self.table, self.known, self.form, self.uploaded = table, known, form, uploaded
         sheet = Note(0, table.grid.sheet)
         notes = (*read_notes(table.notes), *([sheet] if sheet.states_terms else []))
@@ -110,6 +119,23 @@ class Layout:
     def column(self, meaning: str) -> int | None:
         """Return the first column with a meaning; None where there is none."""
         return self.columns.get(meaning, [None])[0]
+
+    def takes_plain_word(self, question: Question) -> bool:
+        """Tell whether an unambiguous word is read without a question: on a link, unless it has an answer."""
+        return not self.form.is_attended and not self.form.known_answer(question)
+
+    @cached_property
+    def finest_key(self) -> RowKey:
+        """The best key that the columns allow. A row cannot change alone if it shares a block's figures."""
+        answers = (self.form.known_answer(Question(topic, "", ())) for topic in ("ratios", "block_rows"))
+        is_shared = any(one in ("ratios", "yes") for one in answers) or any(
+            unit.basis in (OF_BLOCK, PER_TRADE) for unit in self.units.values()
+        )
+        # A broker's message names funds only together with their amounts.
+        sends_funds = self.known.own.role is Role.INVESTOR or self.columns.keys() >= {ACCOUNT, COMMISSION}
+        if self.columns.keys() >= {ALLOCATION_ID, QUANTITY} and sends_funds and not is_shared:
+            return RowKey.ALLOCATION_ID
+        return RowKey.REFERENCE if REFERENCE in self.columns else RowKey.NONE
 
     @cached_property
     def has_empty_commission(self) -> bool:
@@ -169,9 +195,25 @@ class Layout:
         options = (*options_of("unread", "irrelevant"), *options_of("title_text", _STATES_UNIT, _MATTERS))
         masked = " ".join(mask_numbers(note.text).split())
         example = note.text if shortened(masked) != note.text else ""
-        return self.form.ask(
-            Question("title_text", shortened(masked), options, example=example, evidence=masked)
+        question = Question("title_text", shortened(masked), options, example=example, evidence=masked)
+        if not self.form.known_answer(question) and self._is_ignored_title(note):
+            return "irrelevant"
+        return self.form.ask(question)
+
+    def _is_ignored_title(self, note: Note) -> bool:
+        """Tell whether a changed title states no more than one that was declared irrelevant.
+
+        "Printed by xyz" may follow "Printed by abc", but "Printed by xyz, in thousands" may not. Dates,
+        counterparties and registered fund codes are read from every title, whatever the answer.
+        """
+        known, titles = self.known, self.contract.ignored_titles
+        words = (*re.split(r"\s*[\t:,]\s*", note.text), *note.text.split())
+        names_fund = note.has_fund_label or any(
+            known.fund(one) or known.fund_named(one, known.own.lei) for one in words
         )
+        if names_fund and not any(map(known.fund, note.codes)):
+            return False
+        return any(note.qualifiers <= Note(0, one).qualifiers for one in titles)
 
     def _ask_quantity_sides(self) -> dict[int, str]:
         """Ask which side each quantity column holds, where purchases and sales have one each."""

@@ -18,6 +18,7 @@ from adapters.messages import CodedText
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
+from node.pipeline.tables.contract import load_contract
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -82,12 +83,13 @@ class LinkFile:
         headings: Sequence[str] | None,
         today: date,
     ) -> None:
+        table = _restore_case(table, (*(headings or ()), *rule.columns))
         self.headings = list_headings(table)
         fields = {at: rule.columns[one] for at, one in enumerate(self.headings) if one in rule.columns}
         meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
         table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
         self.form = StandingAnswers(rule.answers, meanings, is_sample=headings is None)
-        self.layout = Layout(table, known, self.form, today)
+        self.layout = Layout(table, known, self.form, today, load_contract(rule))
         faults = (*self._check_header(rule, headings or self.headings),) or (*self.layout.faults(),)
         self.drafts, errors, _, self.identities = (
             TableTrades([], faults, (), {}) if faults else read_trades(self.layout, raw)
@@ -174,6 +176,19 @@ class LinkFile:
         if row is None or at is None:
             return build_finding_problem(finding)
         return build_finding_problem(finding, self.headings[at], row.cells[at].text)
+
+
+def _restore_case(table: Table, saved: Sequence[str]) -> Table:
+    """Spell the headings as the mapping does, so that its columns and answers apply in any letter case."""
+    stated = {cell.text for row in table.header for cell in row.cells}
+    parts = {part for one in saved for part in (one, *one.split(" / "))}
+    missing = {one.casefold(): one for one in sorted(parts - stated)}
+    spelled = {one: one if one in parts else missing.get(one.casefold(), one) for one in stated}
+    header = (
+        replace(row, cells=tuple(replace(cell, text=spelled[cell.text]) for cell in row.cells))
+        for row in table.header
+    )
+    return replace(table, header=tuple(header))
 
 
 def list_headings(table: Table) -> list[str]:

@@ -56,6 +56,14 @@ _TOTAL: Final = re.compile(
     re.IGNORECASE,
 )
 _KNOWN_TOTAL: Final = re.compile(rf"(?:代金|金額|数量|株数)?{_TOTAL.pattern}", re.IGNORECASE)
+_FUND_LABEL: Final = re.compile(
+    r"(?:ファンド|口座|\b(?:fund|account|portfolio)\b)(?:[^:\t]{0,6}[:\t]| ?\w*\d)", re.IGNORECASE
+)
+_UNIT_WORD: Final = re.compile(
+    r"単位|単元|\b(?:units?|lots?|per|scaled?|prices?|amounts?|figures|quantit\w+|qty)\b[^\t,]*"
+    r"|[x×*/] ?1,?00[0,]*\b|%",
+    re.IGNORECASE,
+)
 _CYCLE: Final = re.compile(r"\bT ?\+ ?(\d)\b")
 
 
@@ -135,6 +143,17 @@ class Note:
         """The n of a settlement cycle T+n that it states."""
         found = _CYCLE.search(self.text)
         return int(found[1]) if found else None
+
+    @property
+    def has_fund_label(self) -> bool:
+        """Whether it names a fund, registered or not, as in "Fund: Growth"."""
+        return _FUND_LABEL.search(self.text) is not None
+
+    @cached_property
+    def qualifiers(self) -> frozenset[object]:
+        """The status, side, currency and units that it states, including units that nothing can read."""
+        stated = (self.status_word, self.side, self.hints, *_UNIT_WORD.findall(mask_numbers(self.text)))
+        return frozenset(stated) - {"", FigureHints()}
 
     @cached_property
     def states_terms(self) -> bool:

@@ -27,7 +27,12 @@ from node.consortium.securities.resolver import (
     find_currency,
     resolve_security,
 )
-from node.pipeline.tables.action_codes import infer_action_codes, infer_side_codes
+from node.pipeline.tables.action_codes import (
+    infer_action_codes,
+    infer_side_codes,
+    read_action_word,
+    read_short_side,
+)
 from node.pipeline.tables.bonds import ask_price_unit
 from node.pipeline.tables.column_guess import (
     ACTION,
@@ -305,9 +310,10 @@ class RowReader:
         proposed = (
             side if side and self._known.own.role is Role.INVESTOR and not self._layout.reverses_side else ""
         )
-        answer = self._form.ask(
-            Question("side_code", shortened(text), options, proposed=proposed, evidence=text)
-        )
+        question = Question("side_code", shortened(text), options, proposed=proposed, evidence=text)
+        if (side := read_short_side(text)) and self._layout.takes_plain_word(question):
+            return OPPOSITE[side] if self._layout.reverses_side else side
+        answer = self._form.ask(question)
         return "" if answer == SKIP else answer
 
     def _read_action(self, text: str) -> str:
@@ -320,9 +326,10 @@ class RowReader:
         is_new = text.upper() in ("N", "A", "I", "0", "1") or is_ordinary_status(text)
         proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW if is_new else ""
         options = options_of("action", NEW, AMEND, CANCEL)
-        return self._form.ask(
-            Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
-        )
+        question = Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
+        if (action := read_action_word(text)) and self._layout.takes_plain_word(question):
+            return action
+        return self._form.ask(question)
 
     @cached_property
     def _action_codes(self) -> Any:

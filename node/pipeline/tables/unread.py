@@ -19,11 +19,13 @@ from adapters.formats.delimited.table import column_letter
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened
 from node.consortium.securities.descriptions import read_product
+from node.pipeline.tables.action_codes import read_action_word
 from node.pipeline.tables.column_doubts import is_contract_name, is_known_product
 from node.pipeline.tables.column_guess import CURRENCY, PRODUCT, has_word, is_cancelled, states_side
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
+    ACCOUNT,
     COMMISSION,
     IGNORED,
     NET,
@@ -54,6 +56,13 @@ _FLAG: Final = re.compile(
     r"|dup\w*|rebook\w*|supersed\w*|withdrawn|revoked|rescinded|removed|broken|error|inactive",
     re.IGNORECASE,
 )
+_HARMLESS_CODE: Final = re.compile(r"(?!(?:[cx]|ca|cx|xl|xx)$)[a-z]{1,2}", re.IGNORECASE)
+"""The short codes that do not look like a cancellation."""
+_OWN_STATUS: Final = re.compile(
+    r"(?i:(?:(?:trade|trans(?:action)?|txn|record|row|alloc(?:ation)?|booking)[ _]?)?(?:status|state|action))"
+    r"|(?:約定|取引)?(?:状態|状況|ステータス)|(?:処理|訂正|取消|訂正取消)区分"
+)
+"""The headings of a trade's own status. A cancelled order or instruction leaves its trade standing."""
 _DESCRIPTIVE: Final = f"""
     {PEOPLE} capacity country exchange market venue route desk book strategy sector region rating liquidity
     series tif open solicited name currency ccy symbol ticker unit sheet liq oc office branch repcode cust
@@ -72,6 +81,7 @@ def ask_about_status(layout: Layout, row: GridRow) -> str:
     answers = set[str]()
     for index, name, text in iter_unread_cells(layout, row):
         is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
+        is_ignored = name.casefold() in layout.contract.ignored_columns and not is_status
         is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)
         if find_status_word(text) or (is_code and not _COMMISSION_BASIS.search(name)):
             is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
@@ -79,8 +89,21 @@ def ask_about_status(layout: Layout, row: GridRow) -> str:
             proposed = SEND if is_ordinary_status(text) or is_denied or is_label else ""
             options = options_of("status", SEND, SKIP, AMEND, CANCEL)
             question = Question("status", f"{name}: {shortened(text)}", options, proposed=proposed)
-            answers.add(layout.form.ask(question, is_implied=bool(proposed)))
+            action = read_action_word(text) if _OWN_STATUS.fullmatch(name) else ""
+            if action in (AMEND, CANCEL) and layout.takes_plain_word(question):
+                answers.add(action)
+            elif not (is_ignored and _is_harmless_code(layout, name, text, question)):
+                answers.add(layout.form.ask(question, is_implied=bool(proposed)))
     return next((one for one in (SKIP, CANCEL, AMEND) if one in answers), SEND)
+
+
+def _is_harmless_code(layout: Layout, heading: str, text: str, question: Question) -> bool:
+    """Tell whether a new code in an ignored column needs no answer. It does if another code there acts."""
+    if not _HARMLESS_CODE.fullmatch(text) or not layout.takes_plain_word(question):
+        return False
+    return all(
+        one == SEND for name, one in layout.form.saved.items() if name.startswith(f"status:{heading}:")
+    )
 
 
 def _may_be_flag(heading: str, text: str) -> bool:
@@ -92,7 +115,7 @@ def _may_be_flag(heading: str, text: str) -> bool:
 
 
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
-    """Ask about unread cells that state a unit, tax, a derivative, another currency or the other side."""
+    """Ask about unread cells that state a unit, tax, a derivative, or another currency, side or fund."""
     for index, name, text in iter_unread_cells(layout, row):
         hints = FigureHints() if looks_numeric(text) else find_hints(text)
         if hints.currency in (values.get(CURRENCY, hints.currency), values.get(SETTLEMENT_CURRENCY)):
@@ -103,6 +126,7 @@ def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) 
         if (
             hints != FigureHints()
             or is_other_side
+            or _names_other_fund(layout, text, values.get(ACCOUNT))
             or (read_product(text) == "derivative" and index not in layout.status_columns)
             or _PER_SHARE.search(text)
             or (_COMMISSION_BASIS.search(name) and not is_checked and not _WHOLE_AMOUNT.fullmatch(text))
@@ -112,6 +136,13 @@ def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) 
             question = Question("unread", f"{name}: {shortened(text)}", options)
             if layout.form.ask(question) == "matters":
                 yield Finding("unread", row.line, index)
+
+
+def _names_other_fund(layout: Layout, text: str, account: str | None) -> bool:
+    """Tell whether a cell has the code of another fund than its row's. Digits can be equal by chance."""
+    if not layout.contract.is_declared or not account or looks_numeric(text):
+        return False
+    return layout.known.own_fund(text) not in ("", layout.known.own_fund(account))
 
 
 def iter_unread_cells(layout: Layout, row: GridRow) -> Iterator[tuple[int, str, str]]:

@@ -251,7 +251,9 @@ def priced(price: str, *rows: str) -> bytes:
 
 @pytest.fixture(scope="module")
 def unnumbered(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Link]:
-    with add(tmp_path_factory.mktemp("unnumbered"), priced("2800", "AL0,O0,NEW,Buy,F1,100")) as link:
+    with add(
+        tmp_path_factory.mktemp("unnumbered"), priced("2800", "AL0,O0,NEW,Buy,F1,100"), contract=""
+    ) as link:
         yield link
 
 

@@ -49,7 +49,7 @@ def build_file(rows: list[str], *, is_numbered: bool) -> bytes:
 def links(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[bool, Link]]:
     def start(number: str):
         sample = build_file(Trade((100, 300)).write("NEW", number, "AL"), is_numbered=bool(number))
-        return add(tmp_path_factory.mktemp("history"), sample)
+        return add(tmp_path_factory.mktemp("history"), sample, contract="")
 
     with start("T1,,") as numbered, start("") as unnumbered:
         yield {True: numbered, False: unnumbered}
