@@ -1,14 +1,8 @@
-"""Decides which earlier trade a table's rows mean, and what they do to it.
-
-The page asks the user about a verdict, and a link acts on it or rejects the rows. Neither decides anew.
-"""
+"""Finds the earlier trade that a table's rows mean, and classifies them for the table in `verdicts`."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
-from enum import Enum, auto
+from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import pairwise
-from typing import NamedTuple
 
 from canonical.identifiers import Party
 from canonical.message import Cancellation, Message
@@ -16,96 +10,52 @@ from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import State, resolve_sent
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import RowIdentity
+from node.pipeline.tables.outdated import is_outdated_cancellation, is_outdated_trade, was_skipped
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade
 from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 
 
-class Relation(Enum):
-    """The relation of rows to the trades that were sent."""
+@dataclass(frozen=True)
+class Verdict:
+    """Classified rows, with the trades in force that they concern. details: for the text of a rejection."""
 
-    NEW = auto()
-    CORRECTS = auto()
-    CANCELS = auto()
-    REBOOKS = auto()  # new figures under the reference of a cancelled trade
-    UNCHANGED = auto()  # the trade stands as they state it
-    CANCELLED = auto()  # they cancel a trade that is cancelled already
-    WITHDRAWN = auto()  # the file states and cancels a trade that was never sent
-    SUPERSEDED = auto()  # they were sent, and the trade has been corrected by other means since
-    REVIVES = auto()  # they repeat or correct a cancelled trade
-    DIFFERS = auto()  # other figures under the reference of a trade, and no mark of a correction
-    OTHER_VERSION = auto()  # they correct another version than the one in force
-    MENTIONS = auto()  # an unread cell has a trade's number
-    ALLOCATED = auto()  # a trade has one of their allocation IDs
-    OVERLAPS = auto()  # they may repeat all or part of a trade
-    RESEMBLES = auto()  # a fund has the same quantity in another trade
-    MAY_CANCEL = auto()  # they describe a trade in force, and also one that they have cancelled before
-    UNKNOWN = auto()  # they change a trade that was never sent
-    INVALID = auto()
-
-
-class Verdict(NamedTuple):
-    """A relation, with the trades in force that it concerns. error: the cause of INVALID or MENTIONS."""
-
-    relation: Relation
+    mark: Mark
+    fit: Fit
     trades: Sequence[SentTrade] = ()
-    error: Finding | None = None
+    details: dict[str, str] = field(default_factory=dict[str, str])
+
+    @property
+    def relation(self) -> Relation:
+        """The decision table's verdict."""
+        return decide(self.mark, self.fit).relation
+
+    @property
+    def error(self) -> Finding | None:
+        """The cause of INVALID or MENTIONS."""
+        has_cause = self.relation in (Relation.INVALID, Relation.MENTIONS)
+        return Finding(decide(self.mark, self.fit).rejection, values=self.details) if has_cause else None
 
 
 def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: UploadedTrade | None) -> Verdict:
     """Compare rows with what was sent. stated: the trade in their messages; None for a cancellation."""
     earlier = [one for name in dict.fromkeys((*rows.targets, reference)) for one in sent.list_versions(name)]
+    if stated is None and (rows.is_numbered or rows.start == AMEND):
+        return _classify_cancellation(sent, rows, reference, earlier)
     if stated is None:
-        judge = _judge_cancellation if rows.is_numbered else _judge_unnumbered_cancellation
-        verdict = judge(sent, rows, earlier)
-        is_resent = verdict.relation is Relation.CANCELS and _may_have_cancelled(sent, rows, reference)
-        return Verdict(Relation.MAY_CANCEL, verdict.trades) if is_resent else verdict
-    current = _find_corrected(sent, rows, reference)
+        return _classify_cancellation_by_figures(sent, rows, earlier)
+    if not (current := _find_corrected(sent, rows, reference)):
+        return _classify_booking(sent, rows, stated, earlier)
+    mark = Mark.AMEND if rows.is_change else Mark.NEW
     if len(current) > 1:
-        return Verdict(Relation.OVERLAPS, current)
-    known = _distinct((*earlier, *current))
-    is_skipped = any(rows.figures.describes(old) for one in known for old in sent.list_skipped(one))
-    is_repeated = any(one.summary == stated for one in earlier)
-    if current:
-        is_resent = _may_have_stated(sent, rows, reference, stated, earlier)
-        is_resent |= is_skipped and not is_repeated and (not rows.is_numbered or reference in rows.targets)
-        return _judge_correction(sent, rows, stated, current[0], earlier, is_resent=is_resent)
-    if rows.is_unclear:
-        return _reject("cancels_unclear")
-    if not earlier and rows.start != NEW:
-        return Verdict(Relation.UNKNOWN)
-    is_reinstated = bool(rows.history and earlier) and rows.history[-1].describes(earlier[-1].figures)
-    if (verdict := _judge_new(sent, rows)).relation not in (Relation.NEW, Relation.RESEMBLES) or not earlier:
-        return verdict
-    is_old = (rows.action == AMEND and not rows.is_rebooked) or (
-        (is_repeated or is_skipped) and not is_reinstated
-    )
-    return Verdict(Relation.REVIVES if is_old else Relation.REBOOKS)
-
-
-def _may_have_stated(
-    sent: SentTrades, rows: RowIdentity, reference: str, stated: UploadedTrade, earlier: Sequence[SentTrade]
-) -> bool:
-    """Tell whether rows can be the source of an equal version. A correction may restore the first figures."""
-    if rows.is_numbered:
-        own = sent.find_versions(reference)
-        if (last := sent.read(own.in_force or own.latest)) and last.summary == stated:
-            return True
-        earlier = sent.list_versions(reference) if rows.is_change else ()
-    equal = (one for one in earlier if one.summary == stated)
-    return any(rows.start != AMEND or one.messages[0].replaces or sent.list_skipped(one) for one in equal)
-
-
-def _may_have_cancelled(sent: SentTrades, rows: RowIdentity, reference: str) -> bool:
-    """Tell whether a cancellation also fits an earlier one, after which its number was booked again."""
-    sent_before = sent.find_versions(reference).sent if rows.is_numbered and not rows.history else ()
-    return any(
-        rows.describes(version.figures) and isinstance(next(iter(after), None), Cancellation)
-        for before, after in pairwise(sent_before)
-        if (version := sent.read(before)) and sent.is_cancelled(version)
-    )
+        return Verdict(mark, Fit.OVERLAPS, current)
+    fit = _compare_versions(sent, rows, reference, stated, earlier, current[0])
+    if fit is None and mark is Mark.NEW and not _has_grown(rows, stated, current[0]):
+        fit = Fit.CHANGED
+    return Verdict(mark, fit, current) if fit else _classify_change(sent, rows, mark, earlier, current[0])
 
 
 def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list[SentTrade]:
@@ -132,43 +82,57 @@ def _find_corrected(sent: SentTrades, rows: RowIdentity, reference: str) -> list
     return _distinct(found)
 
 
-def _judge_correction(
+def _compare_versions(
     sent: SentTrades,
     rows: RowIdentity,
+    reference: str,
     stated: UploadedTrade,
-    current: SentTrade,
     earlier: Sequence[SentTrade],
-    *,
-    is_resent: bool,
-) -> Verdict:
-    """Judge rows that state a trade in force. is_resent: they may repeat an earlier file."""
+    current: SentTrade,
+) -> Fit | None:
+    """Tell which known version of a trade in force the rows state; None if they state a further one."""
     is_expected = _is_expected(rows, current, earlier)
     if rows.is_unclear and (not is_expected or any(one.summary == stated for one in (*earlier, current))):
-        return _reject("cancels_unclear", current)
-    if current.summary == stated and (
-        rows.start != CANCEL or any(rows.history[0].describes(one.figures, is_exact=False) for one in earlier)
-    ):
-        return Verdict(Relation.UNCHANGED, [current])
-    is_in_history = any(one.describes(current.figures) for one in rows.history)
-    is_later = is_in_history if rows.start == AMEND else bool(rows.history) and is_expected
-    if is_resent and stated != current.summary and not is_later:
-        return Verdict(Relation.SUPERSEDED, [current])
-    # An earlier file may have ended after any fund's row.
-    is_part = rows.start == NEW and current.figures.is_part_of((*rows.history, rows.figures))
-    is_grown = (
-        is_part
-        and (current.figures.allocation_ids or (rows.is_file_cumulative and not rows.is_numbered))
-        and len(stated.funds) > len(current.summary.funds)
+        return Fit.UNORDERED
+    cancels_unknown_version = rows.start == CANCEL and not any(
+        rows.history[0].describes(one.figures, is_exact=False) for one in earlier
     )
-    if not (rows.is_change or is_grown):
-        return Verdict(Relation.DIFFERS, [current])
-    is_expected |= is_part
-    if (rows.start == AMEND or not is_expected) and not is_in_history:
-        if omitted := rows.expected[0].list_omitted_funds(current.figures):
-            return _reject("funds_omitted", current, fund=omitted[0])
+    if current.summary == stated and not cancels_unknown_version:
+        return Fit.CURRENT
+    # A file that states the version in force above these rows is no old file, even if its figures recur.
+    if _is_in_history(rows, current) or (rows.start != AMEND and rows.history and is_expected):
+        return None
+    return Fit.OUTDATED if is_outdated_trade(sent, rows, reference, stated, earlier, current) else None
+
+
+def _classify_change(
+    sent: SentTrades, rows: RowIdentity, mark: Mark, earlier: Sequence[SentTrade], current: SentTrade
+) -> Verdict:
+    """Look for a doubt about rows that would replace a trade in force."""
+    is_expected = _is_expected(rows, current, earlier) or _books_all_of(rows, current)
+    states_old_funds = _is_in_history(rows, current) or (is_expected and rows.start != AMEND)
+    if not states_old_funds and (omitted := rows.expected[0].list_omitted_funds(current.figures)):
+        return Verdict(mark, Fit.OMITS_FUND, [current], {"fund": omitted[0]})
     if sent.find_agreed_reference(current) != current.reference:
-        return _reject("awaits_consent", current)
-    return Verdict(Relation.CORRECTS if is_expected else Relation.OTHER_VERSION, [current])
+        return Verdict(mark, Fit.AWAITS_CONSENT, [current])
+    if not is_expected:
+        return Verdict(mark, Fit.OTHER_HISTORY, [current])
+    return Verdict(mark, Fit.GROWN if mark is Mark.NEW else Fit.CHANGED, [current])
+
+
+def _is_in_history(rows: RowIdentity, trade: SentTrade) -> bool:
+    return any(one.describes(trade.figures) for one in rows.history)
+
+
+def _books_all_of(rows: RowIdentity, trade: SentTrade) -> bool:
+    """Tell whether the file books each fund of a trade. An earlier file may have ended after any of them."""
+    return rows.start == NEW and trade.figures.is_part_of((*rows.history, rows.figures))
+
+
+def _has_grown(rows: RowIdentity, stated: UploadedTrade, current: SentTrade) -> bool:
+    """Tell whether new rows add funds. Only IDs, or a file that grows, show that the others are the same."""
+    is_same = bool(current.figures.allocation_ids) or (rows.is_file_cumulative and not rows.is_numbered)
+    return is_same and _books_all_of(rows, current) and len(stated.funds) > len(current.summary.funds)
 
 
 def _is_expected(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTrade]) -> bool:
@@ -187,22 +151,23 @@ def _is_expected(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTr
     return rows.is_numbered and not rows.history and fits(current.figures) and not any(map(fits, replaced))
 
 
-def _judge_cancellation(sent: SentTrades, rows: RowIdentity, earlier: Sequence[SentTrade]) -> Verdict:
+def _classify_cancellation(
+    sent: SentTrades, rows: RowIdentity, reference: str, earlier: Sequence[SentTrade]
+) -> Verdict:
     if not (current := _find_corrected(sent, rows, rows.targets[0])):
-        return _judge_absent(rows, is_sent=bool(earlier))
+        return _classify_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
     is_expected = _is_expected(rows, current[0], earlier) or current[0].figures.is_part_of(rows.history)
     if rows.has_errors or is_part or len(current) > 1 or not is_expected:
-        return _reject("cancels_other_trade", current[0])
-    return Verdict(Relation.CANCELS, current)
+        return Verdict(Mark.CANCEL, Fit.CHANGED, current[:1])
+    is_old = rows.is_numbered and is_outdated_cancellation(sent, rows, reference)
+    return Verdict(Mark.CANCEL, Fit.OUTDATED if is_old else Fit.CURRENT, current)
 
 
-def _judge_unnumbered_cancellation(
+def _classify_cancellation_by_figures(
     sent: SentTrades, rows: RowIdentity, earlier: Sequence[SentTrade]
 ) -> Verdict:
     """Find the trade by its figures. As many equal trades remain as the file still states."""
-    if rows.start == AMEND:
-        return _judge_cancellation(sent, rows, earlier)
     found, own = _find_described(sent, rows), rows.expected[-1]
     was_cancelled = any(
         rows.describes(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier
@@ -210,15 +175,15 @@ def _judge_unnumbered_cancellation(
     if not found and not was_cancelled and rows.start == CANCEL:  # the price may be rounded
         found = sent.search(own, partial(rows.describes, is_exact=False))
         if len({one.figures.price for one in found}) > 1:
-            return _reject("cancels_other_trade")
+            return Verdict(Mark.CANCEL, Fit.CHANGED)
     if len(found) > rows.equal_count:
         unclaimed = _without_siblings(sent, rows, found) or found
-        return Verdict(Relation.MAY_CANCEL if was_cancelled else Relation.CANCELS, unclaimed[-1:])
+        return Verdict(Mark.CANCEL, Fit.OUTDATED if was_cancelled else Fit.CURRENT, unclaimed[-1:])
     if rows.equal_count and rows.start == CANCEL and not was_cancelled:
-        return _reject("cancels_unclear")
+        return Verdict(Mark.CANCEL, Fit.UNORDERED)
     if not (found or was_cancelled) and (similar := _find_similar(sent, rows)):
-        return _reject("cancels_other_trade", *similar)
-    return _judge_absent(rows, is_sent=was_cancelled)
+        return Verdict(Mark.CANCEL, Fit.CHANGED, similar)
+    return _classify_absent(rows, is_sent=was_cancelled)
 
 
 def _find_described(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
@@ -241,25 +206,43 @@ def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
     return _without_siblings(sent, rows, sent.search(own, is_similar))
 
 
-def _judge_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
-    unsent = Relation.WITHDRAWN if rows.start == NEW else Relation.UNKNOWN
-    return Verdict(Relation.CANCELLED if is_sent else unsent)
+def _classify_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
+    unsent = Fit.WITHDRAWN if rows.start == NEW else Fit.UNSENT
+    return Verdict(Mark.CANCEL, Fit.ENDED if is_sent else unsent)
 
 
-def _judge_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
+def _classify_booking(
+    sent: SentTrades, rows: RowIdentity, stated: UploadedTrade, earlier: Sequence[SentTrade]
+) -> Verdict:
+    """Classify rows that state a trade, while none is in force under their key."""
+    if rows.is_unclear:
+        return Verdict(Mark.AMEND, Fit.UNORDERED)
+    if not earlier and rows.start != NEW:
+        return Verdict(Mark.AMEND, Fit.UNSENT)
+    verdict = classify_new(sent, rows)
+    if not earlier or verdict.fit not in (Fit.UNSENT, Fit.RESEMBLES):
+        return verdict
+    mark = Mark.AMEND if rows.action == AMEND and not rows.is_rebooked else Mark.NEW
+    is_repeated = any(one.summary == stated for one in earlier) or was_skipped(sent, rows, earlier)
+    # Rows below the cancellation in their own file are later than it, whatever their figures.
+    is_reinstated = bool(rows.history) and rows.history[-1].describes(earlier[-1].figures)
+    return Verdict(mark, Fit.ENDED if is_repeated and not is_reinstated else Fit.ENDED_CHANGED)
+
+
+def classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
     """Look for a trade that rows repeat under another reference. Two numbers are two trades."""
     for word in _iter_mentioned(sent, rows):
-        error = Finding("mentions", values={"heading": rows.mentions[word], "stated": word})
-        return Verdict(Relation.MENTIONS, [one for one in (sent.find_current(word),) if one], error)
+        details = {"heading": rows.mentions[word], "stated": word}
+        return Verdict(Mark.NEW, Fit.MENTIONS, [one for one in (sent.find_current(word),) if one], details)
     if allocated := sent.list_allocated(own := rows.figures):
-        return Verdict(Relation.ALLOCATED, allocated)
+        return Verdict(Mark.NEW, Fit.ID_IN_USE, allocated)
     versions = (own, *rows.history[:1]) if sent.is_upload or not rows.is_numbered else ()
     found = _distinct(one for each in versions for one in sent.search(each, each.overlaps))
     found = [one for one in found if not rows.is_numbered or UNNUMBERED.fullmatch(one.reference)]
     if not (found := _without_siblings(sent, rows, found)):
-        return Verdict(Relation.NEW)
+        return Verdict(Mark.NEW, Fit.UNSENT)
     repeated = [one for one in found if any(each.may_repeat(one.figures) for each in versions)]
-    return Verdict(Relation.OVERLAPS if repeated else Relation.RESEMBLES, repeated or found)
+    return Verdict(Mark.NEW, Fit.OVERLAPS if repeated else Fit.RESEMBLES, repeated or found)
 
 
 def _without_siblings(sent: SentTrades, rows: RowIdentity, trades: list[SentTrade]) -> list[SentTrade]:
@@ -281,10 +264,6 @@ def _iter_mentioned(sent: SentTrades, rows: RowIdentity) -> Iterator[str]:
 
 def _distinct(trades: Iterable[SentTrade]) -> list[SentTrade]:
     return list({one.reference: one for one in trades}.values())
-
-
-def _reject(code: str, *trades: SentTrade, **values: str) -> Verdict:
-    return Verdict(Relation.INVALID, trades, Finding(code, values=values))
 
 
 def build_version(messages: Sequence[Message], reference: str, old: SentTrade | None) -> tuple[Message, ...]:

@@ -28,7 +28,6 @@ from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.earlier_trades import (
-    Relation,
     Verdict,
     build_cancellation,
     build_version,
@@ -41,6 +40,7 @@ from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade, summarise
 from node.pipeline.tables.unread import CANCEL, SKIP
+from node.pipeline.tables.verdicts import Relation
 from node.pipeline.terms.upload_defaults import generate_reference
 from node.reporting.inspection.store_reader import StoreReader
 

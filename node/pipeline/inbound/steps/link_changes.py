@@ -22,7 +22,6 @@ from node.pipeline.history.pending_submissions import find_pending_cancellations
 from node.pipeline.history.references import ResolvedReference, State, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
 from node.pipeline.tables.earlier_trades import (
-    Relation,
     Verdict,
     build_cancellation,
     build_version,
@@ -35,18 +34,8 @@ from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.summary import summarise
 from node.pipeline.tables.unread import CANCEL
+from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 
-_REJECTIONS: Final = {
-    Relation.UNCHANGED: "number_used",
-    Relation.DIFFERS: "number_used",
-    Relation.SUPERSEDED: "other_version",
-    Relation.OTHER_VERSION: "other_version",
-    Relation.REVIVES: "was_cancelled",
-    Relation.ALLOCATED: "allocation_used",
-    Relation.OVERLAPS: "maybe_repeated",
-    Relation.MAY_CANCEL: "cancels_again",
-    Relation.UNKNOWN: "nothing_to_change",
-}
 _UNSUBMITTED: Final = (State.REJECTED, State.CANCELLED, State.REPLACED)
 
 
@@ -119,7 +108,7 @@ class _LinkTrade:
             case Relation.CANCELS if rows.is_numbered or not rows.history or not self._was_withdrawn():
                 return replace(said, messages=(build_cancellation(self._sent, free, verdict.trades[0]),))
             case Relation.CANCELS:
-                return Finding("cancels_again")
+                return self._reject(Verdict(Mark.CANCEL, Fit.OUTDATED))
             case Relation.UNKNOWN | Relation.WITHDRAWN if self._changes_unsubmitted():
                 return self._check_changes() or said  # the decision table takes over
             case Relation.WITHDRAWN:
@@ -137,7 +126,8 @@ class _LinkTrade:
     def _reject(self, verdict: Verdict) -> Finding:
         if verdict.error:
             return verdict.error
-        code, name = _REJECTIONS[verdict.relation], self._first.reference
+        # Unchanged figures without a key, or with other unread cells, may be a further fill.
+        code, name = decide(verdict.mark, verdict.fit).rejection or "number_used", self._first.reference
         if code == "number_used" and not self._rows.is_numbered:
             code = "maybe_repeated"
         if verdict.relation in (Relation.ALLOCATED, Relation.OVERLAPS):
@@ -173,7 +163,7 @@ class _LinkTrade:
             return None
         if not rows.is_numbered and any(map(self._is_fresh_cancellation, rows.changes)):
             return None
-        return self._reject(Verdict(Relation.REVIVES))
+        return self._reject(Verdict(Mark.NEW, Fit.ENDED))
 
     def _check_position(self) -> Finding | None:
         """Reject a new trade beside one that stands although the client has tried to cancel funds of it."""

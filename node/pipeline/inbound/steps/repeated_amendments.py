@@ -8,6 +8,7 @@ from canonical.message import Role
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.pipeline.history.versions import find_own_versions
+from node.pipeline.tables.outdated import is_outdated
 from node.pipeline.tables.summary import summarise
 
 
@@ -19,7 +20,7 @@ def check_repeated_amendment(connection: sqlite3.Connection, said: Submission) -
     role = Role.BROKER if said.sender == first.broker.lei else Role.INVESTOR
     sent = find_own_versions(connection, said, first.reference).sent
     stated, amendments = summarise(said.messages, role), [summarise(one, role) for one in sent[1:]]
-    if stated is None or stated not in amendments or stated == amendments[-1]:
+    if stated is None or not amendments or not is_outdated(stated, amendments, amendments[-1]):
         return said
     text = CodedText("waiting_overwritten", by=first.reference)
     return build_problem(field="message", rule=Rule.NOT_ALLOWED, text=text)
