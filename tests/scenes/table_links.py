@@ -8,11 +8,15 @@ from types import SimpleNamespace
 
 from running_node import yakujo
 
+from canonical.contracts.facade import Half
+from canonical.message import Role
 from node.consortium.setup.settings import load_settings
 from node.operations.enrolment.planned_node import PlannedNode
+from node.operations.enrolment.stand_in import build_missing_messages
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.staff import staff_name
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.history.sides import list_messages_in_force
 from node.pipeline.preview.dry_run import DryRun
 from node.web.uploads.preview import Upload, preview_upload
 
@@ -98,3 +102,19 @@ def add(folder: Path, sample: bytes, *options: str, contract: str | None = None)
     plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
     with plan.run(plan.drafts) as run:
         yield Link(plan, run)
+
+
+def list_sides(link: Link) -> Iterator[tuple[Half, list]]:
+    connection = link.run.connection
+    for (text,) in connection.execute("SELECT value FROM state WHERE class = 'Half'").fetchall():
+        if (side := Half.model_validate_json(text)).role is Role.INVESTOR and side.statements:
+            yield side, [one for _, part in list_messages_in_force(connection, side) for one in part]
+
+
+def agree_to_all(link: Link) -> None:
+    """Have the broker consent to every request, and confirm every open trade."""
+    link.run.assume_answers(MANAGER, (), {})
+    for side, messages in list(list_sides(link)):
+        if not side.agreed:
+            confirmed = build_missing_messages(messages, None)[Role.BROKER]
+            link.run.receive(staff_name(side.broker), encode_staff_messages(confirmed))

@@ -25,6 +25,7 @@ from node.pipeline.tables.column_guess import EARLIER
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange
+from node.pipeline.tables.keyed_rows import KEYED_ROWS, pack_rows
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
 from node.pipeline.tables.master_data import build_lookup
@@ -76,7 +77,9 @@ class TableClient(Client):
                 draft=one,
                 result=file.read(one),
             )
-            for one, cells in sorted(file.iter_last_versions(), key=lambda last: last[0].line)
+            for one, cells in sorted(
+                file.iter_last_versions(), key=lambda last: last[0].group or last[0].line
+            )
         )
         if any(one.result.problems and REFERENCE not in one.draft.terms for one in trades):
             return self._reject([problem for one in trades for problem in one.result.problems])
@@ -120,7 +123,12 @@ class TableClient(Client):
         if not isinstance(trade := parts[0], TableTrade):
             return echo
         is_bond, rows = trade.draft.rows[0].price_unit == PERCENT, trade.file.identities[trade.draft.line]
-        rows = rows.model_copy(update={"changes": trade.changes})
+        mentions = {
+            word: at for one in trade.parts for word, at in trade.file.identities[one.line].mentions.items()
+        }
+        rows = rows.model_copy(update={"changes": trade.changes, "mentions": mentions})
+        if trade.draft.group:
+            echo[KEYED_ROWS] = pack_rows(trade.parts, trade.draft, trade.file.identities)
         kind = {KIND: KindStatement.PERCENT_OF_FACE.value} if is_bond else {}
         return echo | kind | {IDENTITY: rows.model_dump_json(exclude_defaults=True)}
 
@@ -141,10 +149,18 @@ class TableTrade(NativeMessage):
     result: MappingResult
     changes: tuple[FileChange, ...] = ()
 
+    @property
+    def parts(self) -> Sequence[Draft]:
+        """All drafts of a group of keyed rows; else only `draft`."""
+        return self.file.list_parts(self.draft)
+
 
 def _order_changes_first(file: LinkFile, trades: Sequence[TableTrade], digest: str) -> Iterator[TableTrade]:
     """Yield each trade with the changes that it may rebook, after them unless it is changed itself."""
-    keys = {one.draft.line: _list_rebooking_keys(file, one.draft) for one in trades}
+    keys = {
+        one.draft.line: {key for part in one.parts for key in _list_rebooking_keys(file, part)}
+        for one in trades
+    }
     changing = {one.draft.line for one in trades if file.may_change(one.draft)}
     changed = {key for line in changing for key in keys[line]}
 

@@ -48,6 +48,7 @@ from node.pipeline.inbound.failed_messages import (
     take_retries,
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
+from node.pipeline.inbound.keyed_changes import apply_keyed_rows
 from node.pipeline.inbound.multipart import ANSWERED, HELD
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
@@ -72,6 +73,7 @@ from node.pipeline.settlement.custodian_responses import queue_custodian_respons
 from node.pipeline.settlement.network_reports import apply_report
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_market import note_uncovered_markets
+from node.pipeline.tables.keyed_rows import KEYED_ROWS
 
 ReadItem: TypeAlias = Item | UnchangedSubmission | FailedMessage
 """One native message as it was read."""
@@ -333,6 +335,9 @@ class MessageProcessor:
             self._keep_taken(connection, raw, released)
         take_back = partial(self._take_back, connection, client, raw, 0)
         record = partial(self.gate.record_ended, connection, client, raw=raw.id, mapping=ready.name, echo={})
+        if KEYED_ROWS in ready.echo and not ready.is_resend:
+            process = partial(self.process_item, connection, raw, 0)
+            return apply_keyed_rows(connection, client, self._parser(), ready, process, record)
         meant = apply_rewrites(
             RewriteContext(
                 connection, client, ready, self._parser(), take_back, partial(has_ssis, connection), record

@@ -53,6 +53,7 @@ from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 from node.pipeline.outbound.after_consent import CONSENTS
 from node.pipeline.publishing.outbox import serialize_submission
 from node.pipeline.tables.identity import IDENTITY
+from node.pipeline.tables.keyed_rows import KEYED_ROWS
 
 SentItem = TradeItem | UnchangedSubmission
 
@@ -108,7 +109,8 @@ class ResendDetector:
                 return State.UNKNOWN, None
             versions = find_own_versions(connection, item.submission, sent.reference).sent
             names += (one[0].reference for one in versions[1:] if one)
-        for name in reversed(names):
+        # Keyed rows are not outdated by a later version of their block: it may have changed other rows.
+        for name in reversed(names[-1:] if KEYED_ROWS in getattr(item, "echo", ()) else names):
             if (found := self._find(connection, client, sent._replace(reference=name), item)) is not None:
                 if name == names[-1]:
                     return State.QUEUED if found.is_queued else State.ACCEPTED, found

@@ -45,7 +45,7 @@ from node.pipeline.tables.meanings import (
 )
 from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.rates import apply_rates
-from node.pipeline.tables.row_groups import iter_versions
+from node.pipeline.tables.row_keys import group_rows
 from node.pipeline.tables.rows import NEW, Row, describe_place
 from node.pipeline.tables.units import OF_BLOCK
 from node.pipeline.tables.unread import AMEND, CANCEL
@@ -83,6 +83,7 @@ class Draft:
     rows: list[Row]
     line: int
     follows: int = 0
+    group: int = 0
     terms: dict[str, Any] = field(default_factory=dict)
     shares: list[tuple[Row, str, Decimal]] = field(default_factory=list)
     reference: str = ""
@@ -127,7 +128,7 @@ class Draft:
 
 def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
     """Return the trades in the order of their first rows."""
-    drafts = [Draft(*one) for one in iter_versions(layout, rows)]
+    drafts = [Draft(*one) for one in group_rows(layout, rows)]
     for draft in drafts:
         _merge_terms(layout, draft)
         _collect_shares(layout, draft)
@@ -140,7 +141,9 @@ def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
         if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:
             del draft.terms[EARLIER]  # a rebooking is a trade of its own
         draft.reference, layout.form.line = draft.terms.get(REFERENCE, ""), draft.line
-        if not (draft.cancels and draft.reference and _states_no_trade(layout, draft)):
+        if draft.group and draft.cancels:
+            draft.reference = draft.reference or draft.rows[0].values[ALLOCATION_ID]
+        if not (draft.cancels and draft.reference and (draft.group or _states_no_trade(layout, draft))):
             _complete(layout, draft, seen)
         elif COUNTERPARTY not in draft.terms and not draft.errors:
             draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
@@ -179,7 +182,7 @@ def _are_ratios(layout: Layout, drafts: Sequence[Draft]) -> bool:
     for draft in drafts:
         figures = [quantity for _, _, quantity in draft.shares]
         block = draft.terms.get(BLOCK_QUANTITY)
-        if block and total(figures) in (1, 100) and total(figures) != block:
+        if block and not draft.group and total(figures) in (1, 100) and total(figures) != block:
             example = f"{' + '.join(f'{one.normalize():f}' for one in figures[:5])} / {block.normalize():,f}"
             question = Question("ratios", "", options_of("ratios", "quantities", "ratios"), example=example)
             return layout.form.ask(question) == "ratios"
@@ -258,7 +261,7 @@ def _ask_settlement_date(layout: Layout, terms: Tree) -> None:
 
 def _block_quantity(layout: Layout, draft: Draft) -> Decimal | None:
     """Return the trade's quantity; None, with an error, where its rows do not agree on one."""
-    stated: Decimal | None = draft.terms.get(BLOCK_QUANTITY)
+    stated: Decimal | None = None if draft.group else draft.terms.get(BLOCK_QUANTITY)  # checked once rebuilt
     if not draft.shares and not layout.fund_columns and len(draft.rows) > 1:
         draft.errors.append(Finding("number_twice", draft.rows[1].line, layout.column(REFERENCE)))
         return None

@@ -42,6 +42,21 @@ class Verdict:
 
 def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: UploadedTrade | None) -> Verdict:
     """Compare rows with what was sent. stated: the trade in their messages; None for a cancellation."""
+    if rows.is_rebuilt:  # each of its rows has had its own verdict
+        if (trade := sent.find_current(reference)) is None:
+            return _classify_new(sent, rows)
+        return (
+            Verdict(Mark.AMEND, Fit.CHANGED, [trade])
+            if stated
+            else Verdict(Mark.CANCEL, Fit.CURRENT, [trade])
+        )
+    verdict = _classify(sent, rows, reference, stated)
+    if rows.needs_key and verdict.relation in (Relation.CORRECTS, Relation.CANCELS):
+        return replace(verdict, fit=Fit.NO_KEY)
+    return verdict
+
+
+def _classify(sent: SentTrades, rows: RowIdentity, reference: str, stated: UploadedTrade | None) -> Verdict:
     earlier = [one for name in dict.fromkeys((*rows.targets, reference)) for one in sent.list_versions(name)]
     if stated is None and (rows.is_numbered or rows.start == AMEND):
         return _classify_cancellation(sent, rows, reference, earlier)
@@ -49,7 +64,7 @@ def judge_rows(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uplo
         return _classify_cancellation_by_figures(sent, rows, earlier)
     if not (current := _find_corrected(sent, rows, reference)):
         return _classify_booking(sent, rows, stated, earlier)
-    mark = Mark.AMEND if rows.is_change else Mark.NEW
+    mark = Mark.AMEND if rows.is_change else Mark.STATE if rows.is_restated and rows.is_numbered else Mark.NEW
     if len(current) > 1:
         return Verdict(mark, Fit.OVERLAPS, current)
     fit = _compare_versions(sent, rows, reference, stated, earlier, current[0])
@@ -110,6 +125,10 @@ def _classify_change(
 ) -> Verdict:
     """Look for a doubt about rows that would replace a trade in force."""
     is_expected = _is_expected(rows, current, earlier) or _books_all_of(rows, current)
+    if mark is Mark.STATE:
+        if rows.figures.position != current.figures.position:
+            return Verdict(mark, Fit.OTHER_TRADE, [current])
+        rows, is_expected = rows.model_copy(update={"start": AMEND}), True
     states_old_funds = _is_in_history(rows, current) or (is_expected and rows.start != AMEND)
     if not states_old_funds and (omitted := rows.expected[0].list_omitted_funds(current.figures)):
         return Verdict(mark, Fit.OMITS_FUND, [current], {"fund": omitted[0]})
@@ -178,6 +197,8 @@ def _classify_cancellation_by_figures(
             return Verdict(Mark.CANCEL, Fit.CHANGED)
     if len(found) > rows.equal_count:
         unclaimed = _without_siblings(sent, rows, found) or found
+        if not sent.is_upload and any(one.figures != unclaimed[-1].figures for one in unclaimed):
+            return Verdict(Mark.CANCEL, Fit.TWO_ROWS, unclaimed)
         return Verdict(Mark.CANCEL, Fit.OUTDATED if was_cancelled else Fit.CURRENT, unclaimed[-1:])
     if rows.equal_count and rows.start == CANCEL and not was_cancelled:
         return Verdict(Mark.CANCEL, Fit.UNORDERED)
@@ -207,7 +228,7 @@ def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
 
 
 def _classify_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
-    unsent = Fit.WITHDRAWN if rows.start == NEW else Fit.UNSENT
+    unsent = Fit.WITHDRAWN if rows.start == NEW or rows.holds_state else Fit.UNSENT
     return Verdict(Mark.CANCEL, Fit.ENDED if is_sent else unsent)
 
 
@@ -217,19 +238,21 @@ def _classify_booking(
     """Classify rows that state a trade, while none is in force under their key."""
     if rows.is_unclear:
         return Verdict(Mark.AMEND, Fit.UNORDERED)
-    if not earlier and rows.start != NEW:
+    # A file of the current state shows a trade as amended even if no earlier file had it.
+    if not earlier and rows.start != NEW and not (rows.holds_state and rows.targets == (stated.reference,)):
         return Verdict(Mark.AMEND, Fit.UNSENT)
-    verdict = classify_new(sent, rows)
+    verdict = _classify_new(sent, rows)
     if not earlier or verdict.fit not in (Fit.UNSENT, Fit.RESEMBLES):
         return verdict
     mark = Mark.AMEND if rows.action == AMEND and not rows.is_rebooked else Mark.NEW
+    mark = Mark.STATE if rows.is_restated and not rows.is_change else mark
     is_repeated = any(one.summary == stated for one in earlier) or was_skipped(sent, rows, earlier)
     # Rows below the cancellation in their own file are later than it, whatever their figures.
     is_reinstated = bool(rows.history) and rows.history[-1].describes(earlier[-1].figures)
     return Verdict(mark, Fit.ENDED if is_repeated and not is_reinstated else Fit.ENDED_CHANGED)
 
 
-def classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
+def _classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
     """Look for a trade that rows repeat under another reference. Two numbers are two trades."""
     for word in _iter_mentioned(sent, rows):
         details = {"heading": rows.mentions[word], "stated": word}

@@ -12,6 +12,7 @@ from pydantic import BaseModel
 
 from adapters.formats.delimited.cell_values import is_date
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
+from node.pipeline.tables.contract import RowKey
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -48,6 +49,8 @@ class RowIdentity(BaseModel):
     siblings: the references of the file's similar trades without a number; equal_count: the equal ones.
     mentions: unread words that may be references, with their headings. has_unread: a skipped cell is filled.
     changes: the changes in a link's file that these rows may rebook.
+    holds_state: the file has the current state of its trades. is_restated: these rows have no action there.
+    needs_key: the link's contract allows no change by figures. is_rebuilt: the trade comes from keyed rows.
     """
 
     line: int | None = None
@@ -66,6 +69,10 @@ class RowIdentity(BaseModel):
     mentions: dict[str, str] = {}
     has_unread: bool = False
     changes: tuple[FileChange, ...] = ()
+    holds_state: bool = False
+    is_restated: bool = False
+    needs_key: bool = False
+    is_rebuilt: bool = False
 
     @property
     def expected(self) -> tuple[TradeFigures, ...]:
@@ -154,11 +161,21 @@ def _identify(layout: Layout, draft: Draft) -> RowIdentity:
         is_numbered=REFERENCE in draft.terms or EARLIER in draft.terms,
         mentions=dict(_iter_mentions(layout, draft)),
         has_unread=any(one and not is_date(one) for one in skipped),
+        holds_state=layout.contract.holds_state,
+        is_restated=all(row.is_restated for row in draft.rows),
+        needs_key=_lacks_key(layout, draft),
     )
+
+
+def _lacks_key(layout: Layout, draft: Draft) -> bool:
+    has_key = REFERENCE in draft.terms or all(ALLOCATION_ID in row.values for row in draft.rows)
+    return layout.contract.key is RowKey.NONE or (layout.contract.is_declared and not has_key)
 
 
 def _list_keys(draft: Draft, rows: RowIdentity) -> list[object]:
     """List the keys that a draft shares with other versions of its trade, and with similar trades."""
+    if draft.group:  # keyed rows are joined one by one, when they are applied
+        return []
     party, own = draft.terms.get(COUNTERPARTY), rows.figures
     if rows.is_numbered:
         return [(party, one) for one in dict.fromkeys((draft.target, draft.reference))]

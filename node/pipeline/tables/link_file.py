@@ -2,6 +2,7 @@
 
 import hashlib
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import date
@@ -53,7 +54,18 @@ _RULES: Final = {
     "no_table": Rule.EMPTY,
     "nothing_to": Rule.UNKNOWN_REFERENCE,
     **dict.fromkeys(
-        ("maybe_repeated", "_used", "_rejected", "mentions", "_omitted", "cancel", "_version", "_consent"),
+        (
+            "maybe_repeated",
+            "_used",
+            "_rejected",
+            "mentions",
+            "_omitted",
+            "cancel",
+            "_version",
+            "_consent",
+            "change_",
+            "keys_",
+        ),
         Rule.NOT_ALLOWED,
     ),
 }
@@ -94,6 +106,9 @@ class LinkFile:
         self.drafts, errors, _, self.identities = (
             TableTrades([], faults, (), {}) if faults else read_trades(self.layout, raw)
         )
+        self._groups = defaultdict[int, list[Draft]](list)
+        for draft in (one for one in self.drafts if one.group):
+            self._groups[draft.group].append(draft)
         asked = [_build_question_problem(one, None) for one in self.form.unanswered[None].values()]
         self.problems = [*map(self.describe, faults), *asked] or [*map(self.describe, errors)]
 
@@ -106,6 +121,10 @@ class LinkFile:
         if old != new and (not self.layout.table.header or any("_unit-" in one for one in rule.answers)):
             yield Finding("headings_changed")
 
+    def list_parts(self, draft: Draft) -> Sequence[Draft]:
+        """List the drafts that are accepted or rejected together with one, including that one."""
+        return self._groups.get(draft.group, (draft,))
+
     def read(self, draft: Draft) -> MappingResult:
         """Return a trade's messages or problems. A correction may have the number of the trade itself."""
         known, terms, reference = self.layout.known, draft.terms, draft.reference
@@ -116,7 +135,10 @@ class LinkFile:
         document["reference"], is_new = reference, not self.identities[draft.line].is_change
         if not is_new:
             document["cancels" if draft.cancels else "replaces"] = draft.target
-        problems, messages = self._list_problems(draft), list[Message | None]()
+        problems = list(
+            dict.fromkeys(one for part in self.list_parts(draft) for one in self._list_problems(part))
+        )
+        messages = list[Message | None]()
         if terms[ACTION] == NEW and draft.target != reference and ACTION in self.layout.columns:
             problems.append(self.describe(Finding("new_cites", draft.line, self.layout.column(EARLIER))))
         if draft.cancels:
@@ -137,6 +159,9 @@ class LinkFile:
 
     def may_change(self, draft: Draft) -> bool:
         """Tell whether rows change an earlier trade, or are rejected because they may reverse one."""
+        return any(map(self._may_change, self.list_parts(draft)))
+
+    def _may_change(self, draft: Draft) -> bool:
         doubts = {one.topic for row in draft.sources for one in self.form.unanswered[row.line].values()}
         doubts |= {one.code for one in draft.errors}
         is_marked = any(row.values[ACTION] != NEW for row in draft.rows)
@@ -145,10 +170,14 @@ class LinkFile:
     def iter_last_versions(self) -> Iterator[tuple[Draft, str]]:
         """Yield each number's last version, with a digest of all cells that identifies a resend."""
         earlier = dict[int, str]()
-        for draft in sorted(self.drafts, key=lambda one: len(self.identities[one.line].history)):
+        # A group is represented by its last part that states figures.
+        main = (max(parts, key=lambda one: (not one.cancels, one.line)) for parts in self._groups.values())
+        drafts = (*(one for one in self.drafts if not one.group), *main)
+        for draft in sorted(drafts, key=lambda one: len(self.identities[one.line].history)):
+            rows = [row for part in self.list_parts(draft) for row in (*part.sources, *part.removed)]
             cells = [
                 sorted(zip(self.headings, (one.text for one in row.source.cells), strict=True))
-                for row in (*draft.sources, *draft.removed)
+                for row in (sorted(rows, key=lambda one: one.line) if draft.group else rows)
             ]
             digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
             if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
@@ -166,7 +195,12 @@ class LinkFile:
             if not (draft.cancels and one.topic == "minus")  # its side is stated, and its sign is not read
         ]
         unknown = {one.rule for one in errors} & {Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACCOUNT}
-        if unknown and draft.cancels and draft.terms.keys() >= {REFERENCE, COUNTERPARTY}:
+        if (
+            unknown
+            and draft.cancels
+            and COUNTERPARTY in draft.terms
+            and (draft.group or REFERENCE in draft.terms)
+        ):
             return [*self.problems] or asked  # it must end its trade now, not wait for the code
         return [*self.problems] or (errors if Rule.UNKNOWN_INSTRUMENT in unknown else asked or errors)
 

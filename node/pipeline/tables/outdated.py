@@ -9,15 +9,32 @@ from collections.abc import Iterable, Sequence
 from itertools import pairwise
 
 from canonical.message import Cancellation
+from node.pipeline.tables.block_rows import BlockRow
 from node.pipeline.tables.identity import RowIdentity
+from node.pipeline.tables.keyed_rows import KeyedRow
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade
+from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.unread import AMEND
+from node.pipeline.tables.verdicts import Mark
 
 
 def is_outdated(stated: object, sent: Iterable[object], in_force: object) -> bool:
     """Apply the rule. sent: the earlier statements that `stated` could be a copy of."""
     return stated != in_force and stated in sent
+
+
+def is_outdated_row(row: KeyedRow, stated: BlockRow | None, sent: Sequence[BlockRow | None]) -> bool:
+    """Tell whether a keyed row that is not in force is among its key's versions. None is a cancellation.
+
+    A growing file may return to the same figures. Its second such row is old only if they were sent twice.
+    """
+    steps = list(pairwise((None, *sent)))
+    if stated is None:
+        ended = (TradeFigures.from_trade(old.summary) for old, new in steps if old and new is None)
+        return sum(map(row.cancels.describes, ended)) >= row.occurrence
+    sources = [new.summary for old, new in steps if new and (old or row.mark is not Mark.AMEND)]
+    return sources.count(stated.summary) >= row.occurrence
 
 
 def is_outdated_trade(
@@ -45,7 +62,7 @@ def _list_sources(
     if rows.is_numbered:
         own = sent.find_versions(reference)
         last = sent.read(own.in_force or own.latest)
-        earlier = sent.list_versions(reference) if rows.is_change else ()
+        earlier = sent.list_versions(reference) if rows.is_change or rows.is_restated else ()
     if rows.start == AMEND:  # not the first version, unless its own file had amended it already
         earlier = [one for one in earlier if one.messages[0].replaces or sent.list_skipped(one)]
     return [one.summary for one in (*earlier, last) if one]

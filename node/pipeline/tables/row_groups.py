@@ -36,11 +36,15 @@ _BLOCK_QUESTION: Final = Question("block_rows", "", options_of("block_rows", "ye
 
 
 class Version(NamedTuple):
-    """The rows of one version of a trade. follows: the line of the version whose other funds it keeps."""
+    """The rows of one version of a trade. follows: the line of the version whose other funds it keeps.
+
+    group: for rows with keys of their own, which are only a part of a trade, the first line of their group.
+    """
 
     rows: list[Row]
     line: int
     follows: int = 0
+    group: int = 0
 
 
 def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
@@ -48,7 +52,7 @@ def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
     latest = dict[Hashable, Version]()
     is_split = any(one.basis == PER_TRADE for one in layout.units.values())
     for run in sorted(_iter_runs(layout, rows), key=lambda one: one[0].line):
-        key, version = run[0].values.get(REFERENCE) or _get_terms(run[0]), Version(run, run[0].line)
+        key, version = run[0].values.get(REFERENCE) or get_terms(run[0]), Version(run, run[0].line)
         if key in latest and ACCOUNT in layout.columns and not is_split:
             version = _keep_other_funds(latest[key], run) or version
         latest[key] = version
@@ -59,7 +63,7 @@ def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
     """Rows are one trade if they have one number or, with a row for each fund, agree in all terms."""
     groups, booked = defaultdict[tuple[Hashable, ...], list[Row]](list), set[Hashable]()
     for row in rows:
-        share = (_get_terms(row), row.values.get(ACCOUNT), row.values.get(QUANTITY))
+        share = (get_terms(row), row.values.get(ACCOUNT), row.values.get(QUANTITY))
         if REFERENCE in row.values or ACCOUNT not in layout.columns:
             groups[(row.values.get(REFERENCE, row.line),)].append(row)
         elif row.values[ACTION] == CANCEL and share not in booked:  # of a trade in an earlier file
@@ -76,7 +80,8 @@ def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
         yield from runs if is_valid else [group]  # as one trade, its rows contradict each other
 
 
-def _get_terms(row: Row) -> Hashable:
+def get_terms(row: Row) -> Hashable:
+    """Return the values in which the rows of one trade agree."""
     return tuple(map(row.values.get, _IDENTIFYING))
 
 
@@ -136,7 +141,7 @@ def _split_versions(rows: list[Row], *, is_numbered: bool = True) -> list[list[R
         if not runs or is_other_block or action != runs[-1][0].values[ACTION]:
             is_next = True
         elif action == AMEND and (not is_numbered or len(runs) > 1):
-            is_next = fund in funds or (bool(allocation) and _get_terms(row) != _get_terms(runs[-1][0]))
+            is_next = fund in funds or (bool(allocation) and get_terms(row) != get_terms(runs[-1][0]))
         else:
             is_next = not is_numbered and len({allocation, funds.get(fund)} - {None}) > 1
         if is_next:

@@ -84,7 +84,7 @@ from node.pipeline.tables.meanings import (
 from node.pipeline.tables.questions import Option, Question, options_of
 from node.pipeline.tables.terms import FileTerms
 from node.pipeline.tables.units import OF_BLOCK, PERCENT
-from node.pipeline.tables.unread import AMEND, CANCEL, SKIP, check_unread_cells
+from node.pipeline.tables.unread import AMEND, CANCEL, SKIP, check_unread_cells, is_restated
 from node.pipeline.terms.market_dates import find_market_date
 from node.pipeline.terms.security_lookup import note_listing
 
@@ -108,7 +108,7 @@ class Row:
 
     price_unit: the factor by which its price was multiplied, such as PERCENT. in_minor_unit: it was also
     divided by 100, being in pence or cents. rates: by column, charges that are not yet the fund's amount.
-    block: the block row that it allocates.
+    block: the block row that it allocates. is_restated: it has no action, in a file of the current state.
     """
 
     source: GridRow
@@ -118,6 +118,7 @@ class Row:
     in_minor_unit: bool = False
     rates: dict[int, Decimal] = field(default_factory=dict[int, Decimal])
     block: "Row | None" = None
+    is_restated: bool = False
 
     @property
     def line(self) -> int:
@@ -152,6 +153,7 @@ class RowReader:
         remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
         row.values[REMARKS] = " ".join(filter(None, remarks))
         row.values[ACTION] = action or row.values.get(ACTION, NEW)
+        row.is_restated = row.values[ACTION] == NEW and is_restated(self._layout, source)
         self._apply_column_side(row)
         self._apply_signs(row)
         row.errors += self._terms.apply(row.line, row.values)

@@ -116,6 +116,7 @@ def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft])
     last = [row for kind, row in table.body if kind is RowKind.TOTAL and row.line > table.trade_rows[-1].line]
     rows, skipped = len(selection.trades), len(selection.skipped)
     counts = {rows, rows + skipped, len(drafts), len(drafts) + skipped}
+    counts.add(len({draft.group or draft.line for draft in drafts}))
     sides = [draft.terms.get(SIDE) for draft in drafts]
     by_row = [draft.terms.get(SIDE) for draft in drafts for _ in draft.rows]
     for note in (*layout.notes, *read_notes(last[-1:])):

@@ -21,7 +21,7 @@ from canonical.problems import Problem, shortened
 from node.consortium.securities.descriptions import read_product
 from node.pipeline.tables.action_codes import read_action_word
 from node.pipeline.tables.column_doubts import is_contract_name, is_known_product
-from node.pipeline.tables.column_guess import CURRENCY, PRODUCT, has_word, is_cancelled, states_side
+from node.pipeline.tables.column_guess import ACTION, CURRENCY, PRODUCT, has_word, is_cancelled, states_side
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
@@ -95,6 +95,18 @@ def ask_about_status(layout: Layout, row: GridRow) -> str:
             elif not (is_ignored and _is_harmless_code(layout, name, text, question)):
                 answers.add(layout.form.ask(question, is_implied=bool(proposed)))
     return next((one for one in (SKIP, CANCEL, AMEND) if one in answers), SEND)
+
+
+def is_restated(layout: Layout, row: GridRow) -> bool:
+    """Tell whether a row in a file of the current state has no action. Filled is none, but New is."""
+    if not layout.contract.holds_state:
+        return False
+    statuses = (at for at in layout.status_columns if _OWN_STATUS.fullmatch(" ".join(layout.table.names[at])))
+    actions = (row.cells[at].text for at in layout.columns.get(ACTION, ()))
+    is_marked = any(
+        read_action_word(one) or not (is_blank(one) or is_ordinary_status(one)) for one in actions
+    )
+    return not is_marked and not any(read_action_word(row.cells[at].text) for at in statuses)
 
 
 def _is_harmless_code(layout: Layout, heading: str, text: str, question: Question) -> bool:

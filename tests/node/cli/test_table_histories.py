@@ -9,13 +9,9 @@ from random import Random
 from typing import NamedTuple
 
 import pytest
-from table_links import MANAGER, Link, add
+from table_links import Link, add, agree_to_all, list_sides
 
-from canonical.contracts.facade import Half
-from canonical.message import InvestorCalculation, Role
-from node.operations.enrolment.stand_in import build_missing_messages
-from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.history.sides import list_messages_in_force
+from canonical.message import InvestorCalculation
 
 pytestmark = pytest.mark.heavy
 SEEDS = int(os.environ.get("YAKUJO_TABLE_HISTORIES", "1"))
@@ -55,13 +51,6 @@ def links(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[bool, Link]
         yield {True: numbered, False: unnumbered}
 
 
-def list_sides(link: Link) -> Iterator[tuple[Half, list]]:
-    connection = link.run.connection
-    for (text,) in connection.execute("SELECT value FROM state WHERE class = 'Half'").fetchall():
-        if (side := Half.model_validate_json(text)).role is Role.INVESTOR and side.statements:
-            yield side, [one for _, part in list_messages_in_force(connection, side) for one in part]
-
-
 def count_in_force(link: Link) -> Counter[Trade]:
     return Counter(
         Trade(
@@ -75,15 +64,6 @@ def count_in_force(link: Link) -> Counter[Trade]:
         if isinstance(one, InvestorCalculation)
         and (funds := sorted(one.funds, key=lambda fund: fund.account.code))
     )
-
-
-def agree_to_all(link: Link) -> None:
-    """Have the broker consent to every request, and confirm every open trade."""
-    link.run.assume_answers(MANAGER, (), {})
-    for side, messages in list(list_sides(link)):
-        if not side.agreed:
-            confirmed = build_missing_messages(messages, None)[Role.BROKER]
-            link.run.receive(staff_name(side.broker), encode_staff_messages(confirmed))
 
 
 def iter_bookings(random: Random, style: str, export: str) -> Iterator[tuple[list[str], Counter[Trade]]]:
@@ -135,6 +115,8 @@ def test_the_trades_in_force_follow_the_book(links, style: str, export: str, cha
             rows = [*rows * (export == "growing"), *(row for new, _ in batch for row in new)]
             files.append(build_file(rows, is_numbered="number" in style))
             resent = random.choice(files) + b"\n" * random.randint(0, 1) if channel == "send" else files[-1]
+            if (style, export) == ("no IDs", "changes"):  # in other bytes, a row may be an equal second fill
+                resent = resent.rstrip() + b"\n"
             for file in (files[-1], resent):
                 print(file.decode(), getattr(link, channel)(file), link.take_rejections())
                 if is_agreed:

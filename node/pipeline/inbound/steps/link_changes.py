@@ -10,14 +10,14 @@ from typing import Final
 
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
-from canonical.message import Cancellation, Role
+from canonical.message import Cancellation, Message, Role
 from canonical.problems import Problem
 from canonical.result import Source
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_status_answer
 from node.pipeline.clients.message_parser import ParsedSubmission
-from node.pipeline.history.message_state import MessageState, find_state, list_local_echoes
+from node.pipeline.history.message_state import MessageState, find_state, is_processed, list_local_echoes
 from node.pipeline.history.pending_submissions import find_pending_cancellations, find_similar_unnumbered
 from node.pipeline.history.references import ResolvedReference, State, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
@@ -61,6 +61,28 @@ def apply_table_rows(
     return found
 
 
+def open_sent_trades(connection: sqlite3.Connection, client: Client, like: Message) -> SentTrades:
+    """Return the trades of a client's firm with the counterparty of a message."""
+    own = client.institution
+    return SentTrades(
+        connection,
+        own,
+        (like.investor if own.role is Role.BROKER else like.broker).lei or "",
+        lambda one: find_similar_unnumbered(connection, own.lei, one.isin, one.price, one.order),
+        is_upload=False,
+    )
+
+
+def build_receipt(
+    client: Client, ready: ParsedSubmission, rows: RowIdentity, status: AnswerStatus, code: str
+) -> DirectReply:
+    """Answer rows that are in order, and need nothing on the ledger."""
+    first = ready.submission.messages[0]
+    to = Source(author=client.institution.role, kind=first.kind, reference=first.reference, raw=ready.source)
+    answer = build_status_answer(to, status, CodedText(code), rows.figures.trade_date)
+    return DirectReply(ready.name, ready.echo, answer, MessageState.RECORDED)
+
+
 class _LinkTrade:
     """The last version of a trade in a link's file."""
 
@@ -74,7 +96,7 @@ class _LinkTrade:
     ) -> None:
         self._connection, self._client, self._ready, self._said = connection, client, ready, said
         self._rows, self._first = rows, said.messages[0]
-        first, own = self._first, client.institution
+        first = self._first
         # A waiting message that these rows have ended has passed on its own target.
         target = first.cancels if isinstance(first, Cancellation) else first.replaces
         rows.targets = tuple(dict.fromkeys((*rows.targets, target or first.reference)))
@@ -82,13 +104,7 @@ class _LinkTrade:
             rows.targets = tuple(
                 one.reference for one in self._resolve(first.reference).iter_corrected(first)
             )
-        self._sent = SentTrades(
-            connection,
-            own,
-            (first.investor if own.role is Role.BROKER else first.broker).lei or "",
-            lambda one: find_similar_unnumbered(connection, own.lei, one.isin, one.price, one.order),
-            is_upload=False,
-        )
+        self._sent = open_sent_trades(connection, client, first)
 
     def apply(self, record: Callable[[SupersededMessage], None]) -> Submission | Finding | DirectReply:
         rows, said, name = self._rows, self._said, self._first.reference
@@ -97,7 +113,25 @@ class _LinkTrade:
         verdict = judge_rows(self._sent, rows, name, summarise(said.messages, self._sent.own.role))
         for note in self._iter_unapplied(verdict) if rows.action == CANCEL else ():
             record(note)
+        if not (rows.is_numbered or rows.figures.allocation_ids or rows.history):
+            verdict = self._check_equal_fill(verdict, record)
         return self._act(verdict)
+
+    def _check_equal_fill(self, verdict: Verdict, record: Callable[[SupersededMessage], None]) -> Verdict:
+        """Note a keyless row that repeats a trade in another file. A later cancellation may mean either."""
+        if verdict.fit is not Fit.CURRENT:
+            return verdict
+        name = self._digest("equal fill", verdict.trades[0].reference)
+        if self._resolve(name).records:
+            return replace(verdict, fit=Fit.TWO_ROWS) if verdict.mark is Mark.CANCEL else verdict
+        if verdict.mark is Mark.NEW and not is_processed(
+            self._connection, self._ready.source, self._client.name
+        ):
+            outline = MessageOutline(
+                reference=name, kinds=(self._first.kind,), trade_date=self._rows.figures.trade_date
+            )
+            record(SupersededMessage(source=name, outline=outline, by=self._first.reference))
+        return verdict
 
     def _act(self, verdict: Verdict) -> Submission | Finding | DirectReply:
         rows, said, free = self._rows, self._said, self._sent.find_versions(self._first.reference).free
@@ -115,7 +149,9 @@ class _LinkTrade:
                 return self._answer(AnswerStatus.CANCELLED, "upload_withdrawn")
             case Relation.CANCELLED:
                 return self._answer(AnswerStatus.RECEIVED, "upload_cancelled_before")
-            case Relation.UNCHANGED if rows.is_change or (is_identified and not rows.has_unread):
+            case Relation.UNCHANGED if (
+                rows.is_change or rows.holds_state or (is_identified and not rows.has_unread)
+            ):
                 return self._answer(AnswerStatus.RECEIVED, "upload_unchanged")
             case Relation.NEW | Relation.RESEMBLES | Relation.REBOOKS | Relation.REVIVES:
                 new = replace(said, messages=build_version(said.messages, free, None))
@@ -225,7 +261,4 @@ class _LinkTrade:
         return resolve(self._connection, self._client.sender, reference)
 
     def _answer(self, status: AnswerStatus, code: str) -> DirectReply:
-        first, ready = self._first, self._ready
-        to = Source(author=self._sent.own.role, kind=first.kind, reference=first.reference, raw=ready.source)
-        answer = build_status_answer(to, status, CodedText(code), self._rows.figures.trade_date)
-        return DirectReply(ready.name, ready.echo, answer, MessageState.RECORDED)
+        return build_receipt(self._client, self._ready, self._rows, status, code)

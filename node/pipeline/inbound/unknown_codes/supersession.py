@@ -21,6 +21,7 @@ from node.pipeline.inbound.unknown_codes.relations import (
     list_references,
     may_share_counterparty,
 )
+from node.pipeline.tables.keyed_rows import covers_rows
 
 
 def resolve_for(connection: sqlite3.Connection, one: WaitingMessage, reference: str) -> ResolvedReference:
@@ -158,6 +159,7 @@ def list_ended(
         one
         for one in related
         if one.raw <= new.raw  # a retried message is older
+        and covers_rows(new.echo, one.echo)
         and (
             is_withdrawn_by(addressed, one)
             or one in reports[-1:]

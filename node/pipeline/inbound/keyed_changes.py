@@ -1,0 +1,342 @@
+"""Applies a group of keyed rows: each replaces the row with its key, and the blocks are rebuilt.
+
+A row that the file does not have stays as it is. The rebuilt blocks then take the route of whole trades.
+"""
+
+import sqlite3
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from hashlib import sha256
+from itertools import count, zip_longest
+
+from canonical.amounts import total
+from canonical.answer import AnswerStatus
+from canonical.message import Cancellation
+from canonical.problems import Problem
+from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, reject_valid_message
+from node.pipeline.guests.successor import with_cited_relationship
+from node.pipeline.history.message_state import list_local_echoes
+from node.pipeline.history.references import resolve
+from node.pipeline.history.versions import Messages
+from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
+from node.pipeline.inbound.steps.link_changes import build_receipt, open_sent_trades
+from node.pipeline.tables.block_rows import (
+    FILLS,
+    FILLS_JSON,
+    BlockError,
+    BlockRow,
+    arrange_by_number,
+    arrange_by_terms,
+    build_block,
+    split_block,
+)
+from node.pipeline.tables.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRow, KeyedRows
+from node.pipeline.tables.link_file import build_finding_problem
+from node.pipeline.tables.outdated import is_outdated_row
+from node.pipeline.tables.row_history import RowHistory
+from node.pipeline.tables.rows import NEW
+from node.pipeline.tables.sent_blocks import SentBlock, find_blocks
+from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.verdicts import Mark
+from node.pipeline.terms.upload_defaults import generate_reference
+
+
+def apply_keyed_rows(
+    connection: sqlite3.Connection,
+    client: Client,
+    parser: MessageParser,
+    ready: ParsedSubmission,
+    process: Callable[[ParsedSubmission | DirectReply], str],
+    record: Callable[[SupersededMessage], None],
+) -> str:
+    """Submit the blocks that a group changes, or answer it. Return the state of its arrival."""
+    group = KeyedRows.model_validate_json(ready.echo[KEYED_ROWS])
+    said = with_cited_relationship(connection, ready.submission, parser.directory)
+    if isinstance(said, Problem):
+        return process(reject_valid_message(client, ready, said))
+    parties = {"broker": said.messages[0].broker, "investor": said.messages[0].investor}
+    for number, part in group.parts.items():
+        messages, problems = parser.resolve_messages(client, part)
+        if problems:
+            return process(reject_valid_message(client, ready, problems[0]))
+        group.parts[number] = tuple(one.model_copy(update=parties) for one in messages)
+    changes = _KeyedChanges(connection, client, replace(ready, submission=said), group, record)
+    try:
+        blocks = changes.rebuild()
+    except BlockError as error:
+        changes.note_early_cancellations()
+        return process(changes.reject(error))
+    state = ""
+    for block in blocks:
+        if (own := process(block)) != "ordered":  # a row must not join a block before it has left another
+            return state or own
+        state = own
+    changes.note_taken()
+    return state or process(changes.build_receipt())
+
+
+class _KeyedChanges:
+    """A group of rows, with the blocks that have or had their keys."""
+
+    def __init__(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        ready: ParsedSubmission,
+        group: KeyedRows,
+        record: Callable[[SupersededMessage], None],
+    ) -> None:
+        self._connection, self._client, self._ready, self._record = connection, client, ready, record
+        self._group, self._first = group, ready.submission.messages[0]
+        self._identity = RowIdentity.model_validate_json(ready.echo[IDENTITY])
+        self._echo = {name: text for name, text in ready.echo.items() if name != KEYED_ROWS}
+        self._sent = open_sent_trades(connection, client, self._first)
+        self._rows = _read_versions(group, ready.submission.messages)
+        if self._identity.is_numbered:
+            self._blocks = [SentBlock(self._sent, self._first.reference)]
+        else:
+            securities = {key: _find_security(*own[0]) for key, own in self._rows.items()}
+            self._blocks = find_blocks(self._sent, self._first, securities)
+        self._in_force = {key: row for block in self._blocks for key, row in block.rows.items()}
+        self._histories = dict[str, RowHistory]()
+        self._moves = list[tuple[str, str]]()  # keys with their new blocks
+
+    def rebuild(self) -> list[ParsedSubmission]:
+        """Return the blocks that change, those in force first. Raises BlockError."""
+        if not all(one.has_keys for one in self._blocks):
+            return [self._state_whole_trade()]
+        holders = Counter(key for block in self._blocks for key in block.rows)
+        for key, rows in self._rows.items():
+            if holders[key] > 1:
+                raise BlockError("change_ambiguous", rows[0][0].line)
+            self._histories[key] = self._open_history(key)
+        for key, history in self._histories.items():
+            history.apply(self._rows[key])
+        found = [self._build(*one) for one in self._iter_changed_blocks()]
+        if not found and any(self._is_unordered(key) for key in self._rows):
+            raise BlockError("cancels_unclear")
+        # The last block has the group's own source: if a crash loses any, the group is applied again.
+        for at, one in enumerate(found[:-1]):
+            source = sha256(one.plaintext).hexdigest()
+            found[at] = replace(one, source=source).saying(replace(one.submission, source=source))
+        return found
+
+    def _state_whole_trade(self) -> ParsedSubmission:
+        """Replace a block whose rows are not known by key, such as one from the page, only as a whole."""
+        if len({one.part for one in self._group.rows}) > 1:
+            raise BlockError("keys_unknown")
+        return replace(self._ready, echo=self._echo).saying(self._ready.submission)
+
+    def _open_history(self, key: str) -> RowHistory:
+        sent = self._sent_versions.get(key, [])
+        is_change = not sent and self._rows[key][0][0].mark is not Mark.NEW
+        return RowHistory(
+            current=self._in_force.get(key),
+            sent=sent,
+            was_taken=lambda row: self._has_note(row.key, row.digest, row.occurrence),
+            was_cancelled=not sent and self._has_note(key),
+            is_booked=is_change and (self._identity.holds_state or key in self._rejected_bookings),
+            is_block_restated=is_change and self._is_block_restated,
+            is_block_rebooked=self._is_block_rebooked,
+        )
+
+    @cached_property
+    def _sent_versions(self) -> dict[str, list[BlockRow | None]]:
+        found = defaultdict[str, list[BlockRow | None]](list)
+        for block in self._blocks:
+            for key in filter(self._rows.__contains__, block.list_keys()):
+                if found[key][-1:] == [None] and self._has_note(key, block.number):
+                    found[key].pop()  # it has moved to this block, and was not cancelled
+                found[key] += block.list_versions(key)
+        return found
+
+    @cached_property
+    def _is_block_restated(self) -> bool:
+        return (
+            self._identity.is_numbered and bool(self._in_force) and self._in_force.keys() <= self._rows.keys()
+        )
+
+    @cached_property
+    def _is_block_rebooked(self) -> bool:
+        """Whether a cancelled block comes back with a changed row. Its unchanged rows are then no resends."""
+        if self._in_force or any(one.mark is not Mark.NEW for one in self._group.rows):
+            return False
+        return any(
+            not (is_outdated_row(row, stated, sent) or self._has_note(key, row.digest, row.occurrence))
+            for key, sent in self._sent_versions.items()
+            for row, stated in self._rows[key]
+        )
+
+    @cached_property
+    def _rejected(self) -> list[list[KeyedRow]]:
+        """The earlier groups about these blocks that were rejected, or that ended while they waited."""
+        names = (one.number for one in self._blocks)
+        echoes = (list_local_echoes(self._connection, self._client.name, one, KEYED_ROWS) for one in names)
+        return [KeyedRows.model_validate_json(one).rows for own in echoes for one in own]
+
+    @cached_property
+    def _rejected_bookings(self) -> set[str]:
+        """The keys of rejected bookings that this group restates in full, so that none of them is lost."""
+        known = self._rows.keys() | self._in_force.keys()
+        booked = ({one.key for one in rows if one.mark is Mark.NEW} for rows in self._rejected)
+        return {key for keys in booked if keys <= known for key in keys}
+
+    def _is_unordered(self, key: str) -> bool:
+        """Tell whether a key's rows only cancel it and book it again: its booking may be the older row."""
+        (first, _), *later = self._rows[key]
+        return first.mark is Mark.CANCEL and len(later) == 1 and first in self._histories[key].applied
+
+    def _iter_changed_blocks(self) -> Iterator[tuple[SentBlock | None, list[BlockRow]]]:
+        """Yield each block in force whose rows change, and then each new one, with its rows."""
+        now = self._in_force | {key: one.current for key, one in self._histories.items()}
+        standing = [one for one in self._blocks if one.trade]
+        added = [row for key, row in now.items() if row and key not in self._in_force]
+        for row in added if standing else ():
+            if others := self._sent.list_allocated(TradeFigures.from_trade(row.summary)):
+                raise BlockError(
+                    "allocation_used", self._rows[row.key][-1][0].line, stated=others[0].reference
+                )
+        arrange = arrange_by_number if self._identity.is_numbered else arrange_by_terms
+        for block, rows in zip_longest(standing, arrange([one.rows for one in standing], now, added)):
+            if block is None or _summarise(rows) != _summarise(block.rows.values()):
+                self._check_block(block, rows)
+                yield block, rows
+
+    def _check_block(self, block: SentBlock | None, rows: Sequence[BlockRow]) -> None:
+        if (
+            block
+            and block.trade
+            and rows
+            and self._sent.find_agreed_reference(block.trade) != block.trade.reference
+        ):
+            raise BlockError("awaits_consent")
+        keys = {one.key for one in rows}.union(block.rows if block else ())
+        applied = (row for key in keys if key in self._histories for row in self._histories[key].applied)
+        last, quantity = (
+            max(applied, key=lambda row: row.line),
+            total(one.line.entry.quantity for one in rows),
+        )
+        if rows and last.block_quantity not in (None, quantity):
+            raise BlockError("funds_differ", last.line, stated=last.block_quantity, sum=quantity)
+
+    def _build(self, block: SentBlock | None, rows: Sequence[BlockRow]) -> ParsedSubmission:
+        """Return a block as the statement or the cancellation of a whole trade."""
+        first, echo = self._first, dict(self._echo)
+        name = block.number if block else self._name_block(rows)
+        messages: Messages = (
+            Cancellation(reference=name, cancels=name, broker=first.broker, investor=first.investor),
+        )
+        if rows:
+            messages, fills = build_block(rows, name)
+            echo |= {FILLS: FILLS_JSON.dump_json(fills, exclude_none=True).decode()} if fills else {}
+        trade, action = self._sent.read(messages), NEW if block is None else AMEND if rows else CANCEL
+        echo[IDENTITY] = RowIdentity(
+            line=self._group.rows[0].line,
+            figures=trade.figures if trade else self._identity.figures,
+            action=action,
+            start=action,
+            is_rebuilt=True,
+            mentions=self._identity.mentions,
+            changes=self._identity.changes,
+        ).model_dump_json(exclude_defaults=True)
+        built = replace(self._ready, echo=echo).saying(replace(self._ready.submission, messages=messages))
+        if len(built.plaintext) > PLAINTEXT_BYTES_MAX:
+            raise BlockError("block_too_large")
+        return built
+
+    def _name_block(self, rows: Sequence[BlockRow]) -> str:
+        if self._identity.is_numbered:
+            return self._first.reference
+        names = (generate_reference({}, f"{self._sent.counterparty} {rows[0].key} {one}") for one in count())
+        name = next(one for one in names if not self._sent.find_versions(one).sent)
+        self._moves += ((one.key, name) for one in rows if one.key in self._in_force)
+        return name
+
+    def note_taken(self) -> None:
+        """Record the accepted rows, and the rejected ones that they replace, so that none is applied later.
+
+        The ledger has neither a row that changed nothing, nor one that its own file replaced.
+        """
+        changed = {key for key, one in self._histories.items() if one.applied}
+        rejected = (row for rows in (self._rejected if changed else ()) for row in rows)
+        rows = [one for one in rejected if one.key in changed and one.mark is not Mark.CANCEL]
+        rows += (
+            one
+            for one in self._group.rows
+            if one.mark in (Mark.AMEND, Mark.CANCEL) or len(self._rows[one.key]) > 1
+        )
+        for row in rows:
+            self._note(row.key, row.digest, row.occurrence)
+        for move in self._moves:
+            self._note(*move)
+        self.note_early_cancellations()
+
+    def note_early_cancellations(self) -> None:
+        """Record each cancellation of a key that was never sent: its booking may still be on the way."""
+        for key, history in self._histories.items():
+            if not history.sent and all(row.mark is Mark.CANCEL for row, _ in self._rows[key]):
+                if key not in self._rejected_bookings:
+                    self._note(key)
+
+    def _note(self, *facts: object) -> None:
+        if not self._has_note(*facts):
+            name, day = self._name_note(facts), self._identity.figures.trade_date
+            outline = MessageOutline(reference=name, kinds=(self._first.kind,), trade_date=day)
+            self._record(SupersededMessage(source=name, outline=outline, by=self._first.reference))
+
+    def _has_note(self, *facts: object) -> bool:
+        return bool(resolve(self._connection, self._client.sender, self._name_note(facts)).records)
+
+    def _name_note(self, facts: Sequence[object]) -> str:
+        block = self._first.reference if self._identity.is_numbered else ""
+        return sha256(repr((self._sent.counterparty, block, *facts)).encode()).hexdigest()
+
+    def reject(self, error: BlockError) -> DirectReply:
+        """Reject the whole group. Without a block's number, the firm needs its keys to find its rows."""
+        finding = replace(error.finding, line=error.finding.line or self._group.rows[0].line)
+        problem = build_finding_problem(finding, "row", " ".join(self._rows))
+        return reject_valid_message(self._client, self._name_answer(self._ready.echo), problem)
+
+    def build_receipt(self) -> DirectReply:
+        """Answer a group that changes nothing."""
+        status, code = AnswerStatus.CANCELLED, "upload_withdrawn"
+        if any(one.current for one in self._histories.values()):
+            status, code = AnswerStatus.RECEIVED, "upload_unchanged"
+        elif self._in_force:  # "cancelled" would be read as the status of the block
+            status, code = AnswerStatus.RECEIVED, "upload_rows_cancelled_before"
+        elif self._sent_versions:
+            status, code = AnswerStatus.RECEIVED, "upload_cancelled_before"
+        return build_receipt(self._client, self._name_answer(self._echo), self._identity, status, code)
+
+    def _name_answer(self, echo: dict[str, str]) -> ParsedSubmission:
+        """Return the submission under the reference by which the firm knows its block."""
+        name = self._blocks[-1].number if self._blocks else self._first.reference
+        messages = (replace(self._first, reference=name, replaces=None),)
+        return replace(self._ready, echo=echo, submission=replace(self._ready.submission, messages=messages))
+
+
+def _read_versions(
+    group: KeyedRows, submitted: Messages
+) -> dict[str, list[tuple[KeyedRow, BlockRow | None]]]:
+    """Return each key's rows, with the version that each states; None for a cancellation."""
+    numbers = {one.part for one in group.rows if one.mark is not Mark.CANCEL}
+    parts = {one: split_block(group.parts.get(one, submitted), {}) for one in numbers}
+    found = defaultdict[str, list[tuple[KeyedRow, BlockRow | None]]](list)
+    for row in group.rows:
+        found[row.key].append((row, parts[row.part][row.index] if row.part in parts else None))
+    return dict(found)
+
+
+def _find_security(row: KeyedRow, stated: BlockRow | None) -> str:
+    return (stated.summary.terms.instrument.isin or "") if stated else row.cancels.isin
+
+
+def _summarise(rows: Iterable[BlockRow]) -> dict[str, object]:
+    return {one.key: one.summary for one in rows}

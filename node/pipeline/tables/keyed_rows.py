@@ -1,0 +1,109 @@
+"""Carries a group of keyed rows from the reader, which has no store, to the step that applies them."""
+
+import json
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from hashlib import sha256
+from typing import Final
+
+from pydantic import BaseModel
+
+from canonical.amounts import plain
+from canonical.message import Message
+from node.pipeline.tables.column_guess import ACTION
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.identity import RowIdentity
+from node.pipeline.tables.meanings import ALLOCATION_ID, BLOCK_QUANTITY, REMARKS
+from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.verdicts import Mark
+
+KEYED_ROWS: Final = "@keyed/rows"
+"""The echo key of KeyedRows."""
+
+
+class KeyedRow(BaseModel):
+    """A row with a key of its own. part, index: the messages that state it, and its fund's place in them.
+
+    digest: of its action and figures. occurrence: 2 if its key returns to them in the file, and so on.
+    cancels: the figures that a cancellation states. has_errors: it also has a code that nobody knows.
+    """
+
+    key: str
+    line: int
+    mark: Mark = Mark.NEW
+    part: int = 0
+    index: int = 0
+    digest: str = ""
+    occurrence: int = 1
+    block_quantity: Decimal | None = None
+    cancels: TradeFigures = TradeFigures()
+    has_errors: bool = False
+
+
+class KeyedRows(BaseModel):
+    """A group's rows in the file's order. parts: their messages, except the submission's."""
+
+    rows: list[KeyedRow]
+    parts: dict[int, tuple[Message, ...]] = {}
+
+
+def pack_rows(parts: Sequence[Draft], main: Draft, identities: Mapping[int, RowIdentity]) -> str:
+    """Return a group's echo. main: the part whose messages are the submission."""
+    by_key = defaultdict[str, list[KeyedRow]](list)
+    rows = (row for at, part in enumerate(parts) for row in _iter_rows(at, part, identities[part.line]))
+    ordered = sorted(rows, key=lambda row: row.line)
+    for row in ordered:
+        by_key[row.key].append(row)
+    for history in by_key.values():
+        _count_occurrences(history)
+    others = {at: one.messages for at, one in enumerate(parts) if one is not main and one.messages}
+    rows_alone = KeyedRows(rows=ordered).model_dump(mode="json", exclude_defaults=True)
+    return json.dumps(KeyedRows(rows=[], parts=others).model_dump(mode="json") | rows_alone)
+
+
+def _iter_rows(number: int, part: Draft, identity: RowIdentity) -> Iterator[KeyedRow]:
+    for index, row in enumerate(part.rows):
+        found = KeyedRow(
+            key=row.values[ALLOCATION_ID],
+            line=row.line,
+            mark=Mark.STATE if row.is_restated and row.values[ACTION] == NEW else Mark(row.values[ACTION]),
+            part=number,
+            index=index,
+            digest=_digest(row),
+        )
+        if part.cancels:
+            found.cancels, found.has_errors = identity.figures, identity.has_errors
+        else:
+            found.block_quantity = row.values.get(BLOCK_QUANTITY)
+        yield found
+
+
+def _digest(row: Row) -> str:
+    """Digest what is read of a row, so that it is recognised in any notation and order of columns."""
+    values = (*row.values.items(), *(("rate", one) for one in row.rates.values()))
+    read = sorted(
+        (name, plain(value) if isinstance(value, Decimal) else str(value))
+        for name, value in values
+        if name not in (REMARKS, BLOCK_QUANTITY)
+    )
+    return sha256(repr(read).encode()).hexdigest()[:16]
+
+
+def _count_occurrences(history: Sequence[KeyedRow]) -> None:
+    """Tell a key's equal rows apart. The cancellation before a rebooking differs from a final one."""
+    counts, above = Counter[str](), ""
+    for row, below in zip(history, (*history[1:], None), strict=True):
+        counts[row.digest] += row.digest != above
+        row.occurrence, above = counts[row.digest], row.digest
+        if row.mark is Mark.CANCEL and below and below.mark is not Mark.CANCEL:
+            row.digest += below.digest
+
+
+def covers_rows(new: Mapping[str, str], old: Mapping[str, str]) -> bool:
+    """Tell from two echoes whether a message can take another's place. Keyed rows need all its keys."""
+    if KEYED_ROWS not in new or KEYED_ROWS not in old:
+        return KEYED_ROWS not in new
+    own, others = (KeyedRows.model_validate_json(one[KEYED_ROWS]).rows for one in (new, old))
+    return {one.key for one in own} >= {one.key for one in others}

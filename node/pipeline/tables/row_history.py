@@ -1,0 +1,99 @@
+"""Applies a file's rows with one key, from top to bottom, each as the table in `verdicts` decides."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+
+from node.pipeline.tables.block_rows import BlockError, BlockRow
+from node.pipeline.tables.keyed_rows import KeyedRow
+from node.pipeline.tables.outdated import is_outdated_row
+from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
+
+
+@dataclass
+class RowHistory:
+    """All that is known of one key. sent: its versions on the ledger, oldest first; None for a cancellation.
+
+    was_taken: tells whether the link has accepted this very row before, even without an effect on the ledger.
+    was_cancelled: a cancellation has arrived before any booking.
+    is_booked: the firm is known to have booked the row, although it may never have reached the ledger.
+    is_block_restated: the file has every row of the key's block. is_block_rebooked: it rebooks that block.
+    """
+
+    current: BlockRow | None
+    sent: Sequence[BlockRow | None]
+    was_taken: Callable[[KeyedRow], bool]
+    was_cancelled: bool = False
+    is_booked: bool = False
+    is_block_restated: bool = False
+    is_block_rebooked: bool = False
+    applied: list[KeyedRow] = field(default_factory=list[KeyedRow])
+
+    def apply(self, rows: Sequence[tuple[KeyedRow, BlockRow | None]]) -> None:
+        """Bring `current` up to date. rows: each with the version that it states. Raises BlockError."""
+        above: Relation | None = None
+        for row, stated in rows:
+            mark, fit = self._classify(row, stated, above)
+            above, _, rejection = decide(mark, fit)
+            # A growing file repeats its old rows above the later ones. Only the last must be up to date.
+            is_history = fit in (Fit.OUTDATED, Fit.ENDED) and row is not rows[-1][0]
+            if rejection and not is_history:
+                raise BlockError(f"row_{rejection}", row.line, key=row.key)
+            if above in (Relation.NEW, Relation.REBOOKS, Relation.CORRECTS, Relation.CANCELS):
+                self.current = stated
+                self.applied.append(row)
+
+    def _classify(self, row: KeyedRow, stated: BlockRow | None, above: Relation | None) -> tuple[Mark, Fit]:
+        """Classify a row. above: the verdict on the key's previous row in this file."""
+        if stated is None:
+            return Mark.CANCEL, self._fit_cancellation(row, above)
+        if above in (Relation.CANCELS, Relation.WITHDRAWN):  # the file itself shows that this row is later
+            return Mark.NEW, Fit.ENDED_CHANGED
+        if self.current and stated.summary == self.current.summary:
+            return row.mark, Fit.CURRENT
+        is_old = self.was_taken(row) or is_outdated_row(row, stated, self.sent)
+        if self.current is None:
+            return self._classify_booking(row, is_old=is_old)
+        if is_old:
+            return row.mark, Fit.OUTDATED
+        if row.mark is Mark.STATE and above:  # a state has each key once
+            return Mark.NEW, Fit.CHANGED
+        is_moved = _read_figures(stated).position != _read_figures(self.current).position
+        return row.mark, Fit.OTHER_TRADE if is_moved and row.mark is Mark.STATE else Fit.CHANGED
+
+    def _classify_booking(self, row: KeyedRow, *, is_old: bool) -> tuple[Mark, Fit]:
+        """Classify a row that states figures while its key has none in force."""
+        if (is_old and not self.is_block_rebooked) or (self.was_cancelled and not self.sent):
+            return row.mark, Fit.ENDED
+        if self.sent:
+            return row.mark, Fit.ENDED_CHANGED
+        if row.mark is Mark.AMEND and self.is_block_restated:
+            return Mark.AMEND, Fit.GROWN
+        return Mark.NEW if self.is_booked else row.mark, Fit.UNSENT
+
+    def _fit_cancellation(self, row: KeyedRow, above: Relation | None) -> Fit:
+        if self.current is None:
+            if self.sent or self.applied or self.was_taken(row):
+                return Fit.ENDED
+            return Fit.WITHDRAWN if self.is_booked or above else Fit.UNSENT
+        stated, current = row.cancels, _read_figures(self.current)
+        # Without figures, it cancels the row above it, and is as old as that.
+        follows_old_row = above is Relation.SUPERSEDED and not stated.price
+        if not self.applied and (
+            self.was_taken(row) or follows_old_row or is_outdated_row(row, None, self.sent)
+        ):
+            return Fit.OUTDATED
+        # It may round the price or have charges of its own, unless it then fits an earlier version too.
+        loose = stated.without_amounts()
+        versions = (current, *(_read_figures(one) for one in self.sent if one))
+        fitting = [one for one in versions if loose.describes(one, is_exact=False)]
+        is_only_fit = (
+            bool(fitting) and all(one == current for one in fitting) and above is not Relation.SUPERSEDED
+        )
+        return (
+            Fit.CURRENT if (stated.describes(current) or is_only_fit) and not row.has_errors else Fit.CHANGED
+        )
+
+
+def _read_figures(row: BlockRow) -> TradeFigures:
+    return TradeFigures.from_trade(row.summary)

@@ -1,0 +1,122 @@
+"""Groups a file's rows that each have a key. A group is applied as a whole, or rejected as a whole."""
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
+from itertools import pairwise
+from typing import Final
+
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
+from node.pipeline.tables.contract import RowKey
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import ACCOUNT, ALLOCATION_ID, BLOCK_QUANTITY, QUANTITY, REFERENCE, REMARKS
+from node.pipeline.tables.row_groups import Version, get_terms, iter_versions
+from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.unread import AMEND, CANCEL
+
+_OF_REMOVAL: Final = (REFERENCE, ALLOCATION_ID, COUNTERPARTY, SECURITY, ACCOUNT, REMARKS)
+
+
+def group_rows(layout: Layout, rows: Sequence[Row]) -> list[Version]:
+    """Return the rows from which each set of messages is built. Rows without a key state whole trades."""
+    if not layout.contract.key is layout.finest_key is RowKey.ALLOCATION_ID:
+        return list(iter_versions(layout, rows))
+    cancelled = {_get_cited(row) for row in rows if row.values[ACTION] == CANCEL}
+    parts, whole = list[Version](), list[Row]()
+    for group in _list_groups(rows):
+        keyed = [_normalize(row, cancelled) for row in group]
+        if _have_own_keys(keyed):
+            parts += _split_into_parts(_drop_corrected_errors(keyed))
+        else:
+            whole += group
+    whole.sort(key=lambda row: row.line)
+    return sorted((*parts, *iter_versions(layout, whole)), key=lambda one: one.line)
+
+
+def _get_cited(row: Row) -> Hashable:
+    return row.values.get(EARLIER) or row.values.get(REFERENCE) or row.values.get(ALLOCATION_ID)
+
+
+def _list_groups(rows: Sequence[Row]) -> list[list[Row]]:
+    """Join the rows that share any name, directly or through other rows."""
+    names, named = [list(_iter_names(row)) for row in rows], defaultdict[Hashable, list[int]](list)
+    for at, own in enumerate(names):
+        for name in own:
+            named[name].append(at)
+    groups, taken = list[list[Row]](), set[int]()
+    for first in (at for at in range(len(rows)) if at not in taken):
+        members = [first]
+        taken.add(first)
+        for at in members:  # grows
+            linked = {one for name in names[at] for one in named.pop(name, ())} - taken
+            taken |= linked
+            members += linked
+        groups.append([rows[at] for at in sorted(members)])
+    return groups
+
+
+def _iter_names(row: Row) -> Iterator[Hashable]:
+    """Yield what a row may share with the other rows of its block."""
+    values, party = row.values, row.values.get(COUNTERPARTY)
+    own = values.get(REFERENCE) or values.get(ALLOCATION_ID)
+    yield from ((party, one) for one in (own, values.get(EARLIER)) if one)
+    if REFERENCE not in values:
+        yield get_terms(row)
+        if values[ACTION] != NEW or row.is_restated:  # their terms may have been equal before the change
+            yield party, values.get(SECURITY), AMEND
+
+
+def _normalize(row: Row, cancelled: set[Hashable]) -> Row:
+    """Give a change the key of the row that it cites, and read the quantity 0 as a cancellation."""
+    values = dict(row.values)
+    if cited := values.get(EARLIER):
+        is_rebooking = values[ACTION] == NEW and cited in cancelled
+        if is_rebooking or cited in (values.get(REFERENCE), values.get(ALLOCATION_ID)):
+            del values[EARLIER]
+        elif REFERENCE not in values and values[ACTION] != NEW:
+            values[ALLOCATION_ID] = values.pop(EARLIER)
+    if values.get(QUANTITY) == 0 and (values[ACTION] == AMEND or row.is_restated) and EARLIER not in values:
+        values = {name: values[name] for name in _OF_REMOVAL if name in values} | {ACTION: CANCEL}
+    return row if values == row.values else replace(row, values=values)
+
+
+def _have_own_keys(rows: Sequence[Row]) -> bool:
+    """Tell whether rows can change alone. Some systems give all funds of a block one allocation ID."""
+    if any(ALLOCATION_ID not in row.values or EARLIER in row.values for row in rows):
+        return False
+    is_shared = any(
+        one.values[ALLOCATION_ID] == other.values[ALLOCATION_ID]
+        and one.values[ACTION] == other.values[ACTION] == NEW
+        and one.values.get(ACCOUNT) != other.values.get(ACCOUNT)
+        for one, other in pairwise(rows)
+    )
+    return not is_shared
+
+
+def _drop_corrected_errors(rows: Sequence[Row]) -> list[Row]:
+    """Leave out a faulty row that the file changes further down: a growing file keeps it all day."""
+    kept, last = dict[int, Row](), dict[str, Row]()
+    for row in rows:
+        key, action = row.values[ALLOCATION_ID], row.values[ACTION]
+        kept[row.line] = row
+        if (above := last.get(key)) and above.errors and action != NEW:
+            del kept[above.line]
+            if (above.values[ACTION], action) == (NEW, AMEND):
+                kept[row.line] = replace(row, values=row.values | {ACTION: NEW})
+        last[key] = kept[row.line]
+    return list(kept.values())
+
+
+def _split_into_parts(rows: Sequence[Row]) -> Iterator[Version]:
+    """Yield the rows that fit into one message: equal in action and terms, with each fund once."""
+    parts, counts = defaultdict[Hashable, list[Row]](list), Counter[Hashable]()
+    groups = dict[str | None, int]()  # a rebooking that cites a block is a block of its own
+    for row in rows:
+        action, fund = row.values[ACTION], row.values.get(ACCOUNT)
+        shared = row.line if action == CANCEL else (action, get_terms(row), row.values.get(BLOCK_QUANTITY))
+        counts[shared, fund] += 1
+        parts[shared, counts[shared, fund]].append(row)
+    for part in parts.values():
+        yield Version(
+            part, part[0].line, group=groups.setdefault(part[0].values.get(REFERENCE), part[0].line)
+        )

@@ -1,0 +1,74 @@
+"""Finds the blocks that keyed rows belong to, with the versions of each of their rows."""
+
+import json
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+
+from canonical.message import Message
+from node.pipeline.history.message_state import find_senders
+from node.pipeline.history.pending_submissions import find_pending
+from node.pipeline.history.references import resolve_sent
+from node.pipeline.history.versions import Messages
+from node.pipeline.tables.block_rows import FILLS, FILLS_JSON, BlockRow, Fills, split_block
+from node.pipeline.tables.sent_trades import SentTrades
+
+
+class SentBlock:
+    """A firm's block, under its first reference. trade: the version in force, if there is one."""
+
+    def __init__(self, sent: SentTrades, number: str) -> None:
+        self._sent, self.number, self.trade = sent, number, sent.find_current(number)
+        self._versions = [one for one in sent.find_versions(number).sent if one]
+        self._fills: Fills = {}
+        for messages in self._versions:
+            for echo in self._iter_echoes(messages[0]):
+                self._fills |= FILLS_JSON.validate_json(echo.get(FILLS, "{}"))
+        rows = split_block(self.trade.messages, self._fills) if self.trade else []
+        self.rows = {one.key: one for one in rows if one.key}
+        self.has_keys = self.trade is None or 0 < len(rows) == len(self.rows)
+
+    def _iter_echoes(self, first: Message) -> Iterator[Mapping[str, str]]:
+        connection, lei = self._sent.connection, self._sent.own.lei
+        accepted = resolve_sent(connection, lei, first.reference).list_accepted(first)
+        queued = (one.source for one in find_pending(connection, lei, first.reference))
+        for source in {one.source.raw for one in accepted} or set(queued):
+            yield from (json.loads(echo) for _, echo in find_senders(connection, source).values())
+
+    def list_keys(self) -> list[str]:
+        """List the keys that the block has or had."""
+        return list(dict.fromkeys(key for rows in (*self._earlier_rows, self.rows) for key in rows))
+
+    def list_versions(self, key: str) -> list[BlockRow | None]:
+        """List a row's versions from its first on, with None wherever it has left the block."""
+        found, before = list[BlockRow | None](), None
+        for rows in (*self._earlier_rows, self.rows):
+            row = rows.get(key)
+            if (stated := row and row.summary) != before:
+                found.append(row)
+            before = stated
+        return found
+
+    @cached_property
+    def _earlier_rows(self) -> list[dict[str, BlockRow]]:
+        return [{one.key: one for one in split_block(each, self._fills)} for each in self._versions]
+
+
+def find_blocks(sent: SentTrades, like: Message, securities: Mapping[str, str]) -> list[SentBlock]:
+    """Find the blocks that have had some keys, where no column names them. securities: the ISIN by key."""
+    numbers = dict[str, str]()
+    for key, isin in securities.items():
+        for messages in reversed(
+            list(resolve_sent(sent.connection, sent.own.lei, key).iter_submissions(like))
+        ):
+            if (name := messages[0].reference) not in numbers and _has_row(sent, messages, key, isin):
+                *_, first = resolve_sent(sent.connection, sent.own.lei, name).iter_corrected(like)
+                numbers[name] = first.reference
+    return [SentBlock(sent, one) for one in dict.fromkeys(numbers.values())]
+
+
+def _has_row(sent: SentTrades, messages: Messages, key: str, isin: str) -> bool:
+    """Digits can be equal by chance in two of a firm's systems, so they count only for one security."""
+    trade = sent.read(messages)
+    if trade is None or (key.isdecimal() and isin not in ("", trade.figures.isin)):
+        return False
+    return any(one.allocation_id == key for one in trade.summary.funds)
