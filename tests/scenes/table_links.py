@@ -14,6 +14,7 @@ from node.consortium.setup.settings import load_settings
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.stand_in import build_missing_messages
 from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import clear_mapping_cache
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.sides import list_messages_in_force
@@ -99,6 +100,7 @@ def add(folder: Path, sample: bytes, *options: str, contract: str | None = None)
         if "[table.columns]" in (text := mapping.read_text()):
             text = re.sub(r"(?m)^(\[table]|key = |files = ).*\n", "", text)
             mapping.write_text(text.replace("[table.columns]", f"[table]\n{contract}\n[table.columns]"))
+            clear_mapping_cache()
     plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
     with plan.run(plan.drafts) as run:
         yield Link(plan, run)

@@ -4,6 +4,7 @@ import re
 import unicodedata
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from math import prod
 from typing import Final, NamedTuple
 
@@ -191,6 +192,7 @@ def find_hints(text: str) -> FigureHints:
     )
 
 
+@lru_cache(maxsize=256)  # asked for each cell
 def find_format_hints(number_format: str) -> FigureHints:
     """Return what a cell's number format states about its stored value.
 

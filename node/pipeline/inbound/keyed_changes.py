@@ -140,7 +140,8 @@ class _KeyedChanges:
         return RowHistory(
             current=self._in_force.get(key),
             sent=sent,
-            was_taken=lambda row: self._has_note(row.key, row.digest, row.occurrence),
+            was_taken=self._was_taken,
+            holds_state=self._identity.holds_state,
             was_cancelled=not sent and self._has_note(key),
             is_booked=is_change and (self._identity.holds_state or key in self._rejected_bookings),
             is_block_restated=is_change and self._is_block_restated,
@@ -169,7 +170,7 @@ class _KeyedChanges:
         if self._in_force or any(one.mark is not Mark.NEW for one in self._group.rows):
             return False
         return any(
-            not (is_outdated_row(row, stated, sent) or self._has_note(key, row.digest, row.occurrence))
+            not (is_outdated_row(row, stated, sent) or self._was_taken(row))
             for key, sent in self._sent_versions.items()
             for row, stated in self._rows[key]
         )
@@ -219,11 +220,9 @@ class _KeyedChanges:
             raise BlockError("awaits_consent")
         keys = {one.key for one in rows}.union(block.rows if block else ())
         applied = (row for key in keys if key in self._histories for row in self._histories[key].applied)
-        last, quantity = (
-            max(applied, key=lambda row: row.line),
-            total(one.line.entry.quantity for one in rows),
-        )
-        if rows and last.block_quantity not in (None, quantity):
+        last = max(applied, key=lambda row: row.line, default=None)
+        quantity = total(one.line.entry.quantity for one in rows)
+        if rows and last and last.block_quantity not in (None, quantity):
             raise BlockError("funds_differ", last.line, stated=last.block_quantity, sum=quantity)
 
     def _build(self, block: SentBlock | None, rows: Sequence[BlockRow]) -> ParsedSubmission:
@@ -273,7 +272,7 @@ class _KeyedChanges:
             if one.mark in (Mark.AMEND, Mark.CANCEL) or len(self._rows[one.key]) > 1
         )
         for row in rows:
-            self._note(row.key, row.digest, row.occurrence)
+            self._note(row.key, row.digest + row.rebooking, row.occurrence)
         for move in self._moves:
             self._note(*move)
         self.note_early_cancellations()
@@ -290,6 +289,10 @@ class _KeyedChanges:
             name, day = self._name_note(facts), self._identity.figures.trade_date
             outline = MessageOutline(reference=name, kinds=(self._first.kind,), trade_date=day)
             self._record(SupersededMessage(source=name, outline=outline, by=self._first.reference))
+
+    def _was_taken(self, row: KeyedRow) -> bool:
+        digests = {row.digest, row.digest + row.rebooking}  # an earlier file may have ended between the two
+        return any(self._has_note(row.key, one, row.occurrence) for one in digests)
 
     def _has_note(self, *facts: object) -> bool:
         return bool(resolve(self._connection, self._client.sender, self._name_note(facts)).records)

@@ -129,7 +129,7 @@ def arrange_by_terms(
         rows = [row for key in block if (row := now[key])]
         staying = [row for row in rows if row.terms == block[row.key].terms] or rows
         kept = dict[object, BlockRow]()
-        for row in rows:
+        for row in sorted(rows, key=lambda one: one is not block[one.key]):  # an unchanged row stays
             if row.terms != staying[0].terms or kept.setdefault(row.line.entry.account, row) is not row:
                 moved.append(row)
         found.append(list(kept.values()))

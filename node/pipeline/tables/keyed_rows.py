@@ -27,6 +27,7 @@ class KeyedRow(BaseModel):
     """A row with a key of its own. part, index: the messages that state it, and its fund's place in them.
 
     digest: of its action and figures. occurrence: 2 if its key returns to them in the file, and so on.
+    rebooking: for a cancellation, the digest of the row that books its key again.
     cancels: the figures that a cancellation states. has_errors: it also has a code that nobody knows.
     """
 
@@ -36,6 +37,7 @@ class KeyedRow(BaseModel):
     part: int = 0
     index: int = 0
     digest: str = ""
+    rebooking: str = ""
     occurrence: int = 1
     block_quantity: Decimal | None = None
     cancels: TradeFigures = TradeFigures()
@@ -98,7 +100,7 @@ def _count_occurrences(history: Sequence[KeyedRow]) -> None:
         counts[row.digest] += row.digest != above
         row.occurrence, above = counts[row.digest], row.digest
         if row.mark is Mark.CANCEL and below and below.mark is not Mark.CANCEL:
-            row.digest += below.digest
+            row.rebooking = below.digest
 
 
 def covers_rows(new: Mapping[str, str], old: Mapping[str, str]) -> bool:

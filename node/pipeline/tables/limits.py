@@ -5,4 +5,7 @@ from typing import Final
 BYTES_MAX: Final = 5_000_000
 UNPACKED_BYTES_MAX: Final = 10_000_000
 ROWS_MAX: Final = 1_000
-LINK_ROWS_MAX: Final = 10_000  # nobody previews these
+# Nobody previews a link's files.
+LINK_BYTES_MAX: Final = 20_000_000
+LINK_UNPACKED_BYTES_MAX: Final = 50_000_000
+LINK_ROWS_MAX: Final = 100_000

@@ -13,7 +13,13 @@ from node.pipeline.tables.drafts import Draft, build_drafts
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import RowIdentity, identify_drafts
 from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.limits import BYTES_MAX, ROWS_MAX, UNPACKED_BYTES_MAX
+from node.pipeline.tables.limits import (
+    BYTES_MAX,
+    LINK_BYTES_MAX,
+    LINK_UNPACKED_BYTES_MAX,
+    ROWS_MAX,
+    UNPACKED_BYTES_MAX,
+)
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.row_groups import join_block_rows
 from node.pipeline.tables.rows import RowReader
@@ -48,12 +54,15 @@ def read_trades(layout: Layout, file: bytes) -> TableTrades:
 
 def read_table(file: bytes, known: MasterDataLookup, rows_max: int = ROWS_MAX) -> Table | tuple[Finding, ...]:
     """Return the table in a file's sheets, or the reasons why it has none."""
-    if len(file) > BYTES_MAX:
-        return (Finding("too_large", values={"size": len(file), "limit": BYTES_MAX}),)
-    if (size := _unpacked_size(file)) > UNPACKED_BYTES_MAX:
-        return (Finding("too_large_unpacked", values={"size": size, "limit": UNPACKED_BYTES_MAX}),)
+    is_link = rows_max > ROWS_MAX
+    bytes_max = LINK_BYTES_MAX if is_link else BYTES_MAX
+    unpacked_max = LINK_UNPACKED_BYTES_MAX if is_link else UNPACKED_BYTES_MAX
+    if len(file) > bytes_max:
+        return (Finding("too_large", values={"size": len(file), "limit": bytes_max}),)
+    if (size := _unpacked_size(file)) > unpacked_max:
+        return (Finding("too_large_unpacked", values={"size": size, "limit": unpacked_max}),)
     try:
-        grids = read_grids(file, bytes_max=BYTES_MAX, rows_max=rows_max + _OTHER_ROWS_MAX)
+        grids = read_grids(file, bytes_max=bytes_max, rows_max=rows_max + _OTHER_ROWS_MAX)
     except FileRejectedError as refused:
         return tuple(_file_error(one, rows_max) for one in refused.problems)
     tables = [find_table(grid, known.fund) for grid in grids]

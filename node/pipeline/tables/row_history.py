@@ -23,6 +23,7 @@ class RowHistory:
     current: BlockRow | None
     sent: Sequence[BlockRow | None]
     was_taken: Callable[[KeyedRow], bool]
+    holds_state: bool = False
     was_cancelled: bool = False
     is_booked: bool = False
     is_block_restated: bool = False
@@ -83,6 +84,8 @@ class RowHistory:
             self.was_taken(row) or follows_old_row or is_outdated_row(row, None, self.sent)
         ):
             return Fit.OUTDATED
+        if self.holds_state and stated.position == current.position:  # it may have changed between two files
+            return Fit.CURRENT
         # It may round the price or have charges of its own, unless it then fits an earlier version too.
         loose = stated.without_amounts()
         versions = (current, *(_read_figures(one) for one in self.sent if one))

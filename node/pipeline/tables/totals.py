@@ -30,6 +30,7 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
         row.line: draft.terms.get(SIDE) for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)
     }
     starts = {row.line: draft.line for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)}
+    sheet_starts = {sheet_of(line): at for at, line in reversed(list(enumerate(lines)))}
     ends = [bisect_left(lines, row.line) for row in selection.totals]
     for index, meaning in layout.meanings.items() if selection.totals else ():
         if (
@@ -39,19 +40,26 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
         ):
             continue
         sums = _running_sums(layout, rows, index, sides, starts)
+        # Each running sum at the totals above: a subtotal may begin at any of them.
+        above, passed = [set[Decimal]() for _ in sums], 0
         for number, (row, end) in enumerate(zip(selection.totals, ends, strict=True)):
             stated = read_number(row.cells[index], layout.decimal_mark)
             if stated is None or row.cells[index].merged_from:
                 continue
-            previous = [one for one in ends[:number] if one < end]
+            previous = bisect_left(ends, end)
+            for seen, one in zip(above, sums, strict=True):
+                seen.update(one[at] for at in ends[passed:previous])
+            passed = previous
             trade = bisect_left(lines, starts.get(lines[end - 1], lines[end - 1])) if end else 0
             is_subtotal = end < len(rows) or number + 1 < len(ends) or bool(previous)
-            ranges = [(0, end or len(rows)), *((start, end) for start in (*previous, trade) if is_subtotal)]
-            ranges.append((sum(sheet_of(one) != sheet_of(row.line) for one in lines[:end]), end or len(rows)))
+            ranges = [(0, end or len(rows)), *([(trade, end)] if is_subtotal else [])]
+            ranges.append((min(end, sheet_starts.get(sheet_of(row.line), end)), end or len(rows)))
             if not any(
-                abs(one[stop] - one[start]) == abs(stated.value) for one in sums for start, stop in ranges
+                seen & {one[end] - stated.value, one[end] + stated.value}
+                or any(abs(one[stop] - one[start]) == abs(stated.value) for start, stop in ranges)
+                for seen, one in zip(above, sums, strict=True)
             ):
-                start, stop = (previous[-1], end) if previous and end < len(rows) else ranges[0]
+                start, stop = (ends[previous - 1], end) if previous and end < len(rows) else ranges[0]
                 values = {"stated": stated.value, "sum": sums[0][stop] - sums[0][start]}
                 yield Finding("total_differs", row.line, index, values)
     yield from _check_counts(layout, selection, drafts)
@@ -82,7 +90,7 @@ def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Fi
     """Check totals in the text outside the table, which may be those of any figure of the trades."""
     stated = [(note.line, text) for note in layout.notes for text in note.totals]
     role = layout.known.own.role
-    trades = [summary for draft in drafts if (summary := summarise(draft.messages, role))]
+    trades = [summary for draft in drafts if stated and (summary := summarise(draft.messages, role))]
     if not stated or len(trades) < len(drafts):  # errors in the rows come first
         return
     figures: list[tuple[str, dict[str, Decimal | int]]] = [
