@@ -244,6 +244,24 @@ def newest_first(connection: sqlite3.Connection, client: str) -> Iterator[Any]:
     return iter_range(connection, Series.ARRIVAL, (0, NUMBER_MAX), statement, client, descending=True)
 
 
+def iter_latest(
+    connection: sqlite3.Connection, client: str, first: int
+) -> Iterator[tuple[int, str, int, bytes]]:
+    """Yield number, origin, time and bytes of a client's authentic arrivals, from the latest to `first`."""
+    query = """SELECT id, origin, received FROM raw
+        WHERE id >= ? AND +client = ? AND origin NOT GLOB 'unread:*' ORDER BY id DESC"""
+    for raw, origin, received in fetch_all(connection, declare(query, "raw"), first, client):
+        yield raw, origin, received, read_column(connection, raw, "bytes")
+
+
+def has_arrived_after(connection: sqlite3.Connection, client: str, source: str, origin: str) -> bool:
+    """Return whether a client's message first came later than its arrival with an origin."""
+    query = declare(
+        "SELECT 1 FROM submission WHERE source = ? AND client = ? AND raw > ?", "submission", text=1
+    )
+    return bool(fetch_all(connection, query, source, client, find(connection, client, origin)))
+
+
 def last_origin(connection: sqlite3.Connection, client: str, raw: int) -> str:
     """Return the name under which the bytes of an arrival were sent last."""
     statement = declare("SELECT origin, digest FROM raw WHERE id = ?", "raw", arrival=1)

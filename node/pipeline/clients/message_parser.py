@@ -38,7 +38,7 @@ from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_rep
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
 from node.pipeline.clients.stored_upload import digest_upload_source
-from node.pipeline.clients.table_client import TableClient
+from node.pipeline.clients.table_client import TableClient, select_continued
 from node.pipeline.clients.trust_bank import apply_sender_role
 from node.pipeline.compatibility.known_fields import (
     cancels_one_fund,
@@ -47,6 +47,7 @@ from node.pipeline.compatibility.known_fields import (
     supports_bonds,
 )
 from node.pipeline.publishing.outbox import serialize_submission
+from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.bonds import WAS_PERCENT
 from node.pipeline.terms.code_lookup import MasterDataIndex
@@ -482,7 +483,8 @@ def decode_with_sources(
 ) -> list[tuple[NativeMessage, str]]:
     """Decode `raw` into native messages, each with its source digest. digest: the SHA-256 of `raw`.
 
-    Messages of a section get the digests that they would have in the whole file.
+    Messages of a section get the digests that they would have in the whole file. So do the trades that go on
+    after an answer on the page; the file's other trades are left out.
     """
     section, _ = unpack_section(raw)
     digest = digest_upload_source(raw) or digest
@@ -490,6 +492,8 @@ def decode_with_sources(
         decoded = client.read_file(raw, parser.directory.state, parser.contract, digest)
     else:
         decoded = client.decode(raw)
+    if isinstance(client, TableClient) and (head := split_answers(raw)[0]).original:
+        return select_continued(decoded, digest, head)
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]
     file, first = (section.file, section.first) if section is not None else (digest, 0)

@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from adapters.catalog import FORMATS
 from adapters.format import Format
 from adapters.mapping.rules import MappingFile
+from node.pipeline.tables.answered_file import split_answers
 
 _MARK: Final = b"\0yakujo sheet\n"
 
@@ -58,10 +59,15 @@ def unpack_upload(raw: bytes) -> tuple[UploadHeader | None, bytes]:
         return None, raw
 
 
+def extract_sent_file(raw: bytes) -> bytes:
+    """Return an arrival as it was sent, without an upload's header or the answers about a link's file."""
+    return split_answers(unpack_upload(raw)[1])[1]
+
+
 def digest_upload_file(raw: bytes) -> str:
-    """Return the SHA-256 of an upload's file; empty where `raw` is something else."""
-    head, file = unpack_upload(raw)
-    return hashlib.sha256(file).hexdigest() if head is not None else ""
+    """Return the SHA-256 of a file that is stored with a header; empty where `raw` is something else."""
+    file = extract_sent_file(raw)
+    return hashlib.sha256(file).hexdigest() if len(file) < len(raw) else ""
 
 
 def digest_upload_source(raw: bytes) -> str:

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from hashlib import sha256
 from typing import BinaryIO
 
 from typing_extensions import override
@@ -21,6 +22,7 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.fingerprints import digest_item
+from node.pipeline.tables.answered_file import FileAnswers, add_answers, split_answers
 from node.pipeline.tables.column_guess import EARLIER
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
@@ -44,6 +46,26 @@ class TableClient(Client):
         self._network = network
         self._native, self._name = next(iter(settings.reads.items()))
 
+    @property
+    def layout_id(self) -> str:
+        """A digest of its name and its sample's headings: answers never apply to another layout."""
+        return sha256(repr([self.name, *self.mapping(self._name).layout["columns"]]).encode()).hexdigest()[
+            :16
+        ]
+
+    def open_file(
+        self, stored: bytes, state: NetworkState | Network, contract: str | None
+    ) -> LinkFile | list[Problem]:
+        """Read a file's table with the mapping and its stored answers, or say why it has none."""
+        head, raw = split_answers(stored)
+        known = build_lookup(state, self.institution.lei, contract, codes=self.settings.counterparties)
+        table, mapping = read_table(raw, known, LINK_ROWS_MAX), self.mapping(self._name)
+        if not isinstance(table, Table):
+            return [build_finding_problem(one) for one in table]
+        assert mapping.table is not None
+        rule, today = add_answers(mapping.table, head.answers), current_time(self._zone).date()
+        return LinkFile(table, raw, known, rule, headings=mapping.layout["columns"], today=today)
+
     @override
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Split a file into trades without the node's present master data, as reports do."""
@@ -56,13 +78,8 @@ class TableClient(Client):
 
         digest: the file's, by which a rebooking finds the answer to its cancellation.
         """
-        known = build_lookup(state, self.institution.lei, contract, codes=self.settings.counterparties)
-        table, mapping = read_table(raw, known, LINK_ROWS_MAX), self.mapping(self._name)
-        if not isinstance(table, Table):
-            return self._reject([build_finding_problem(one) for one in table])
-        assert mapping.table is not None
-        today = current_time(self._zone).date()
-        file = LinkFile(table, raw, known, mapping.table, headings=mapping.layout["columns"], today=today)
+        if not isinstance(file := self.open_file(raw, state, contract), LinkFile):
+            return self._reject(file)
         if not file.drafts:
             return self._reject(file.problems or [build_finding_problem(Finding("no_table"))])
         titles = repr(
@@ -153,6 +170,25 @@ class TableTrade(NativeMessage):
     def parts(self) -> Sequence[Draft]:
         """All drafts of a group of keyed rows; else only `draft`."""
         return self.file.list_parts(self.draft)
+
+
+def select_continued(
+    decoded: Sequence[NativeMessage], digest: str, head: FileAnswers
+) -> list[tuple[NativeMessage, str]]:
+    """Return the trades that go on after an answer, with their sources; or else the file's rejection.
+
+    A rebooking still depends on the file's rejected cancellations, but not on those that were accepted.
+    """
+    trades = {digest_item(digest, at): one for at, one in enumerate(decoded) if isinstance(one, TableTrade)}
+    if not trades:
+        return [(decoded[0], digest)]
+    wanted, unsettled = set(head.references), {*head.references, *head.rejected}
+    sources = {source for source, one in trades.items() if one.draft.reference in unsettled}
+    return [
+        (replace(one, changes=tuple(change for change in one.changes if change.source in sources)), source)
+        for source, one in trades.items()
+        if one.draft.reference in wanted
+    ]
 
 
 def _order_changes_first(file: LinkFile, trades: Sequence[TableTrade], digest: str) -> Iterator[TableTrade]:

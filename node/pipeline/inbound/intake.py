@@ -36,6 +36,8 @@ from node.pipeline.clients.message_parser import (
     ParsedSubmission,
     get_reference,
 )
+from node.pipeline.clients.table_answers import extract_values, load_answers
+from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.table import read_revision
 from node.pipeline.history.message_state import MessageState
 from node.pipeline.history.waiting_messages import list_arrivals
@@ -50,6 +52,7 @@ from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unp
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 from node.pipeline.publishing.replication import Replication
+from node.pipeline.tables.answered_file import FileAnswers, attach_answers
 
 LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages and waiting ones
 RECHECK_SECONDS = 300  # of waiting messages, for old fund records that become readable late
@@ -98,6 +101,9 @@ class MessageIntake:
 
     async def receive(self, arrival: Arrival) -> None:
         """Store a received message durably before returning. A repeated origin is stored once."""
+        if isinstance(client := self._clients.get(arrival.client), TableClient) and arrival.problem is None:
+            answers = extract_values(self._store.read(partial(load_answers, client=client)))
+            arrival = replace(arrival, raw=attach_answers(FileAnswers(answers=answers), arrival.raw))
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = epoch_microseconds()
         origin = arrival.origin or f"{now}:{digest}"

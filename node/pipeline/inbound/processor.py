@@ -351,7 +351,7 @@ class MessageProcessor:
             case Problem():
                 return self.process_item(connection, raw, 0, reject_valid_message(client, ready, meant))
         if meant is not ready.submission:
-            for old in list_corrected_rejections(connection, client, ready):
+            for old in list_corrected_rejections(connection, client, ready, raw.raw):
                 record(old)
             note_uncovered_markets(connection, self._parser().directory.securities, meant)
             if may_reuse_reference(client, ready.name):

@@ -13,6 +13,8 @@ from node.pipeline.tables.unread import SEND
 
 AS_PROPOSED: Final = "proposed"
 """The answer that accepts what each file suggests, such as the only date in its title."""
+QUESTION_CODES: Final = ("upload_question_open", "upload_column_open")
+"""The texts of the rejections that a saved answer can end."""
 _MARKED_ROWS: Final = ("row_void", "row_struck", "row_hidden", "row_total")
 OF_ONE_FILE: Final = (*_MARKED_ROWS, "comment", "side", "trade_date", "settlement_date")
 """The topics for which no fixed answer can hold."""
@@ -41,7 +43,7 @@ class StandingAnswers(Questionnaire):
     def known_answer(self, question: Question) -> str:
         """Return the saved answer; empty where there is none."""
         if question.scope is Scope.COLUMN:
-            return self._meanings.get(int(question.evidence.split()[0]), "")
+            return self._meanings.get(locate_column(question), "")
         answer = self.saved.get(question.key) or self.saved.get(question.name, "")
         return question.proposed if answer == AS_PROPOSED else "" if question.topic in OF_ONE_FILE else answer
 
@@ -67,3 +69,8 @@ class StandingAnswers(Questionnaire):
             return IGNORED if is_rival and self._is_sample else question.proposed
         is_guess = question.topic in _GUESSED and not (self._is_sample or is_action_word(question.subject))
         return "" if is_guess or question.topic in _LOOKED_UP else question.proposed
+
+
+def locate_column(question: Question) -> int:
+    """Return the index of the column whose meaning a question asks for."""
+    return int(question.evidence.split()[0])

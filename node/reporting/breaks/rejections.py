@@ -19,6 +19,7 @@ from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.history.message_state import MessageState, filter_cancelled, format_origin
+from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
@@ -169,7 +170,7 @@ def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
         file = PartlyAcceptedFile(raw, format_origin(origin), len(states), len(accepted), named)
     is_final = state != "stored" and MessageState.UNDER_WAY not in states.values()
     return _Arrival(
-        origin, bytes(content).splitlines(), frozenset(accepted), file, is_final, len(states) == 1
+        origin, split_answers(content)[1].splitlines(), frozenset(accepted), file, is_final, len(states) == 1
     )
 
 

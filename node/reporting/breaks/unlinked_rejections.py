@@ -10,7 +10,9 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, Final
 
+from adapters.messages import code_of
 from canonical.problems import Problem, Rule
+from node.pipeline.tables.standing_answers import QUESTION_CODES
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
@@ -20,6 +22,7 @@ from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.settlement_fails import KEY_CHARACTERS
 from node.reporting.inspection.store_reader import StoreReader
 
+QUESTIONS_PATH = "/questions"
 PROBLEMS_MAX: Final = 2  # of one rejected message
 NAMED_MAX: Final = 3  # references listed per fault
 MISSING_NAMED_MAX: Final = 10  # references listed per file
@@ -55,11 +58,13 @@ def describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) ->
     problems = [one for one in refusal.problems if distinct[one.field, one.rule] is one][:PROBLEMS_MAX]
     file = files.get(refusal.file.arrival) if refusal.file is not None else None
     why = join_words("join_sentences", map(describe_problem, problems))
+    is_question = any(code_of(one.text).get("code") in QUESTION_CODES for one in refusal.problems)
     return {
         "group": QueueCause.REJECTED.value,
         "title": _name_rejection(refusal, why),
         "summary": words("queue_rejected_short", problems=why),
-        "step": suggest_resending(refusal),
+        "step": words("advice_question") if is_question else suggest_resending(refusal),
+        **({"link": QUESTIONS_PATH} if is_question else {}),
         "note": file,
         "message": refusal.reference or None,
         "file": refusal.file_name or None,

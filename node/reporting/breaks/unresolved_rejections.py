@@ -25,6 +25,7 @@ from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.history.message_state import filter_cancelled
 from node.pipeline.trade_view.trade_summary import list_trade_names
+from node.reporting.breaks.continued_rejections import filter_continued
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade import RejectionSummary
 from node.reporting.breaks.rejections import (
@@ -178,11 +179,13 @@ def _add_new(view: StoreReader, state: _Checkpoint, size: int) -> None:
 
 
 def _drop_gone(view: StoreReader, institution: str, state: _Checkpoint) -> None:
-    """Drop the rejections that were dismissed, cancelled by their sender, or destroyed with their day."""
+    """Drop the rejections that were dismissed, cancelled, sent on after an answer, or destroyed with their day."""
     ids = json.dumps([*state.waiting, *state.answers])
     keys = {build_rejection_key(name): name for (name,) in fetch_all(view.connection, _KEPT, ids)}
     kept = {keys[key] for key in keys.keys() - filter_dismissed(view.connection, institution, keys)}
-    kept -= filter_cancelled(view.connection, state.waiting)
+    kept -= filter_cancelled(view.connection, state.waiting) | filter_continued(
+        view.connection, state.waiting
+    )
     state.waiting = {name: one for name, one in state.waiting.items() if name in kept}
     state.answers = {name: client for name, client in state.answers.items() if name in kept}
 

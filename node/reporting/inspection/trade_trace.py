@@ -22,7 +22,7 @@ from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_f
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.action_origins import describe_action_origin
-from node.pipeline.clients.stored_upload import digest_upload_file, unpack_upload
+from node.pipeline.clients.stored_upload import digest_upload_file, extract_sent_file
 from node.pipeline.contracts.matching_status import ContractWait, find_matching_wait
 from node.pipeline.history.cancelled_trades import list_last_statements
 from node.pipeline.history.generations import find_uti_scope
@@ -329,7 +329,7 @@ def _arrivals(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[T
 
 
 def _arrived(row: Any, words: tuple[str, ...]) -> TracedArrival:
-    _, raw = unpack_upload(row[6])
+    raw = extract_sent_file(row[6])
     text, whole = excerpt(raw, words)
     return TracedArrival(
         id=row[0],
@@ -411,7 +411,7 @@ def iter_raw_files(view: StoreReader, found: Trace) -> Iterator[tuple[str, bytes
     arrivals = {arrival.id: arrival for said in found.messages for arrival in said.arrivals}
     for arrival in arrivals.values():
         [raw] = _column(view, declare("SELECT bytes FROM raw WHERE id = ?", "raw", arrival=1), arrival.id)
-        yield f"raw-{arrival.id}-{arrival.client}", unpack_upload(raw)[1]
+        yield f"raw-{arrival.id}-{arrival.client}", extract_sent_file(raw)
     for delivery in (d for said in found.messages for d in said.deliveries):
         if (keys := delivery_table.find(view.connection, delivery.id)) is not None:
             yield f"delivery-{delivery.id}", delivery_table.read_content(view.connection, keys.number)[2]

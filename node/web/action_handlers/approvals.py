@@ -8,9 +8,11 @@ the ledger has it, however late that is, and only if they are still the ones tha
 """
 
 import asyncio
+import sqlite3
 from collections.abc import Mapping
 from datetime import timedelta
 from functools import partial
+from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
 import structlog
@@ -18,8 +20,10 @@ import structlog
 from adapters.clock import epoch_microseconds
 from adapters.link import Arrival
 from node.consortium.network_state.ledger_time import to_local_time
+from node.core.store import raw_table
 from node.core.store.internal_errors import RESTART_SECONDS, report_error
 from node.pipeline.clients.permissions import Permission
+from node.pipeline.clients.table_answers import TABLE_ANSWERS, AnswerProposal
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.preview.previewer import PlannedChange
 from node.pipeline.trade_notes.user_action import (
@@ -49,6 +53,7 @@ from node.web.trade_actions.available_actions import list_taken_actions
 from node.web.trade_actions.party_state import load_party_state
 from node.web.uploads.approval import WHOLE_UPLOAD, ProposedUpload, find_proposed_upload
 from node.web.uploads.arrivals import build_approved_arrival, is_approved_upload_stored
+from node.web.uploads.link_questions import find_answer_proposal, find_proposal_client, list_continued_files
 from node.web.users.user import User
 
 ON_LEDGER_SECONDS = 10.0  # the user's wait; the node itself waits without a limit
@@ -59,10 +64,14 @@ log = structlog.get_logger(__name__)
 
 
 class _Release(NamedTuple):
-    """The messages that an approval releases for sending; is_sent is False if it has lapsed."""
+    """The messages that an approval releases for sending; is_sent is False if it has lapsed.
+
+    last_raw: for a link's files, the number of the last arrival that they were compared with.
+    """
 
     arrivals: tuple[Arrival, ...]
     is_sent: bool
+    last_raw: int | None = None
 
 
 async def handle_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
@@ -116,9 +125,7 @@ def _build_answer(
                 if (earlier.deed.person, earlier.deed.did) == (person.name, did)
                 else ActionStatus.CHANGED
             )
-        found = (find_proposed_upload if proposal_trade(name) == WHOLE_UPLOAD else find_proposal)(
-            view, institution, name
-        )
+        found = _find_any_proposal(view, institution, name)
     if found is None:
         return ActionStatus.CHANGED
     proposed = found.deed
@@ -128,6 +135,16 @@ def _build_answer(
         return ActionStatus.CHANGED
     about = proposed.model_dump(include={"trade", "position", "offer", "act"})
     return build_user_action(person, did, id=build_decision_id(name), about=name, words=words, **about)
+
+
+def _find_any_proposal(
+    view: StoreReader, institution: str, name: str
+) -> ActionProposal | ProposedUpload | AnswerProposal | None:
+    if proposal_trade(name) == TABLE_ANSWERS:
+        return find_answer_proposal(view, institution, name)
+    return (find_proposed_upload if proposal_trade(name) == WHOLE_UPLOAD else find_proposal)(
+        view, institution, name
+    )
 
 
 def _find_answer(view: StoreReader, institution: str, proposal: str) -> StoredUserAction | None:
@@ -186,7 +203,7 @@ async def _send_in_order(tools: HandlerContext, institution: str, proposal: str)
         while True:
             async with tools.locks[institution, LockScope.TRADES]:
                 found = await asyncio.to_thread(_check, tools, institution, proposal)
-                if found is not None:
+                if found is not None and await _reserve_turn(tools, found[1]):
                     return await _send(tools, *found)
             await asyncio.sleep(pause)
             pause = min(1.5 * pause, _POLL_SECONDS_MAX)
@@ -204,6 +221,26 @@ def _check(tools: HandlerContext, institution: str, proposal: str) -> tuple[User
         return (known.deed, release) if release is not None else None
 
 
+async def _reserve_turn(tools: HandlerContext, release: _Release) -> bool:
+    """Store a link's files in one transaction; return False if the link has received another one meanwhile.
+
+    A link takes no lock, and its new file may outdate their rows. Sending them afterwards stores nothing: it
+    wakes the intake, and waits for the standby.
+    """
+    if (last := release.last_raw) is None or not release.arrivals:
+        return True
+
+    def store(connection: sqlite3.Connection) -> bool:
+        if any(raw_table.iter_latest(connection, release.arrivals[0].client, last + 1)):
+            return False
+        for one in release.arrivals:
+            now, digest = epoch_microseconds(), sha256(one.raw).hexdigest()
+            raw_table.insert(connection, one.client, one.origin, now, digest, one.raw, state="stored")
+        return True
+
+    return await tools.store.write(store)
+
+
 async def _send(tools: HandlerContext, approval: UserAction, release: _Release) -> UserAction | None:
     await asyncio.gather(*map(tools.receive, release.arrivals))
     about = {"person": approval.person, "act": approval.act, "trade": approval.trade}
@@ -219,7 +256,10 @@ def _release(view: StoreReader, approval: UserAction) -> _Release | None:
     """Decide what an approval sends; None while the firm's pending messages may change that."""
     if is_lapse_recorded(view.connection, approval):
         return _Release((), is_sent=False)
-    return (_release_list if approval.trade == WHOLE_UPLOAD else _release_action)(view, approval)
+    release = {WHOLE_UPLOAD: _release_list, TABLE_ANSWERS: _release_files}.get(
+        approval.trade, _release_action
+    )
+    return release(view, approval)
 
 
 def _release_action(view: StoreReader, approval: UserAction) -> _Release | None:
@@ -260,3 +300,14 @@ def _release_list(view: StoreReader, approval: UserAction) -> _Release | None:
         name, institution, approval.person, found.preview.layout_id, found.preview.raw
     )
     return _Release((arrival,), is_sent=True)
+
+
+def _release_files(view: StoreReader, approval: UserAction) -> _Release | None:
+    """Release the files that waited for answers. The approval itself has put the answers into force."""
+    proposal = find_answer_proposal(view, approval.institution, approval.about)
+    if proposal is None or (client := find_proposal_client(view, proposal)) is None:
+        return _Release((), is_sent=True)
+    if raw_table.is_unread(view.connection, client.name) or has_unread_messages(view, approval.institution):
+        return None
+    arrivals = list_continued_files(view, client, proposal)
+    return _Release(arrivals, is_sent=True, last_raw=raw_table.last_raw(view.connection))

@@ -27,6 +27,7 @@ from node.web.action_handlers import (
     previews,
     rule_changes,
     ssi_changes,
+    table_answers,
     trade_requests,
     uploads,
 )
@@ -62,6 +63,7 @@ HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "propose fund": (fund_changes.handle_fund_proposal, LockScope.DETAILS),
     "propose guests": (guest_changes.handle_guest_proposal, LockScope.DETAILS),
     "propose people": (people_requests.handle_proposal, LockScope.PEOPLE),
+    "propose table answers": (table_answers.handle_proposal, LockScope.TRADES),
     "request rules": (rule_changes.handle_signing_request, None),
     "reset layout": (uploads.handle_layout_reset, None),
     "submit rules": (rule_changes.handle_signed_rules, None),

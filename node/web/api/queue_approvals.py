@@ -13,11 +13,13 @@ from node.reporting.breaks.day_summary import explain_trade
 from node.reporting.breaks.models import TradeExplanation
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.trade_actions.approval import DAYS_BACK, ActionProposal, list_proposals
 from node.web.uploads.approval import UPLOAD_ACTION, list_upload_proposals
+from node.web.uploads.link_questions import list_open_proposals
 
 SSI_ACTION: Final = "ssi"
 
@@ -42,6 +44,9 @@ class ApprovalItems:
         yield from _list_trade_items(builder, self._list_proposals(view, institution, today), breaks)
         for deed in list_upload_proposals(view, institution, today):
             yield _build_item(builder, _name_proposal(deed, UPLOAD_ACTION), deed.at, deed.words)
+        for deed, *_ in list_open_proposals(view, institution):
+            item = _build_item(builder, _name_proposal(deed, deed.act), deed.at, deed.offer)
+            yield item.model_copy(update={"link": QUESTIONS_PATH})
         for name, proposed, _, endorsement in list_pending_changes(view.connection, institution):
             full_name, funds = proposed.full_name or proposed.person, proposed.funds
             act, reference = ("fund", funds[0].fund.account.code) if funds else (SSI_ACTION, "SSI")

@@ -10,6 +10,7 @@ from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.identity import CLIENT_LOGIN
 from node.core.store.store import fetch_all
+from node.pipeline.clients.table_answers import TABLE_ANSWERS, read_change
 from node.pipeline.history.own_references import find_original_reference, is_generated
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.settlement.decisions import is_decision
@@ -81,11 +82,13 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
             ),
             **_describe_trade(view, institution, record.trade),
         )
-    if record.act == RESET_ACTION:
-        return _reset_entry(view, record, position)
-    build = {ASSIGN: _queue_item_entry, DISMISSAL: _queue_item_entry, RULE_CHANGE: _rule_change_entry}.get(
-        record.act, _action_entry
-    )
+    build = {
+        ASSIGN: _queue_item_entry,
+        DISMISSAL: _queue_item_entry,
+        RULE_CHANGE: _rule_change_entry,
+        RESET_ACTION: _reset_entry,
+        TABLE_ANSWERS: _table_answers_entry,
+    }.get(record.act, _action_entry)
     return build(view, record, position)
 
 
@@ -127,6 +130,32 @@ def _reset_entry(view: StoreReader, action: UserAction, position: int | None) ->
     step = _step(view, action, position)
     return AuditEntry(
         action=action.act, outcome=AuditOutcome.DONE, channel="page", by=step, file=action.offer
+    )
+
+
+def _table_answers_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
+    decided = find_decision(view.connection, action)
+    is_approved = decided is not None and decided[0].did is UserActionKind.APPROVED
+    step = _step(view, *decided) if decided else None
+    changes = (
+        AuditChange(
+            reference=f"{one.topic}:{one.subject}".rstrip(":"),
+            field="table_answer",
+            before=one.option.value if one.is_withdrawn else "",
+            after="" if one.is_withdrawn else one.option.value,
+        )
+        for one in read_change(action).answers.values()
+    )
+    unapproved = AuditOutcome.REJECTED if decided else AuditOutcome.AWAITING_APPROVAL
+    return AuditEntry(
+        action=action.act,
+        outcome=AuditOutcome.DONE if is_approved else unapproved,
+        channel="page",
+        by=_step(view, action, position),
+        approved=step if is_approved else None,
+        rejected=None if is_approved else step,
+        file=action.offer,
+        changes=tuple(changes),
     )
 
 

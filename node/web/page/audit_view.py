@@ -146,7 +146,9 @@ def _action(entry: AuditEntry, say: Translator) -> str:
 
 
 def _label(field: str, say: Translator) -> str:
-    if field in ("isin", "japan_code", "rules_version", "rules_since") or field.startswith("person"):
+    if field in ("isin", "japan_code", "rules_version", "rules_since", "table_answer") or field.startswith(
+        "person"
+    ):
         return say(f"audit_{field}")
     if field.startswith("link_"):
         return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))

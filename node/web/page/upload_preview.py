@@ -75,7 +75,7 @@ class PreviewPage:
         helpers = {
             "describe": describe,
             "letter": column_letter,
-            "number": _number,
+            "number": format_number,
             "price": _price,
             "paid": _paid,
             "samples": format_examples,
@@ -177,12 +177,17 @@ def _is_of_file(question: Question) -> bool:
     return question.scope is Scope.FILE
 
 
-def _number(value: Decimal | None) -> str:
+def format_number(value: Decimal | None) -> str:
+    """Format a figure with thousands separators."""
     return "" if value is None else f"{Decimal(plain(value)):,f}".replace("-", "−")
 
 
 def _price(trade: UploadedTrade) -> str:
-    return f"{_number(trade.price.value.scaleb(2))}%" if trade.is_bond else _number(trade.price.value)
+    return (
+        f"{format_number(trade.price.value.scaleb(2))}%"
+        if trade.is_bond
+        else format_number(trade.price.value)
+    )
 
 
 def _paid(fund: FundSummary) -> str:
@@ -191,7 +196,7 @@ def _paid(fund: FundSummary) -> str:
     if paid is None:
         return fund.settlement_currency or ""
     rate = paid.rate and f" ({paid.rate.unit_currency}/{paid.rate.quoted_currency} {paid.rate.value})"
-    return f"{_number(paid.net.amount)} {paid.net.currency}{rate or ''}"
+    return f"{format_number(paid.net.amount)} {paid.net.currency}{rate or ''}"
 
 
 def describe(say: Translator, finding: Finding | Problem) -> str:
@@ -205,7 +210,9 @@ def describe(say: Translator, finding: Finding | Problem) -> str:
             return in_language(describe_problem(problem.model_copy(update={"line": None})), say.language)
         return translate_problem(problem) if say.language == "ja" else problem.text  # beside its marked cell
     assert isinstance(finding, Finding)
-    values = {name: _number(one) if isinstance(one, Decimal) else one for name, one in finding.values.items()}
+    values = {
+        name: format_number(one) if isinstance(one, Decimal) else one for name, one in finding.values.items()
+    }
     if "meaning" in values:
         values["meaning"] = say(str(values["meaning"]))
     return say(f"upload_{finding.code}", **values)

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from canonical.message import Cancellation, Kind, Role
 from canonical.submission import Submission
+from node.core.store import raw_table
 from node.core.store.part_table import PartGroup, list_held
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.fingerprints import CONTENT
@@ -21,6 +22,7 @@ from node.pipeline.inbound.unknown_codes.relations import (
     list_references,
     may_share_counterparty,
 )
+from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.tables.keyed_rows import covers_rows
 
 
@@ -51,9 +53,12 @@ def retarget(submission: Submission, target: str, original: str) -> Submission:
 
 
 def list_corrected_rejections(
-    connection: sqlite3.Connection, client: Client, item: ParsedSubmission
+    connection: sqlite3.Connection, client: Client, item: ParsedSubmission, stored: bytes
 ) -> list[SupersededMessage]:
-    """List the rejected messages whose place a correction takes. Revived, they would double or undo it."""
+    """List the rejected messages whose place a correction takes. Revived, they would double or undo it.
+
+    stored: its arrival. A file that goes on after an answer is older than those rejected since it first came.
+    """
     first, kinds = item.submission.messages[0], tuple(one.kind for one in item.submission.messages)
     if not first.replaces or client.restates(item.name) or client.is_cumulative(item.name):
         return []
@@ -62,7 +67,14 @@ def list_corrected_rejections(
         return []
     other = first.investor if client.institution.role is Role.BROKER else first.broker
     cited, own = replace(cited, counterparty=other.lei or ""), item.echo.get(CONTENT, item.source)
-    return cited.end_rejected(first.reference, kinds, own, is_overwritten=is_own)
+    ended = cited.end_rejected(first.reference, kinds, own, is_overwritten=is_own)
+    if ended and (origin := split_answers(stored)[0].original):
+        return [
+            one
+            for one in ended
+            if not raw_table.has_arrived_after(connection, client.name, one.source, origin)
+        ]
+    return ended
 
 
 def find_repeated(own: ResolvedReference, outline: MessageOutline) -> SupersededMessage | None:

@@ -1,0 +1,65 @@
+"""Propose answers to questions about a link's files, or the withdrawal of one. A colleague always approves.
+
+"propose table answers": {"client": its name, "fields": the form's fields, "withdraw": the field of an answer}
+"""
+
+import asyncio
+from collections.abc import Mapping
+from hashlib import sha256
+from typing import Any
+
+from node.pipeline.clients.table_answers import TABLE_ANSWERS, AnswerChange, load_answers
+from node.pipeline.publishing.capabilities import Capability, list_lacking
+from node.pipeline.trade_notes.user_action import UserActionKind
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.approval_gate import PreparedAction, submit
+from node.web.action_handlers.audit_records import build_user_action
+from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
+from node.web.trade_actions.available_actions import is_served_here, may_act
+from node.web.uploads.link_questions import fill_form, iter_table_clients, name_form_field
+from node.web.users.user import User
+
+
+async def handle_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
+    """Record a proposal. CHANGED means that none of its questions is open any more."""
+    if not may_act(person.rights) or person.rights.client not in ("", what["client"]):
+        return ActionResponse(ActionStatus.FORBIDDEN)
+    change = await asyncio.to_thread(_build_change, tools, person.rights.institution, what)
+    if isinstance(change, ActionStatus):
+        return ActionResponse(change)
+    content = change.model_dump_json()
+    mark = sha256(f"{tools.settings.sp} {content}".encode()).hexdigest()[:32]
+    proposal = build_user_action(
+        person,
+        UserActionKind.PROPOSED,
+        id=f"propose:{TABLE_ANSWERS}:0:{mark}",
+        trade=TABLE_ANSWERS,
+        position=0,
+        act=TABLE_ANSWERS,
+        offer=str(what["client"]),
+        messages=content,
+    )
+    return await submit(tools, person, [PreparedAction((), proposal, lambda: proposal, needs_approval=True)])
+
+
+def _build_change(
+    tools: HandlerContext, institution: str, what: Mapping[str, Any]
+) -> AnswerChange | ActionStatus:
+    with tools.view() as view:
+        client = next(
+            (one for one in iter_table_clients(view, institution) if one.name == what["client"]), None
+        )
+        if client is None or not is_served_here(view, institution) or list_older_providers(view, institution):
+            return ActionStatus.FORBIDDEN
+        answers = fill_form(view, client, what["fields"]).chosen | {
+            name: one.model_copy(update={"is_withdrawn": True})
+            for name, one in load_answers(view.connection, client).items()
+            if name_form_field(client, name) == what["withdraw"]
+        }
+    return AnswerChange(layout=client.layout_id, answers=answers) if answers else ActionStatus.CHANGED
+
+
+def list_older_providers(view: StoreReader, institution: str) -> list[str]:
+    """List the firm's other providers whose release would show an approved answer as lapsed."""
+    others = {one.sp for one in view.register.now.by_lei[institution].delegations} - {view.settings.sp}
+    return list_lacking(view.connection, Capability.TABLE_ANSWERS, sorted(others))

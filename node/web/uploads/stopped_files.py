@@ -1,0 +1,232 @@
+"""Finds the trades of a link's files that an open question has stopped, and decides which of them go on.
+
+Such a trade was rejected, so the firm may have dealt with it since. It goes on only if that gives what the
+firm would have got had the answer been saved in time. Example: Monday's file corrects T1 to 11 under a new
+code, and Tuesday's corrects it to 12 under a known one. Monday's row must not go on, or T1 would stand at 11.
+"""
+
+import hashlib
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from adapters.clock import epoch_microseconds
+from adapters.link import Arrival
+from node.core.store import raw_table
+from node.core.store.archive_table import count_entries
+from node.core.store.statements import declare
+from node.core.store.store import fetch_all
+from node.pipeline.clients.direct_replies import NO_REFERENCE
+from node.pipeline.clients.table_client import TableClient
+from node.pipeline.history.message_state import filter_cancelled, format_origin
+from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.history.references import resolve_sent
+from node.pipeline.tables.answered_file import FileAnswers, attach_answers, split_answers
+from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.link_file import LinkFile
+from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE, TRADE_DATE
+from node.pipeline.tables.open_questions import list_open_questions
+from node.pipeline.tables.questions import Question
+from node.pipeline.tables.sent_trades import SentTrades
+from node.pipeline.tables.standing_answers import QUESTION_CODES
+from node.reporting.breaks.continued_rejections import build_continuation_prefix
+from node.reporting.breaks.dismissals import filter_dismissed
+from node.reporting.breaks.rejections import build_rejection_key
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.approval import DAYS_BACK
+
+RECENT_BYTES_MAX: Final = 2_000_000
+"""A file goes on only while it and the link's later files have no more bytes: all of them are read again."""
+_FOLLOWS_QUESTION: Final = "upload_change_rejected"  # a rebooking, whose cancellation was rejected
+_REJECTIONS: Final = """
+    SELECT raw, refused.id, refused.reference, codes FROM refused CROSS JOIN submission USING (source, client)
+    WHERE at >= ? AND +refused.client = ? AND fate = 'answered'
+"""
+
+
+class Continuation(StrEnum):
+    """What becomes of a stopped trade under some answers."""
+
+    GOES_ON = "goes_on"
+    OPEN = "open"  # it has a further question
+    OUTDATED = "outdated"  # a later file, a user or another link has sent this trade since
+
+
+class StoppedTrade(NamedTuple):
+    """A trade that was rejected for an open question, as it is read now."""
+
+    draft: Draft
+    continuation: Continuation
+
+
+@dataclass(slots=True)
+class RecentFile:
+    """A file as a link has received it. received: in microseconds since 1970.
+
+    rejected: references; NO_REFERENCE stands for the whole file. stopped: those rejected for a question.
+    ended: those that have gone on, or that the firm has dismissed or cancelled.
+    """
+
+    raw: int
+    origin: str
+    received: int
+    content: bytes
+    rejected: set[str] = field(default_factory=set[str])
+    stopped: set[str] = field(default_factory=set[str])
+    ended: set[str] = field(default_factory=set[str])
+
+    @property
+    def name(self) -> str:
+        """The file's name; empty on a link without names."""
+        return name if (name := format_origin(self.origin)) != self.origin else ""
+
+    def is_stopped(self, reference: str) -> bool:
+        """Tell whether a trade still waits for an answer."""
+        names = (reference, NO_REFERENCE)
+        return not self.stopped.isdisjoint(names) and self.ended.isdisjoint(names)
+
+    def name_continuation(self, proposal: str) -> str:
+        """Return the origin under which an approval stores the file again. An origin is stored only once."""
+        digest = hashlib.sha256(f"{proposal} {self.origin}".encode()).hexdigest()
+        return build_continuation_prefix(self.origin) + digest
+
+
+class StoppedFile(NamedTuple):
+    """A file with stopped trades, read with some answers. questions: those that remain, by name."""
+
+    source: RecentFile
+    reading: LinkFile
+    trades: list[StoppedTrade]
+    questions: dict[str, Question]
+
+
+class StoppedFiles:
+    """A client's recent files, from the first that a question has stopped, in one snapshot of the store."""
+
+    def __init__(self, view: StoreReader, client: TableClient) -> None:
+        self._view, self._client = view, client
+        self._contract = view.register.contracts.at(count_entries(view.connection)).contract
+        self._files = self._load()
+
+    def read(self, answers: Mapping[str, str]) -> list[StoppedFile]:
+        """Read the files with these answers, and return those with a stopped trade or a question in order.
+
+        A later row outdates a stopped one even if it was rejected: it may be a cancellation. Only if it goes
+        on too does it not, because both are then processed in their original order.
+        """
+        found, later = list[StoppedFile](), set[object]()
+        for source in reversed(self._files):
+            raw = attach_answers(FileAnswers(answers=dict(answers)), source.content)
+            file = self._client.open_file(raw, self._view.register, self._contract)
+            if not isinstance(file, LinkFile):
+                continue
+            trades = list(self._judge(source, file, later))
+            going = _list_going(trades)
+            later.update(key for one in file.drafts if one.reference not in going for key in _list_keys(one))
+            questions = list_open_questions(file) if source.stopped - source.ended else {}
+            if trades or questions:
+                found.append(StoppedFile(source, file, trades, questions))
+        return found[::-1]
+
+    def build_arrivals(self, proposal: str, answers: Mapping[str, str]) -> Iterator[Arrival]:
+        """Yield the files that go on with an approved proposal. answers: all that are in force."""
+        for file in self.read(answers):
+            source, references = file.source, tuple(sorted(_list_going(file.trades)))
+            if references:
+                others = {one.reference for one in file.reading.drafts}.difference(references)
+                rejected = others if NO_REFERENCE in source.rejected else others & source.rejected
+                head = FileAnswers(
+                    answers=dict(answers),
+                    original=source.origin,
+                    references=references,
+                    rejected=tuple(sorted(rejected)),
+                )
+                origin = source.name_continuation(proposal)
+                yield Arrival(self._client.name, origin, attach_answers(head, source.content))
+
+    def _judge(self, source: RecentFile, file: LinkFile, later: set[object]) -> Iterator[StoppedTrade]:
+        asked = {line for line, questions in file.form.unanswered.items() if questions}
+        is_whole = None in asked or any(REFERENCE not in one.terms for one in file.drafts)
+        for draft in (one for one in file.drafts if source.is_stopped(one.reference)):
+            if not later.isdisjoint(_list_keys(draft)) or self._is_sent_since(source, draft):
+                yield StoppedTrade(draft, Continuation.OUTDATED)
+            elif (asked and is_whole) or any(row.line in asked for row in (*draft.sources, *draft.removed)):
+                yield StoppedTrade(draft, Continuation.OPEN)
+            else:
+                yield StoppedTrade(draft, Continuation.GOES_ON)
+
+    def _is_sent_since(self, source: RecentFile, draft: Draft) -> bool:
+        """Tell whether the firm has sent or corrected a trade in any way after the file arrived."""
+        connection, own = self._view.connection, self._client.institution
+        sent = SentTrades(connection, own, draft.terms.get(COUNTERPARTY, ""), lambda _: (), is_upload=False)
+        names = {draft.reference, draft.target}
+        names |= {current.reference for name in names if (current := sent.find_current(name))}
+        return any(
+            resolve_sent(connection, own.lei, name).is_used_after(source.raw)
+            or any(find_pending_by_name(connection, own.lei, name))
+            for name in names
+        )
+
+    def _load(self) -> list[RecentFile]:
+        connection, client = self._view.connection, self._client
+        since = epoch_microseconds() - DAYS_BACK * 86_400 * 1_000_000
+        rows = fetch_all(connection, declare(_REJECTIONS, "submission"), since, client.name)
+        asking = {raw for raw, _, _, codes in rows if _has_code(codes, *QUESTION_CODES)}
+        files = self._load_from(min(asking)) if asking else {}
+        rows = [one for one in rows if one[0] in asking and one[0] in files]
+        cancelled = filter_cancelled(connection, (name for _, name, _, _ in rows))
+        keys = (build_rejection_key(name) for _, name, _, _ in rows)
+        dismissed = filter_dismissed(connection, client.institution.lei, keys)
+        handled = {one for _, name, one, _ in rows if build_rejection_key(name) in dismissed} - {NO_REFERENCE}
+        for raw, name, reference, codes in rows:
+            files[raw].rejected.add(reference)
+            if _has_code(codes, *QUESTION_CODES, _FOLLOWS_QUESTION):
+                files[raw].stopped.add(reference)
+            if name in cancelled or build_rejection_key(name) in dismissed or reference in handled:
+                files[raw].ended.add(reference)
+        first = min((raw for raw, one in files.items() if one.stopped - one.ended), default=None)
+        return [files[raw] for raw in sorted(files) if first is not None and raw >= first]
+
+    def _load_from(self, first: int) -> dict[int, RecentFile]:
+        """Load the arrivals from a number on, without resent copies.
+
+        A restore may know of an arrival and lack its bytes. Any trade may be in it, so the list ends there.
+        """
+        files, continued, size = dict[bytes, RecentFile](), list[FileAnswers](), 0
+        for raw, origin, received, stored in raw_table.iter_latest(
+            self._view.connection, self._client.name, first
+        ):
+            head, content = split_answers(stored)
+            size += 0 if head.original else len(content)
+            if not stored or size > RECENT_BYTES_MAX:
+                break
+            if head.original:
+                continued.append(head)
+            else:
+                files[stored] = RecentFile(raw, origin, received, content)
+        for file in files.values():
+            file.ended.update(
+                name for one in continued if one.original == file.origin for name in one.references
+            )
+        return {one.raw: one for one in files.values()}
+
+
+def _has_code(codes: str, *wanted: str) -> bool:
+    return any(one.get("code") in wanted for one in json.loads(codes))
+
+
+def _list_going(trades: list[StoppedTrade]) -> set[str]:
+    """Return the references of which every version in a file goes on."""
+    stopped = {one.draft.reference for one in trades if one.continuation is not Continuation.GOES_ON}
+    return {one.draft.reference for one in trades} - stopped
+
+
+def _list_keys(draft: Draft) -> Iterator[object]:
+    """Yield what a trade's versions share. Rows without a number share only their security and day."""
+    yield from (draft.reference, draft.target)
+    yield from filter(None, (row.values.get(ALLOCATION_ID) for row in (*draft.rows, *draft.removed)))
+    if REFERENCE not in draft.terms:
+        yield draft.terms.get(SECURITY), draft.terms.get(TRADE_DATE)
