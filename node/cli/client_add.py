@@ -1,6 +1,7 @@
 """`yakujo client add`: draft a client, try its sample, and write the institution's signing request."""
 
-from collections.abc import Iterable, Sequence
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -15,6 +16,7 @@ from node.cli.options import HERE, Columns, Folder, load_owner_settings, split_c
 from node.cli.plain_table import escape_controls
 from node.cli.prose import print_prose
 from node.cli.securities import run_import
+from node.cli.table_interview import hold_interview, print_contract, print_questions
 from node.consortium.network.network_file import Institution
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError, build_card, check_names
@@ -26,6 +28,7 @@ from node.core.base.toml_files import validate_model
 from node.core.keys.files import load_keys
 from node.onboarding.mapping_tools.draft import DraftOptions
 from node.onboarding.new_client.client_files import REQUEST_SUFFIX, ClientFiles, NewClient
+from node.onboarding.new_client.contract_text import list_remarks
 from node.onboarding.new_client.drafts import (
     INBOUND_FILE,
     draft_custodian,
@@ -34,7 +37,8 @@ from node.onboarding.new_client.drafts import (
     is_fix_log,
 )
 from node.onboarding.new_client.sample_check import find_draft_problems
-from node.onboarding.new_client.table_mapping import draft_table_mapping
+from node.onboarding.new_client.table_mapping import render_table_mapping
+from node.onboarding.new_client.table_survey import TableSample
 from node.operations.enrolment.first_data import propose_first_data
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentRequest, read_request
@@ -56,6 +60,7 @@ def _option(metavar: str, text: str, *names: str) -> Any:
 
 
 def add(
+    context: typer.Context,
     client: Annotated[str, typer.Argument(metavar="CLIENT", help="A name for it.")],
     folder: Folder = HERE,
     *,
@@ -83,6 +88,7 @@ def add(
     """Draft a client from a sample, with its mappings and one signing request, and try the sample.
 
     A dry run takes the drafts' samples through to an instruction, and lists each obstacle with its remedy.
+    For a table it prints the contract, and asks all questions at the terminal or in a command to complete.
     For a column of a list, write --column funds.FIELD=HEADING or ssis.FIELD=HEADING.
     The node ignores the draft until `yakujo client activate`. Exit code 1: the draft needs corrections.
     """
@@ -100,7 +106,9 @@ def add(
     if securities:
         run_import(securities, folder, ImportOptions())
     new.save(draft, proposals)
-    new.prove(new.add_table_mapping(draft, options) if draft.mappings.get(INBOUND_FILE) == "" else draft)
+    if draft.mappings.get(INBOUND_FILE) == "":
+        draft = new.add_table_mapping(draft, options, [*_quote_command(context)])
+    new.prove(draft)
 
 
 class _Addition:
@@ -159,15 +167,23 @@ class _Addition:
         if self._needs_request:
             _write_request(self._folder, self._settings, self.files, self.firm, self._unrelated, proposals)
 
-    def add_table_mapping(self, draft: NewClient, options: DraftOptions) -> NewClient:
-        """Read a saved draft's sample as the page would, and write the mapping that keeps this reading."""
+    def add_table_mapping(self, draft: NewClient, options: DraftOptions, command: Sequence[str]) -> NewClient:
+        """Read a saved draft's sample, and print and save its contract. Exit if questions stay open."""
         with (plan := self._plan()).run([]) as run:
             known = build_lookup(
                 run.parser.directory.state, self.firm.lei, run.parser.contract, codes=dict(self._codes)
             )
-            text, remarks = draft_table_mapping(draft.sample, known, options, plan.today)
-        draft = NewClient(draft.settings, draft.mappings | {INBOUND_FILE: text}, tuple(remarks), draft.sample)
-        self.files.save(draft)
+            survey = hold_interview(
+                TableSample(draft.sample, known, options.counterparty, plan.today), options
+            )
+        print_contract(self.files.name, survey)
+        for remark in list_remarks(survey):
+            print_prose(f"Check: {escape_controls(remark)}")
+        mappings = draft.mappings | {INBOUND_FILE: render_table_mapping(survey)}
+        self.files.save(draft := NewClient(draft.settings, mappings, sample=draft.sample))
+        if survey.questions:
+            print_questions(self.files.name, survey, command)
+            raise typer.Exit(FOUND)
         return draft
 
     def prove(self, draft: NewClient) -> None:
@@ -233,6 +249,17 @@ def _sort_choices(column: list[str] | None) -> dict[str, list[tuple[str, str]]]:
             raise SetupError(f"--column {name}: write {field}, funds.{field} or ssis.{field}")
         found[file].append((field, heading))
     return found
+
+
+def _quote_command(context: typer.Context) -> Iterator[str]:
+    """Yield the command's arguments and options for a shell, without the answers about its sample."""
+    for parameter in context.command.params:
+        given, flag = context.params.get(parameter.name or ""), parameter.opts[0]
+        for value in map(str, given if isinstance(given, list | tuple) else [given] if given else []):
+            if not flag.startswith("--"):
+                yield shlex.quote(value)
+            elif flag not in ("--answer", "--column", "--replace") or value.startswith(("funds.", "ssis.")):
+                yield f"{flag} {shlex.quote(value)}"
 
 
 def _split_answer(text: str) -> tuple[str, str]:

@@ -58,10 +58,12 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.exposed_clients import read_exposed_clients
 from node.pipeline.clients.links import NullRejectionHandler, build_links
 from node.pipeline.clients.settings_files import paths_named_in
+from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
+from node.pipeline.tables.standing_answers import list_guessed_codes
 from node.web.api.service import http_settings
 from node.web.users.checks import find_page_problems, find_unserved_users
 from node.web.users.origins import list_origins
@@ -381,6 +383,15 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
         does = f"reads {', '.join(settings.reads)}" if settings.reads else "receives only copies"
         format_and_link = f"{settings.format.kind}, {does}, {settings.link.description}"
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
+        for name in settings.reads.values() if isinstance(client, TableClient) else ():
+            if (rule := client.mapping(name).table) and (codes := list_guessed_codes(rule)):
+                listed = ", ".join(f"{code} = {action}" for code, action in codes.items())
+                yield _warning(
+                    subject,
+                    f"release 0.6.0 may have guessed the action codes {listed}. Confirm them with the "
+                    f"firm, and correct them in the mapping {name}.toml. Setting `key` "
+                    "under [table] ends this warning",
+                )
 
 
 def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck]:

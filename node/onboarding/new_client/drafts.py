@@ -25,7 +25,7 @@ from node.onboarding.new_client.client_files import NewClient
 
 _INBOUND = "trades"
 INBOUND_FILE = f"{_INBOUND}.toml"
-"""The inbound mapping. A table's is empty at first: `draft_table_mapping` needs the firm's master data."""
+"""The inbound mapping. A table's is empty at first: reading its sample needs the firm's master data."""
 _TABLES = ("delimited",)
 _WAIT_SECONDS = 86_400
 _EXAMPLES = {"swift_mt": "mt", "iso20022": "iso20022"}  # as in the names of conf/clients

@@ -14,6 +14,7 @@ from node.onboarding.mapping_tools.selection import load_client_mappings
 from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
 from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.drafts import is_fix_log
+from node.onboarding.new_client.table_mapping import UNFINISHED
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import clear_mapping_cache
 from node.pipeline.clients.table_client import TableClient
@@ -39,7 +40,9 @@ def find_draft_problems(
     clear_mapping_cache()
     try:
         settings = load_client_settings(files.draft)
-        own = (files.mappings / f"{name}.toml" for name in settings.reads.values())
+        own = [files.mappings / f"{name}.toml" for name in settings.reads.values()]
+        if unfinished := [one for one in own if one.exists() and UNFINISHED.encode() in one.read_bytes()]:
+            return [f"{one}:1: {UNFINISHED.removeprefix('# ')}" for one in unfinished]
         if findings := [one for path in own if path.exists() for one in check_mapping_file(str(path))]:
             return [f"{one.file}:{one.line or 1}: {one.text}" for one in findings]
         client = build_client(settings, network, provider_bic)

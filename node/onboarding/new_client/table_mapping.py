@@ -1,17 +1,9 @@
 """Draft the mapping of a client's tables from the page's reading of its sample, and try a file with it."""
 
 from collections.abc import Iterator, Mapping
-from datetime import date
-from typing import Final
+from typing import Final, NamedTuple
 
-from adapters.formats.delimited.recogniser import locate_choices
-from adapters.formats.delimited.table import Table
-from adapters.layout import SampleColumn
-from adapters.mapping.table_rule import TableRule
-from adapters.messages import TEXTS, render
-from node.onboarding.mapping_tools.draft import DraftOptions
 from node.onboarding.mapping_tools.draft_text import format_toml, render_layout
-from node.onboarding.mapping_tools.new_mapping import SampleError
 from node.onboarding.mapping_tools.trial import (
     MappingTrial,
     MappingTrialField,
@@ -19,110 +11,66 @@ from node.onboarding.mapping_tools.trial import (
     build_problem_field,
     format_value,
 )
+from node.onboarding.new_client.contract_questions import COLUMN_OF
+from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.table_client import TableClient, TableTrade
-from node.pipeline.tables.action_codes import infer_action_codes
-from node.pipeline.tables.column_guess import ACTION
-from node.pipeline.tables.limits import LINK_ROWS_MAX
-from node.pipeline.tables.link_file import LinkFile, build_finding_problem, list_headings
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, SETTLEMENT_DATE, name_field
-from node.pipeline.tables.proposals import has_no_effect, is_copy
+from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.meanings import IGNORED
+from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.questions import Question, Scope
-from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.sheets import locate_line
-from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
-from node.pipeline.tables.units import AS_WRITTEN, MINOR, PER_TRADE
+from node.pipeline.tables.standing_answers import AS_PROPOSED
+from node.pipeline.tables.units import AS_WRITTEN, PER_TRADE
 
+UNFINISHED: Final = (
+    "# Questions are open: answer them with `yakujo client add --replace`, or here and delete this line."
+)
+"""The first line of a mapping that cannot be activated yet."""
 _HEAD: Final = (
     'format = "delimited"\nmessage = "trades"\nanswer = ["result", "result_fund"]\nrefusal = ["refusal"]\n'
 )
-_NO_SETTLEMENT_DATE: Final = (
-    "no column has the settlement date. To have it derived, add each calendar and market of conf/markets "
-    "with `yakujo propose master-data`"
-)
-_SYNONYMS: Final = {
-    **dict.fromkeys(("isin", "cusip", "sedol", "ticker"), "security"),
-    **dict.fromkeys(("broker", "investor"), "counterparty"),
-}
 
 
-def draft_table_mapping(
-    raw: bytes, known: MasterDataLookup, options: DraftOptions, today: date
-) -> tuple[str, list[str]]:
-    """Return the mapping's text, and what the operator must check. Raises SampleError, ColumnChoiceError."""
-    table = read_table(raw, known, LINK_ROWS_MAX)
-    if not isinstance(table, Table):
-        raise SampleError(" ".join(build_finding_problem(one).text for one in table))
-    rule = _read_options(table, options)
-    file = LinkFile(table, raw, known, rule, headings=None, today=today)
-    columns = {
-        file.headings[one.index]: name_field(meaning)
-        for one in table.columns
-        if (meaning := file.layout.meanings[one.index])
-        and not (meaning == IGNORED and has_no_effect(one.name, one.values))  # until it has figures
-        and not (meaning == IGNORED and is_copy(one, table.columns))
-    } | rule.columns
-    asked = {one.name for one in file.form.questions.values()}
-    answers = _list_action_codes(file) | rule.answers
-    lines = [_HEAD, *render_layout({"columns": file.headings}, {}), "", "[table.columns]", *_render(columns)]
-    lines += [
-        "",
-        "[table.answers]",
-        *_render({name: one for name, one in answers.items() if name not in asked}),
-    ]
-    remarks = ["the columns are " + ", ".join(f"{field}={heading}" for heading, field in columns.items())]
-    for question, answer in _list_answers(file):
-        is_general = question.evidence in ("", question.subject) or answer == PER_TRADE  # in any market
-        name, remark = question.name if is_general else question.key, f"{question.name}={answer}"
-        lines.append(
-            f"{format_toml(name)} = {format_toml(answer)}" + ("" if is_general else f" # {question.name!r}")
-        )
-        remark += " (pence or cents)" if answer == MINOR else ""
-        remarks.append(f"{render('en', f'ask_{question.topic}', subject=question.subject)} {remark}")
-    remarks += (
-        f"--answer {name} is saved, but answers nothing in the sample"
-        for name, _ in options.answers
-        if name not in asked
-    )
-    if SETTLEMENT_DATE not in file.layout.columns and not known.finds_settlement:
-        remarks.append(_NO_SETTLEMENT_DATE)
-    return "\n".join([*lines, ""]), remarks
+class SavedAnswer(NamedTuple):
+    """A line of [table.answers]. question: None if the sample does not raise it."""
+
+    name: str
+    answer: str
+    question: Question | None
 
 
-def _read_options(table: Table, options: DraftOptions) -> TableRule:
-    headings, columns = [SampleColumn(one, one, ()) for one in list_headings(table)], dict[str, str]()
-    for name, heading in options.columns:
-        fields = [name] if name.startswith(QUANTITY_OF) else [*FIELDS][1:]
-        columns |= locate_choices([(_SYNONYMS.get(name, name), heading)], headings, fields)
-    for name, answer in options.answers:
-        topic = name.partition(":")[0]
-        if f"ask_{topic}" not in TEXTS["en"] or (topic in OF_ONE_FILE and answer != AS_PROPOSED):
-            raise SampleError(f"--answer {name}: no such question holds for all files: copy a printed name")
-    party = {"counterparty": options.counterparty} if options.counterparty else {}
-    return TableRule(columns=columns, answers=party | dict(options.answers))
+def render_table_mapping(survey: TableSurvey) -> str:
+    """Return the text of the mapping that keeps a sample's reading."""
+    rule, answers = survey.rule, list(list_saved_answers(survey))
+    lines = [_HEAD, *render_layout({"columns": survey.file.headings}, {})]
+    lines += ["", "[table]", *_render({"key": rule.key or "none", "files": rule.files})]
+    lines += ["", "[table.columns]", *_render(rule.columns), "", "[table.answers]"]
+    for name, answer, question in answers:
+        comment = f" # {question.name!r}" if question and question.name != name else ""
+        lines.append(f"{format_toml(name)} = {format_toml(answer)}{comment}")
+    if survey.questions.keys() - list_open_questions(survey.file).keys():  # the reader's own stop it anyway
+        lines.insert(0, UNFINISHED)
+    return "\n".join([*lines, ""])
 
 
-def _list_action_codes(file: LinkFile) -> dict[str, str]:
-    """Return the codes for amend and cancel that go with the sample's code for a new trade."""
-    columns = (one for one in file.layout.table.columns if one.index == file.layout.column(ACTION))
-    codes = infer_action_codes(next((SampleColumn("", one.name, one.values) for one in columns), None))
-    return {
-        f"action_code:{one}": "amend" if one in codes.amend else "cancel"
-        for one in (*codes.amend, *codes.cancel)
-    }
-
-
-def _list_answers(file: LinkFile) -> Iterator[tuple[Question, str]]:
+def list_saved_answers(survey: TableSurvey) -> Iterator[SavedAnswer]:
     """Yield the answers for later files. A proposed date or fund is taken from each file anew."""
-    for key, answer in file.form.answers.items():
-        question = file.form.questions[key]
+    form, seen = survey.file.form, set[str]()
+    for key, answer in form.answers.items():
+        question = form.questions[key]
         is_plain = question.scope is Scope.UNIT and answer == question.proposed == AS_WRITTEN
-        if question.scope is not Scope.COLUMN and not is_plain:
-            yield (
-                question,
-                AS_PROPOSED if question.scope is Scope.FILE and question.proposed == answer else answer,
-            )
+        is_general = question.evidence in ("", question.subject) or answer == PER_TRADE  # in any market
+        name = question.name if is_general else key
+        if question.scope is not Scope.COLUMN and not is_plain and name not in seen:
+            is_of_file = question.scope is Scope.FILE and question.proposed == answer
+            yield SavedAnswer(name, AS_PROPOSED if is_of_file else answer, question)
+        seen.add(name)
+    asked = {one.name for one in form.questions.values()}
+    for name, answer in survey.rule.answers.items():
+        is_needless = name == COUNTERPARTY and COUNTERPARTY in survey.file.layout.columns
+        if name not in asked and not name.startswith(COLUMN_OF) and not is_needless:
+            yield SavedAnswer(name, answer, None)
 
 
 def _render(settings: Mapping[str, str]) -> Iterator[str]:

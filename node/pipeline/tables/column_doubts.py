@@ -73,7 +73,15 @@ _LOOKED_UP: Final = (SECURITY, _ACCOUNT, MARKET)
 _SINGLE: Final = (SIDE, CURRENCY, _QUANTITY, "block/price", "terms/trade_date", "terms/settlement_date")
 _MARKET_WORDS: Final = "exchange exch market mkt venue mic listing country 市場 取引所"
 _CONTRACT_WORDS: Final = "strike putcall callput option swap cfd derivative synthetic repo 限月 行使"
-_PARTY_WORDS: Final = "broker brkr dealer counterparty cpty contra 証券会社 相手"
+_PARTY_WORDS: Final = "broker brkr dealer counterparty cpty contra correspondent mpid 証券会社 相手"
+_NO_PARTY_WORDS: Final = f"""
+    {PEOPLE} date time status state type class method strategy sector industry rating capacity currency
+    region algo tif timeinforce lot note notes comment memo reason description flag indicator desk
+    book sheet fund country
+    portfolio security instrument side unit basis 区分 種別 状態 日 時刻 備考 摘要 ファンド 銘柄 単位
+"""
+"""Words in the headings of columns that describe something other than a firm."""
+_LIKE_A_FIRM: Final = re.compile(r"(?!.*\d{3})(?!(?i:yes|no|true|false|new)$)[^\W\d].+|[A-Z0-9]{18}\d\d")
 _SETTLEMENT_WORDS: Final = "custodian custody safekeeping pset depository agent ssi iban bic swift 保管 受託"
 _ACCOUNT_WORDS: Final = "account acct ac 口座"
 _OF_ANY_TRADE: Final = "account account_name fund_name market currency security since owner"
@@ -187,6 +195,20 @@ def _find_topic(
         or any(read_product(one) == "derivative" or (read_product(one) and not has_isin) for one in values),
     }
     return next((topic for topic, is_stated in topics.items() if is_stated), "")
+
+
+def may_name_counterparty(heading: str, values: Sequence[str]) -> bool:
+    """Tell whether an unread column has codes or names, and its heading does not say of what else.
+
+    If it names the broker and is skipped, one broker receives its rivals' trades.
+    """
+    if has_word(heading, _PARTY_WORDS):
+        return not has_word(heading, "ref reference date time")
+    stated = (
+        one for one in set(values) if not (is_blank(one) or is_ordinary_status(one) or states_side(one))
+    )
+    is_explained = find_meaning(heading) or has_word(heading, _NO_PARTY_WORDS)
+    return not is_explained and any(map(_LIKE_A_FIRM.fullmatch, stated))
 
 
 def is_settlement_detail(column: SampleColumn) -> bool:

@@ -93,6 +93,33 @@ _COUNTER_SLACK: Final = 50  # how far a file's row numbers may exceed its row co
 
 def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) -> dict[int, str]:
     """Return a meaning for each column, by its index; an empty one where the person has to choose."""
+    named, found, worded = _guess(columns, known)
+    doubts = find_column_doubts(named, found, known.fund).keys() - _list_qualified_sides(named, found)
+    used = [one for one in columns if is_numeric(found.get(str(one.index), ""))]
+    copies = {str(one.index) for one in columns if is_copy(one, used)}
+    certain = {
+        one.place: found.get(one.place, IGNORED)
+        if one.place not in doubts and _is_certain(one, named, found, copies)
+        else ""
+        for one in named
+    } | worded
+    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
+    free = [one for one in named if not certain[one.place] and one.place not in doubts]
+    certain |= prove_amount_columns(free, read)
+    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
+    certain |= {one.place: NET for to, one in read if to == GROSS and is_net_amount(one, read)}
+    return {int(place): meaning for place, meaning in certain.items()}
+
+
+def guess_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) -> dict[int, str]:
+    """Return the likeliest meanings, including those that are too doubtful to be proposed."""
+    return {int(place): meaning for place, meaning in _guess(columns, known)[1].items()}
+
+
+def _guess(
+    columns: Sequence[TableColumn], known: MasterDataLookup
+) -> tuple[list[SampleColumn], dict[str, str], dict[str, str]]:
+    """Return the columns, their likeliest meanings by place, and those that a heading's words prove."""
     named = [SampleColumn(str(one.index), _best_name(one), _with_points(one.values)) for one in columns]
     named = _drop_prefix(named)
     found = dict(_by_own_names(named, known)) | _find_conversion(named)
@@ -111,21 +138,7 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
         names = [one.place for one in named if one.name == SHEET_COLUMN or is_named(one.name, FUND_NAMES)]
         found |= dict.fromkeys(names[:1], ACCOUNT)
     _settle_quantities(found)
-    doubts = find_column_doubts(named, found, known.fund).keys() - _list_qualified_sides(named, found)
-    used = [one for one in columns if is_numeric(found.get(str(one.index), ""))]
-    copies = {str(one.index) for one in columns if is_copy(one, used)}
-    certain = {
-        one.place: found.get(one.place, IGNORED)
-        if one.place not in doubts and _is_certain(one, named, found, copies)
-        else ""
-        for one in named
-    } | worded
-    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
-    free = [one for one in named if not certain[one.place] and one.place not in doubts]
-    certain |= prove_amount_columns(free, read)
-    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
-    certain |= {one.place: NET for to, one in read if to == GROSS and is_net_amount(one, read)}
-    return {int(place): meaning for place, meaning in certain.items()}
+    return named, found, worded
 
 
 def _drop_prefix(columns: list[SampleColumn]) -> list[SampleColumn]:

@@ -6,7 +6,9 @@ from typing import Final
 
 from typing_extensions import override
 
-from node.pipeline.tables.action_codes import is_action_word
+from adapters.formats.delimited.hints import is_ordinary_status
+from adapters.mapping.table_rule import TableRule
+from node.pipeline.tables.action_codes import is_action_word, read_action_word
 from node.pipeline.tables.meanings import IGNORED, REPEATABLE
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
 from node.pipeline.tables.unread import SEND
@@ -19,7 +21,7 @@ _MARKED_ROWS: Final = ("row_void", "row_struck", "row_hidden", "row_total")
 OF_ONE_FILE: Final = (*_MARKED_ROWS, "comment", "side", "trade_date", "settlement_date")
 """The topics for which no fixed answer can hold."""
 _LOOKED_UP: Final = ("party", "fund_name")  # without an answer, the row has an unknown code
-_GUESSED: Final = ("trade_date", "minus", "action_code")  # only a sample's proposal is reviewed
+_GUESSED: Final = ("trade_date", "minus")  # only a sample's proposal is reviewed
 _OF_ROW: Final = (
     *(*_MARKED_ROWS, "status", "unread", "security_name", "side_code", "action_code", "price_unit"),
     *("currency", "currency_of_code", "currency_of_country", "tax"),
@@ -67,10 +69,29 @@ class StandingAnswers(Questionnaire):
         if question.scope is Scope.COLUMN and question.proposed in self._meanings.values():
             is_rival = question.proposed not in REPEATABLE
             return IGNORED if is_rival and self._is_sample else question.proposed
-        is_guess = question.topic in _GUESSED and not (self._is_sample or is_action_word(question.subject))
+        if question.topic == "action_code":  # R replaces a trade in one system, and removes it in another
+            is_word = is_action_word(question.subject) or (
+                len(question.subject) > 1 and is_ordinary_status(question.subject)
+            )
+            return question.proposed if is_word else ""
+        is_guess = question.topic in _GUESSED and not self._is_sample
         return "" if is_guess or question.topic in _LOOKED_UP else question.proposed
 
 
 def locate_column(question: Question) -> int:
     """Return the index of the column whose meaning a question asks for."""
     return int(question.evidence.split()[0])
+
+
+def list_guessed_codes(rule: TableRule) -> dict[str, str]:
+    """Return the action codes that release 0.6.0 may have saved without showing them. It wrote no key."""
+    codes = {
+        name.removeprefix("action_code:"): one
+        for name, one in rule.answers.items()
+        if name.startswith("action_code:")
+    }
+    return {
+        code: action
+        for code, action in codes.items()
+        if rule.key is None and read_action_word(code) != action
+    }

@@ -179,7 +179,7 @@ def _add_new(view: StoreReader, state: _Checkpoint, size: int) -> None:
 
 
 def _drop_gone(view: StoreReader, institution: str, state: _Checkpoint) -> None:
-    """Drop the rejections that were dismissed, cancelled, sent on after an answer, or destroyed with their day."""
+    """Drop the rejections that were dismissed, cancelled, sent on after an answer, or destroyed."""
     ids = json.dumps([*state.waiting, *state.answers])
     keys = {build_rejection_key(name): name for (name,) in fetch_all(view.connection, _KEPT, ids)}
     kept = {keys[key] for key in keys.keys() - filter_dismissed(view.connection, institution, keys)}

@@ -122,7 +122,6 @@ async def test_an_approved_answer_sends_the_stopped_trade_once_and_holds_for_lat
         assert firm.list_prices() == before
         assert await firm.decide() == "done"
         assert firm.list_prices() == [*before, "cancel", 2803]
-        assert 'href="/questions"' not in (await firm.clerk.get("/")).text
         audit = (await firm.colleague.get("/audit")).text
         assert all(one in audit for one in ("action_code:R", "Approved by", "Rejected by"))
     await firm.node.stop()
@@ -130,6 +129,7 @@ async def test_an_approved_answer_sends_the_stopped_trade_once_and_holds_for_lat
     await firm.send(table("T2,R,2802"))
     assert firm.list_prices() == [*before, "cancel", 2803, "cancel"]
     async with firm.open_page():
+        assert 'href="/questions"' not in (await firm.clerk.get("/")).text
         field = re.search(r'name="withdraw" value="(\w+)"', (await firm.clerk.get("/questions")).text)[1]
         await firm.clerk.post("/questions", client="investor", withdraw=field)
         await firm.scene.settled()

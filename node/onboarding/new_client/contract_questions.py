@@ -1,0 +1,172 @@
+"""The questions that only a sample raises: which columns have the counterparty, the key and missing terms."""
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final
+
+from adapters.formats.delimited.cell_values import is_blank, is_date, looks_numeric
+from adapters.formats.delimited.column_names import expand_words, is_identifier_name
+from adapters.formats.delimited.table import TableColumn
+from node.pipeline.tables.answered_file import COLUMN_PREFIX
+from node.pipeline.tables.column_doubts import may_name_counterparty
+from node.pipeline.tables.column_guess import (
+    ACTION,
+    COUNTERPARTY,
+    CURRENCY,
+    FITS,
+    SECURITY,
+    format_examples,
+    is_security_code,
+)
+from node.pipeline.tables.contract import RowKey
+from node.pipeline.tables.link_file import LinkFile
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    IGNORED,
+    ORDER,
+    PRICE,
+    QUANTITY,
+    REFERENCE,
+    SECURITY_NAME,
+    SIDE,
+    TRADE_DATE,
+    is_quantity,
+    name_field,
+)
+from node.pipeline.tables.proposals import guess_meanings
+from node.pipeline.tables.questions import Option, Question, Scope, options_of
+
+COLUMN_OF: Final = "column_of"
+"""The topic of the question which column has a field. Its answer is a heading."""
+NO_COLUMN: Final = "none"
+PARTY_QUESTION: Final = f"{COLUMN_OF}:{COUNTERPARTY}"
+_NEEDED: Final[Mapping[str, Callable[[str], object]]] = {
+    TRADE_DATE: is_date,
+    SIDE: lambda text: FITS[SIDE](text) or text.isalpha(),
+    QUANTITY: re.compile(r"-?[\d,]+(?:\.0*)?").fullmatch,
+    PRICE: looks_numeric,
+    SECURITY: is_security_code,
+}
+"""The terms without which no row can be read, each with a test of a column's values."""
+_ACTION_WORDS: Final = (
+    "action ind indicator flag record rec function func event type code trade transaction message"
+)
+
+
+def list_contract_questions(file: LinkFile, given: Mapping[str, str]) -> Iterator[Question]:
+    """Yield the questions about columns that the reader has taken or skipped without asking."""
+    layout = file.layout
+    free = [one for one in layout.table.columns if COLUMN_PREFIX + file.headings[one.index] not in given]
+    unread = [one for one in free if layout.meanings[one.index] == IGNORED]
+    parties = [one for one in unread if may_name_counterparty(one.name, one.values)]
+    if parties and COUNTERPARTY not in layout.columns and PARTY_QUESTION not in given:
+        yield _ask_for_column(file, COUNTERPARTY, parties, options_of(COLUMN_OF, NO_COLUMN))
+    for column in free:
+        if fields := _list_rival_fields(file, column):
+            yield _ask_for_field(file, column, *fields)
+    if all(layout.meanings.values()):
+        asked = {one.topic for one in file.form.unanswered[None].values()}
+        for meaning, fits in _NEEDED.items():
+            field, columns = name_field(meaning), [one for one in unread if _all(one, fits)]
+            has_no_other_source = meaning not in (SIDE, TRADE_DATE) or field in asked
+            if columns and field in list_missing_fields(file) and has_no_other_source:
+                yield _ask_for_column(file, field, columns)
+
+
+def list_optional_questions(file: LinkFile, given: Mapping[str, str]) -> dict[str, Question]:
+    """List the questions whose default is safe, and so keep no draft from being ready."""
+    layout, found = file.layout, list[Question]()
+    for column in layout.table.columns if ALLOCATION_ID not in layout.columns else ():
+        if layout.meanings[column.index] == REFERENCE and splits_blocks(file, column.index):
+            found.append(_ask_for_field(file, column, "reference", "allocation_id"))
+    if layout.contract.key is not RowKey.NONE and ACTION not in layout.columns:
+        found.append(Question("files", "", options_of("files", "changes", "state")))
+    return {one.name: one for one in found if one.name not in given}
+
+
+def _ask_for_field(file: LinkFile, column: TableColumn, *fields: str) -> Question:
+    heading, example = file.headings[column.index], format_examples(column.values)
+    return Question("column", heading, options_of("field", *fields), Scope.COLUMN, example=example)
+
+
+def _ask_for_column(
+    file: LinkFile, field: str, columns: Sequence[TableColumn], more: Sequence[Option] = ()
+) -> Question:
+    options = (Option(file.headings[one.index], "", format_examples(one.values)) for one in columns)
+    return Question(COLUMN_OF, field, (*more, *options))
+
+
+def _list_rival_fields(file: LinkFile, column: TableColumn) -> tuple[str, ...]:
+    """List the fields between which the operator must choose for a column that the reader has decided.
+
+    An order number is no key, and rows of different orders form no block. A skipped column in which every row
+    has N may later have a code that removes a trade. A house code beside a known ticker rejects every row.
+    """
+    layout = file.layout
+    has, meaning = layout.columns.keys(), layout.meanings[column.index]
+    if meaning == ORDER and has.isdisjoint((REFERENCE, ALLOCATION_ID)):
+        if ACTION in has or splits_blocks(file, column.index):
+            return "order", "reference", "allocation_id"
+    if meaning == IGNORED and ACTION not in has and column.index not in file.layout.status_columns:
+        codes = {one.upper() for one in column.values}
+        is_vague = set(expand_words(column.name)) <= set(_ACTION_WORDS.split())
+        if "NEW" in codes or (is_vague and not codes.isdisjoint("NAI")):
+            return ACTION, IGNORED
+    if meaning == SECURITY and not any(map(layout.known.is_security, set(column.values))):
+        others = (one for one in layout.table.columns if layout.meanings[one.index] == SECURITY)
+        is_rejected = any(one.column == column.index for draft in file.drafts for one in draft.errors)
+        if is_rejected and any(_all(one, layout.known.is_security) for one in others):
+            return IGNORED, "security"
+    return ()
+
+
+def splits_blocks(file: LinkFile, index: int) -> bool:
+    """Tell whether a column differs in every row, even between funds whose trades have the same terms."""
+    layout, funds = file.layout, defaultdict[tuple[str, ...], set[str]](set)
+    rows, account = layout.table.trade_rows, layout.column(ACCOUNT)
+    if account is None or len({row.cells[index].text for row in rows}) < len(rows):
+        return False
+    terms = [
+        at for at, one in layout.meanings.items() if one in (COUNTERPARTY, SECURITY, SIDE, PRICE, TRADE_DATE)
+    ]
+    for row in rows:
+        funds[tuple(row.cells[at].text for at in terms)].add(row.cells[account].text)
+    return any(len(one) > 1 for one in funds.values())
+
+
+def list_missing_fields(file: LinkFile) -> list[str]:
+    """List the necessary fields that no column has yet."""
+    has = {
+        QUANTITY if is_quantity(one) else SECURITY if one == SECURITY_NAME else one
+        for one in file.layout.columns
+    }
+    return [name_field(one) for one in _NEEDED if one not in has]
+
+
+def suggest_fields(file: LinkFile) -> dict[str, str]:
+    """Return the likeliest field of each undecided column, by its heading."""
+    layout, found = file.layout, dict[str, str]()
+    undecided = [one for one in layout.table.columns if not layout.meanings[one.index]]
+    guesses = guess_meanings(layout.table.columns, layout.known) if undecided else {}
+    guessed = {one.index: name_field(guesses[one.index]) for one in undecided if guesses.get(one.index)}
+    missing = set(list_missing_fields(file)).difference(guessed.values())
+    for column in undecided:
+        fitting = (name_field(one) for one, fits in _NEEDED.items() if _all(column, fits))
+        field = guessed.get(column.index) or next((one for one in fitting if one in missing), "")
+        found[file.headings[column.index]] = field or _suggest_optional(column)
+        missing.discard(field)
+    return found
+
+
+def _suggest_optional(column: TableColumn) -> str:
+    if _all(column, looks_numeric) and not is_identifier_name(column.name):
+        return "commission" if re.search("(?i)comm|手数料", column.name) else "other_fee"
+    return (
+        "settlement_date" if _all(column, is_date) else CURRENCY if _all(column, FITS[CURRENCY]) else IGNORED
+    )
+
+
+def _all(column: TableColumn, test: Callable[[str], object]) -> bool:
+    return all(test(one) for one in set(column.values) if not is_blank(one))

@@ -1,0 +1,128 @@
+"""Says in plain words how a client's tables are read. Everything that its mapping saves is in this text."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from adapters.messages import TEXTS, render
+from node.onboarding.new_client.table_mapping import list_saved_answers
+from node.onboarding.new_client.table_survey import TableSurvey
+from node.pipeline.tables.answered_file import COLUMN_PREFIX
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
+from node.pipeline.tables.meanings import IGNORED, REFERENCE, SETTLEMENT_DATE
+from node.pipeline.tables.questions import Option, Question
+from node.pipeline.tables.standing_answers import AS_PROPOSED
+
+_NO_SETTLEMENT_DATE: Final = (
+    "no column has the settlement date. To have it derived, add each calendar and market of conf/markets "
+    "with `yakujo propose master-data`"
+)
+
+
+def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
+    """Yield the contract's terms, each with a label."""
+    rule, layout = survey.rule, survey.file.layout
+    headings = {field: heading for heading, field in rule.columns.items()}
+    yield "Key", _describe_key(rule.key, headings)
+    yield (
+        "Block",
+        (
+            f"Rows with the same “{headings[REFERENCE]}” are one block trade."
+            if REFERENCE in headings
+            else "Rows with the same terms are one block trade."
+        ),
+    )
+    yield "Files", _describe_files(survey)
+    if ACTION in headings:
+        yield (
+            "Actions",
+            (
+                f"“{headings[ACTION]}” says what a row does. N and plain words, such as NEW, AMEND and "
+                "CANCEL, need no answer. Any other code is rejected until it has one, such as "
+                "`--answer action_code:X=cancel`."
+            ),
+        )
+    elif rule.key != "none":
+        yield "Actions", "No column has action codes. A plain status, such as Cancelled, changes its trade."
+    yield (
+        "Counterparty",
+        (
+            f"“{headings[COUNTERPARTY]}” names it. A row with an unknown code goes to nobody."
+            if COUNTERPARTY in headings
+            else f"No column names it. Unless a title does, every trade goes to {_name_counterparty(survey)}."
+        ),
+    )
+    yield (
+        "Columns",
+        ", ".join(f"{field}={heading}" for heading, field in rule.columns.items() if field != IGNORED),
+    )
+    skipped = (survey.file.headings[at] for at, one in layout.meanings.items() if one == IGNORED)
+    if unread := dict.fromkeys((*skipped, *(one for one, field in rule.columns.items() if field == IGNORED))):
+        yield (
+            "Not read",
+            (
+                f"{', '.join(unread)}. A row is still rejected if such a cell may state a cancellation, "
+                "or another unit, currency, side or fund."
+            ),
+        )
+    if layout.notes:
+        yield "Titles", "They are read in every file, for dates, units, the counterparty and the fund."
+    for name, answer, question in list_saved_answers(survey):
+        if question is not None and name != COUNTERPARTY:
+            option = next((one for one in question.options if one.value == answer), None)
+            meaning = (
+                "As each file suggests"
+                if answer == AS_PROPOSED
+                else format_option(option or Option(answer, "", answer))
+            )
+            yield "Answer", f"{format_question(question)} {meaning} (`{question.name}={answer}`)"
+        elif name != COUNTERPARTY:
+            yield "Answer", f"`{name}={answer}` is saved, but answers nothing in the sample."
+
+
+def list_remarks(survey: TableSurvey) -> Iterator[str]:
+    """Yield what the operator should check, although the sample can be read."""
+    file, layout = survey.file, survey.file.layout
+    if (at := layout.column(REFERENCE)) is not None and COLUMN_PREFIX + file.headings[at] in survey.optional:
+        yield (
+            f"“{file.headings[at]}” differs between funds with the same terms, so each row is a trade of "
+            f"its own. If such rows are one block, give `--column 'allocation_id={file.headings[at]}'`"
+        )
+    if SETTLEMENT_DATE not in layout.columns and not layout.known.finds_settlement and not survey.questions:
+        yield _NO_SETTLEMENT_DATE
+
+
+def format_question(question: Question) -> str:
+    """Return a question's text."""
+    special = f"ask_{question.topic}_{question.subject}"
+    code = special if question.topic == "column_of" and special in TEXTS["en"] else f"ask_{question.topic}"
+    text = render("en", code, subject=question.subject).strip()
+    return text if "?" in text or text.endswith(".") else f"{text}?"
+
+
+def format_option(option: Option) -> str:
+    """Return what an answer means."""
+    return render("en", option.word, text=option.text) if option.word else option.text
+
+
+def _describe_key(key: str | None, headings: dict[str, str]) -> str:
+    if key == "allocation_id":
+        return f"“{headings[key]}” identifies each row. A change replaces that row, and its block is rebuilt."
+    if key == REFERENCE:
+        return f"“{headings[REFERENCE]}” identifies each trade. A change restates all its rows."
+    return "None: files only add trades, and the firm corrects or cancels them on the page."
+
+
+def _describe_files(survey: TableSurvey) -> str:
+    absence = "A missing row never cancels a trade."
+    if survey.rule.files == "state":
+        return f"A file holds the current state: a row replaces the one with its key. {absence}"
+    other = (
+        "" if survey.rule.key == "none" else " If rows change without a mark, give `--answer files=state`."
+    )
+    return f"A file holds what is new or marked as changed. {absence}{other}"
+
+
+def _name_counterparty(survey: TableSurvey) -> str:
+    lei, partners = survey.rule.answers.get(COUNTERPARTY), survey.file.layout.known.partners
+    named = [one.name for one in partners if lei in (None, one.lei)]
+    return named[0] if len(named) == 1 else "the firm that you name"

@@ -1,0 +1,212 @@
+"""Reads a client's sample table with the operator's answers, and finds all questions that remain.
+
+One question can hide the next: no row is read while the price's column is unknown. So the sample is read
+again with assumed answers until no new question appears. Nothing that was assumed is saved.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from datetime import date
+from typing import Final, NamedTuple
+
+from pydantic import ValidationError
+
+from adapters.formats.delimited.recogniser import locate_choices
+from adapters.formats.delimited.table import Table
+from adapters.layout import SampleColumn
+from adapters.mapping.table_rule import TableRule
+from adapters.messages import TEXTS
+from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.mapping_tools.new_mapping import SampleError
+from node.onboarding.new_client.contract_questions import (
+    COLUMN_OF,
+    NO_COLUMN,
+    list_contract_questions,
+    list_missing_fields,
+    list_optional_questions,
+    suggest_fields,
+)
+from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
+from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.link_file import LinkFile, build_finding_problem, list_headings
+from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, REPEATABLE, name_field
+from node.pipeline.tables.open_questions import list_open_questions
+from node.pipeline.tables.proposals import has_no_effect, is_copy
+from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
+
+UNANSWERED: Final = "?"
+"""The placeholder in a command line that is to be completed."""
+CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}
+_ROUNDS_MAX: Final = 6
+_OF_ANY_SECURITY: Final = ("action_code", "side_code", "status")
+_SYNONYMS: Final = {
+    **dict.fromkeys(("isin", "cusip", "sedol", "ticker"), "security"),
+    **dict.fromkeys(("broker", "investor"), COUNTERPARTY),
+}
+
+
+class TableSurvey(NamedTuple):
+    """A sample as it is read. given: the operator's answers, by name; a column's name is "column:HEADING".
+
+    questions: the open ones. dependent: further ones, which some answers to those would raise.
+    A column's question proposes the field that was assumed.
+    """
+
+    file: LinkFile
+    rule: TableRule
+    given: Mapping[str, str]
+    questions: dict[str, Question]
+    dependent: dict[str, Question]
+
+    @property
+    def optional(self) -> dict[str, Question]:
+        """The questions that need no answer."""
+        return list_optional_questions(self.file, self.given)
+
+
+class TableSample:
+    """A client's sample. counterparty: the LEI for files that name none. Raises SampleError."""
+
+    def __init__(self, raw: bytes, known: MasterDataLookup, counterparty: str, today: date) -> None:
+        table = read_table(raw, known, LINK_ROWS_MAX)
+        if not isinstance(table, Table):
+            raise SampleError(" ".join(build_finding_problem(one).text for one in table))
+        self._table, self._raw, self._known, self._today = table, raw, known, today
+        self._defaults = {COUNTERPARTY: counterparty} if counterparty else {}
+
+    def name_answers(self, options: DraftOptions) -> dict[str, str]:
+        """Return --column and --answer as answers by name. Raises SampleError, ColumnChoiceError."""
+        found = dict[str, str]()
+        for field, heading in (one for one in options.columns if one[0] != UNANSWERED):
+            [(name, assigned)] = self._assign(field, heading).items()
+            if found.setdefault(name, assigned) != assigned:
+                raise SampleError(f"{heading} is assigned twice: keep one")
+        for name, answer in (one for one in options.answers if one[1] != UNANSWERED):
+            topic, _, subject = name.partition(":")
+            is_general = f"ask_{topic}" in TEXTS["en"] and (topic not in OF_ONE_FILE or answer == AS_PROPOSED)
+            if name in CONTRACT_CHOICES:
+                if answer not in CONTRACT_CHOICES[name]:
+                    raise SampleError(f"--answer {name}={answer}: give {' or '.join(CONTRACT_CHOICES[name])}")
+            elif not is_general or name.startswith(COLUMN_PREFIX):
+                raise SampleError(
+                    f"--answer {name}: no such question holds for all files: copy a printed name"
+                )
+            found |= (
+                self._assign(subject, answer)
+                if topic == COLUMN_OF and answer != NO_COLUMN
+                else {name: answer}
+            )
+        return found
+
+    def survey(self, given: Mapping[str, str]) -> TableSurvey:
+        """Read the sample with some answers. Raises SampleError for one that is invalid."""
+        file, rule = self._read(given)
+        for question in (one for asked in file.form.unanswered.values() for one in asked.values()):
+            if (answer := given.get(question.name)) and question.options and not question.accepts(answer):
+                choices = ", ".join(one.value for one in question.options)
+                raise SampleError(f"--answer {question.name}={answer}: give one of {choices}")
+        questions, further = _list_questions(file, given), dict[str, Question]()
+        for reads_all in (True, False) if questions else ():
+            further |= self._explore(file, given, reads_all=reads_all)
+        dependent = {name: one for name, one in further.items() if name not in questions}
+        return TableSurvey(file, rule, given, questions, dependent)
+
+    def _explore(self, file: LinkFile, given: Mapping[str, str], *, reads_all: bool) -> dict[str, Question]:
+        """Collect the questions that assumed answers raise. reads_all: also the optional columns."""
+        assumed, found = dict(given), dict[str, Question]()
+        for _ in range(_ROUNDS_MAX):
+            if not (
+                new := {
+                    name: one for name, one in _list_questions(file, assumed).items() if name not in found
+                }
+            ):
+                break
+            found |= new
+            assumed |= _assume(file, new, reads_all=reads_all)
+            file, _ = self._read({name: one for name, one in assumed.items() if name not in CONTRACT_CHOICES})
+        return found
+
+    def _assign(self, field: str, heading: str) -> dict[str, str]:
+        headings = [SampleColumn(one, one, ()) for one in list_headings(self._table)]
+        fields = [field] if field.startswith(QUANTITY_OF) else [*FIELDS][1:]
+        located = locate_choices([(_SYNONYMS.get(field, field), heading)], headings, fields)
+        return {COLUMN_PREFIX + name: one for name, one in located.items()}
+
+    def _read(self, given: Mapping[str, str]) -> tuple[LinkFile, TableRule]:
+        """Find the columns, and read the sample under the contract that they allow."""
+        answers = {name: one for name, one in given.items() if name not in CONTRACT_CHOICES}
+        stated = add_answers(TableRule(), self._defaults | answers)
+        file = self._open(stated)
+        columns = dict(_list_columns(file)) | stated.columns
+        chosen = {name: given[name] for name in CONTRACT_CHOICES if name in given}
+        contract = {
+            "key": file.layout.finest_key.value,
+            **(chosen if all(file.layout.meanings.values()) else {}),
+        }
+        try:
+            rule = TableRule.model_validate({**contract, "columns": columns, "answers": stated.answers})
+        except ValidationError as error:
+            raise SampleError(error.errors()[0]["msg"].removeprefix("Value error, ")) from error
+        # Only a column that the operator has declared irrelevant is spared the questions about its codes.
+        return self._open(rule.model_copy(update={"columns": stated.columns})), rule
+
+    def _open(self, rule: TableRule) -> LinkFile:
+        return LinkFile(self._table, self._raw, self._known, rule, headings=None, today=self._today)
+
+
+def _list_columns(file: LinkFile) -> Iterator[tuple[str, str]]:
+    """Yield heading and field of the decided columns. Zeros and copies are judged in each file."""
+    columns = file.layout.table.columns
+    for one in columns:
+        meaning = file.layout.meanings[one.index]
+        if meaning and not (
+            meaning == IGNORED and (has_no_effect(one.name, one.values) or is_copy(one, columns))
+        ):
+            yield file.headings[one.index], name_field(meaning)
+
+
+def _list_questions(file: LinkFile, given: Mapping[str, str]) -> dict[str, Question]:
+    """List the reader's questions and the contract's, columns first."""
+    asked, moot, hints = list_open_questions(file), _list_moot(file), suggest_fields(file)
+    columns = {
+        name: replace(one, proposed=hints[one.subject])
+        for name, one in asked.items()
+        if one.scope is Scope.COLUMN
+    }
+    others = {name: one for name, one in asked.items() if name not in (*columns, *moot)}
+    return columns | {one.name: one for one in list_contract_questions(file, given)} | others
+
+
+def _list_moot(file: LinkFile) -> set[str]:
+    """List the questions that only a cancellation's sign raises, or a security that is not imported yet."""
+    lines = {row.line: draft for draft in file.drafts for row in draft.sources}
+    moot, needed = set[str](), set[str]()
+    for line, asked in file.form.unanswered.items():
+        draft = lines.get(line or 0)
+        is_unknown = draft is not None and any(
+            one.code in ("unknown_security", "code_abroad") for one in draft.errors
+        )
+        for one in asked.values():
+            is_sign = draft is not None and draft.cancels and one.topic == "minus"
+            (moot if is_sign or (is_unknown and one.topic not in _OF_ANY_SECURITY) else needed).add(one.name)
+    return moot - needed
+
+
+def _assume(file: LinkFile, questions: Mapping[str, Question], *, reads_all: bool) -> dict[str, str]:
+    """Return answers with which the rows can be read."""
+    assumed, missing = dict[str, str](), list_missing_fields(file)
+    taken = {name_field(one) for one in file.layout.columns if one not in REPEATABLE}
+    for name, question in questions.items():
+        answer = question.proposed or next((one.value for one in question.options), "")
+        if question.scope is Scope.COLUMN:
+            assumed[name] = answer if answer not in taken and (reads_all or answer in missing) else IGNORED
+            taken |= set() if FIELDS.get(answer) in REPEATABLE else {answer}
+        elif question.topic == COLUMN_OF and answer != NO_COLUMN:
+            assumed[COLUMN_PREFIX + answer] = question.subject
+        else:
+            assumed[name] = answer
+    return assumed

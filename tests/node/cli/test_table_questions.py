@@ -1,0 +1,117 @@
+"""`yakujo client add` asks all its questions about a table in one run, and saves only what it has shown."""
+
+import io
+import shlex
+import tomllib
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from running_node import yakujo
+from table_links import MANAGER, table
+
+from node.cli import table_interview
+
+MAPPING = Path("sp1/mappings/desk/trades.toml")
+DOUBTFUL = b"""Printed by O'Neil
+Trade Ref,Action,Fund,Side,Quantity,ISIN,Lvl,Alpha,Currency,Trade Date,Settle Date,Via
+T1,A,F1,1,100,JP3633400001,2800.5,0.25,JPY,01/12/2026,03/12/2026,DMA
+"""
+ANSWERS = {
+    "?=Lvl": "price",
+    "?=Alpha": "ignored",
+    "column_of:counterparty=?": "none",
+    "title_text:Printed by O'Neil=?": "irrelevant",
+    "price_unit:Lvl=?": "1",
+    "date_order=?": "day",
+    "action_code:A=?": "new",
+    "side_code:1=?": "sell",
+}
+
+
+@pytest.fixture(autouse=True)
+def _node(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    yakujo("init", "sp1")
+
+
+def add(sample: bytes, *options: str):
+    Path("my trades.csv").write_bytes(sample)
+    return yakujo(
+        "client",
+        "add",
+        "desk",
+        "sp1",
+        "--sample=my trades.csv",
+        f"--institution={MANAGER}",
+        "--replace",
+        *options,
+    )
+
+
+def load_saved() -> dict:
+    return tomllib.loads(MAPPING.read_text())["table"]
+
+
+def test_the_completed_command_makes_the_draft_ready():
+    first = add(DOUBTFUL)
+    assert first.returncode == 1
+    assert max(map(len, (first.stdout + first.stderr).splitlines())) <= 80
+    assert load_saved()["answers"].keys() <= {"counterparty", "decimal_mark"}  # nothing that was assumed
+    _, *words = shlex.split(first.stderr.partition("and run:")[2].replace("\\\n", ""))
+    assert ANSWERS.keys() <= set(words)
+    second = yakujo(*(one.replace("?", ANSWERS.get(one, "?")) for one in words))
+    assert "trades agreed: 1" in second.stdout, second.stderr
+    assert load_saved()["answers"]["date_order"] == "day"
+    shown, saved = " ".join(second.stdout.split()), load_saved()
+    assert "Not read Alpha, Via." in shown
+    assert all(f"{field}={name}" in shown for name, field in saved["columns"].items() if field != "ignored")
+    assert shown.count(" Answer ") == len(saved["answers"].keys() - {"counterparty"})
+
+
+def test_a_terminal_asks_in_turn(monkeypatch):
+    terminal = SimpleNamespace(isatty=lambda: True)
+    monkeypatch.setattr(table_interview, "sys", SimpleNamespace(stdin=terminal, stdout=terminal))
+    monkeypatch.setattr("sys.stdin", io.StringIO("add\nnew\n\nR\n"))
+    done = add(table("Trade Ref,Action,Fund,Side,Quantity", "T1,A,F1,Buy,100"))
+    assert done.returncode == 0
+    assert "Give one of new, amend, cancel." in done.stdout
+    codes = {name: one for name, one in load_saved()["answers"].items() if name.startswith("action")}
+    assert codes == {"action_code:A": "new", "action_code:R": "cancel"}
+
+
+def test_plain_words_need_no_answer_and_no_code_is_guessed():
+    rows = ("T1,N,F1,SS,100", "T2,NEW,F1,BC,200", "T2,CANCEL,F1,BC,200")
+    assert add(table("Trade Ref,Action,Fund,Side,Quantity", *rows)).returncode == 0
+    assert load_saved()["answers"].keys() == {"counterparty"}
+
+
+def test_a_possible_counterparty_column_must_be_decided_before_activation():
+    sample = table("Trade Ref,Via,Fund,Side,Quantity", "T1,EXSC,F1,Buy,100", "T2,OTHR,F1,Buy,200")
+    assert "answer: column_of:counterparty=none|Via" in add(sample).stderr
+    assert "Questions are open" in yakujo("client", "activate", "sp1", "desk", "--yes").stderr
+    done = add(sample, "--answer=column_of:counterparty=Via", "--counterparty=EXSC=YAKUJOTRIALBROKER023")
+    assert "trades agreed: 1" in done.stdout
+    assert "counterparty" not in load_saved()["answers"]
+
+
+def test_an_order_number_in_each_row_may_be_its_key():
+    sample = table("OrderNumber,Fund,Side,Quantity", "A1,F1,Buy,100", "A2,F2,Buy,200")
+    assert "order|reference|allocation_id=OrderNumber" in add(sample).stderr
+    assert "give changes or state" in add(sample, "--answer=files=all").stderr
+    assert (
+        "trades agreed: 1" in add(sample, "--column=allocation_id=OrderNumber", "--answer=files=state").stdout
+    )
+    assert (load_saved()["key"], load_saved()["files"]) == ("allocation_id", "state")
+
+
+def test_check_lists_the_codes_that_an_earlier_release_may_have_guessed():
+    codes = ("--answer=action_code:R=amend", "--answer=action_code:CANCEL=cancel")
+    add(table("Trade Ref,Action,Fund,Side,Quantity", "T1,N,F1,Buy,100"), *codes)
+    Path("sp1/onboarding/desk.toml").rename("sp1/clients/desk.toml")
+    declared = yakujo("check", "sp1", "--json")
+    MAPPING.write_text(MAPPING.read_text().replace('key = "reference"\n', ""))
+    released = yakujo("check", "sp1", "--json")
+    assert "guessed" not in declared.stdout
+    assert "may have guessed the action codes R = amend." in released.stdout
+    assert released.returncode == declared.returncode
