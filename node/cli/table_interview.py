@@ -134,7 +134,7 @@ def _format_question(prefix: str, question: Question) -> Iterator[str]:
 
 
 def _format_usage(name: str, question: Question) -> str:
-    choices = "|".join(one.value for one in question.options[:8]) + ("|…" if question.options[8:] else "")
+    choices = "|".join(one.value for one in question.options[:4]) + ("|…" if question.options[4:] else "")
     if question.scope is not Scope.COLUMN:
         return f"answer: {name}={choices}"
     return f"column: {f'FIELD|{IGNORED}' if _takes_any_field(question) else choices}={question.subject}"

@@ -30,7 +30,10 @@ _TABLES = ("delimited",)
 _WAIT_SECONDS = 86_400
 _EXAMPLES = {"swift_mt": "mt", "iso20022": "iso20022"}  # as in the names of conf/clients
 _EXTENSIONS = {"delimited": "csv", "fixed_width": "txt"}
-_COPIES = {("delimited", Role.INVESTOR): {"execution_notice": "notice", "confirmation": "confirmation"}}
+_COPIES = {
+    ("delimited", Role.BROKER): {"confirmation": "confirmation"},
+    ("delimited", Role.INVESTOR): {"execution_notice": "notice", "confirmation": "confirmation"},
+}
 
 
 def is_fix_log(sample: Path) -> bool:

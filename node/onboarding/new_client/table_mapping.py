@@ -44,7 +44,7 @@ def render_table_mapping(survey: TableSurvey) -> str:
     """Return the text of the mapping that keeps a sample's reading."""
     rule, answers = survey.rule, list(list_saved_answers(survey))
     lines = [_HEAD, *render_layout({"columns": survey.file.headings}, {})]
-    lines += ["", "[table]", *_render({"key": rule.key or "none", "files": rule.files})]
+    lines += ["", "[table]", f'key = "{rule.key}"', f'files = "{rule.files}"']
     lines += ["", "[table.columns]", *_render(rule.columns), "", "[table.answers]"]
     for name, answer, question in answers:
         comment = f" # {question.name!r}" if question and question.name != name else ""
@@ -102,7 +102,7 @@ def try_table(raw: bytes, client: TableClient, parser: MessageParser) -> Mapping
 
 
 def _list_cells(trade: TableTrade) -> Iterator[MappingTrialField]:
-    for row in trade.draft.sources:
+    for row in (row for part in trade.parts for row in part.sources):
         for at, meaning in trade.file.layout.meanings.items():
             heading, line = locate_line(trade.file.headings[at], row.line)
             yield MappingTrialField(

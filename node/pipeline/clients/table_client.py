@@ -1,5 +1,6 @@
 """A client whose files are read like uploads. Its mappings write the answers and copies."""
 
+import json
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -49,9 +50,8 @@ class TableClient(Client):
     @property
     def layout_id(self) -> str:
         """A digest of its name and its sample's headings: answers never apply to another layout."""
-        return sha256(repr([self.name, *self.mapping(self._name).layout["columns"]]).encode()).hexdigest()[
-            :16
-        ]
+        names = [self.name, *self.mapping(self._name).layout["columns"]]
+        return sha256(json.dumps(names).encode()).hexdigest()[:16]
 
     def open_file(
         self, stored: bytes, state: NetworkState | Network, contract: str | None

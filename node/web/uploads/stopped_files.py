@@ -83,9 +83,9 @@ class RecentFile:
         """The file's name; empty on a link without names."""
         return name if (name := format_origin(self.origin)) != self.origin else ""
 
-    def is_stopped(self, reference: str) -> bool:
+    def is_stopped(self, references: set[str]) -> bool:
         """Tell whether a trade still waits for an answer."""
-        names = (reference, NO_REFERENCE)
+        names = {*references, NO_REFERENCE}
         return not self.stopped.isdisjoint(names) and self.ended.isdisjoint(names)
 
     def name_continuation(self, proposal: str) -> str:
@@ -148,21 +148,29 @@ class StoppedFiles:
                 yield Arrival(self._client.name, origin, attach_answers(head, source.content))
 
     def _judge(self, source: RecentFile, file: LinkFile, later: set[object]) -> Iterator[StoppedTrade]:
+        """Judge each stopped trade. Keyed rows that change one block go on together or not at all."""
         asked = {line for line, questions in file.form.unanswered.items() if questions}
-        is_whole = None in asked or any(REFERENCE not in one.terms for one in file.drafts)
-        for draft in (one for one in file.drafts if source.is_stopped(one.reference)):
-            if not later.isdisjoint(_list_keys(draft)) or self._is_sent_since(source, draft):
-                yield StoppedTrade(draft, Continuation.OUTDATED)
-            elif (asked and is_whole) or any(row.line in asked for row in (*draft.sources, *draft.removed)):
-                yield StoppedTrade(draft, Continuation.OPEN)
+        is_whole = None in asked or any(
+            REFERENCE not in one.terms and _has_line(one, asked) for one in file.drafts
+        )
+        for parts in {one.group or one.line: file.list_parts(one) for one in file.drafts}.values():
+            if not source.is_stopped({one.reference for one in parts}):
+                continue
+            if any(
+                not later.isdisjoint(_list_keys(one)) or self._is_sent_since(source, one) for one in parts
+            ):
+                continuation = Continuation.OUTDATED
+            elif is_whole or any(_has_line(one, asked) for one in parts):
+                continuation = Continuation.OPEN
             else:
-                yield StoppedTrade(draft, Continuation.GOES_ON)
+                continuation = Continuation.GOES_ON
+            yield from (StoppedTrade(one, continuation) for one in parts)
 
     def _is_sent_since(self, source: RecentFile, draft: Draft) -> bool:
         """Tell whether the firm has sent or corrected a trade in any way after the file arrived."""
         connection, own = self._view.connection, self._client.institution
         sent = SentTrades(connection, own, draft.terms.get(COUNTERPARTY, ""), lambda _: (), is_upload=False)
-        names = {draft.reference, draft.target}
+        names = _list_names(draft)
         names |= {current.reference for name in names if (current := sent.find_current(name))}
         return any(
             resolve_sent(connection, own.lei, name).is_used_after(source.raw)
@@ -224,9 +232,17 @@ def _list_going(trades: list[StoppedTrade]) -> set[str]:
     return {one.draft.reference for one in trades} - stopped
 
 
+def _has_line(draft: Draft, lines: set[int | None]) -> bool:
+    return any(row.line in lines for row in (*draft.sources, *draft.removed))
+
+
+def _list_names(draft: Draft) -> set[str]:
+    keys = (row.values.get(ALLOCATION_ID, "") for row in (*draft.rows, *draft.removed))
+    return {draft.reference, draft.target, *keys} - {""}
+
+
 def _list_keys(draft: Draft) -> Iterator[object]:
-    """Yield what a trade's versions share. Rows without a number share only their security and day."""
-    yield from (draft.reference, draft.target)
-    yield from filter(None, (row.values.get(ALLOCATION_ID) for row in (*draft.rows, *draft.removed)))
-    if REFERENCE not in draft.terms:
+    """Yield what a trade's versions share. Rows without any key share only their security and day."""
+    yield from _list_names(draft)
+    if REFERENCE not in draft.terms and not draft.group:
         yield draft.terms.get(SECURITY), draft.terms.get(TRADE_DATE)

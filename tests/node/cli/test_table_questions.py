@@ -11,6 +11,11 @@ from running_node import yakujo
 from table_links import MANAGER, table
 
 from node.cli import table_interview
+from node.consortium.setup.settings import load_settings
+from node.onboarding.new_client.client_files import ClientFiles
+from node.onboarding.new_client.sample_check import find_draft_problems
+from node.operations.enrolment.planned_node import PlannedNode
+from node.pipeline.clients.client import clear_mapping_cache
 
 MAPPING = Path("sp1/mappings/desk/trades.toml")
 DOUBTFUL = b"""Printed by O'Neil
@@ -89,7 +94,11 @@ def test_plain_words_need_no_answer_and_no_code_is_guessed():
 def test_a_possible_counterparty_column_must_be_decided_before_activation():
     sample = table("Trade Ref,Via,Fund,Side,Quantity", "T1,EXSC,F1,Buy,100", "T2,OTHR,F1,Buy,200")
     assert "answer: column_of:counterparty=none|Via" in add(sample).stderr
-    assert "Questions are open" in yakujo("client", "activate", "sp1", "desk", "--yes").stderr
+    plan = PlannedNode(Path("sp1"), load_settings(Path("sp1/node.toml")), MANAGER)
+    [problem] = find_draft_problems(
+        ClientFiles(Path("sp1"), "desk"), plan.firm, plan.current, None, plan.try_table
+    )
+    assert "Questions are open" in problem
     done = add(sample, "--answer=column_of:counterparty=Via", "--counterparty=EXSC=YAKUJOTRIALBROKER023")
     assert "trades agreed: 1" in done.stdout
     assert "counterparty" not in load_saved()["answers"]
@@ -111,6 +120,7 @@ def test_check_lists_the_codes_that_an_earlier_release_may_have_guessed():
     Path("sp1/onboarding/desk.toml").rename("sp1/clients/desk.toml")
     declared = yakujo("check", "sp1", "--json")
     MAPPING.write_text(MAPPING.read_text().replace('key = "reference"\n', ""))
+    clear_mapping_cache()
     released = yakujo("check", "sp1", "--json")
     assert "guessed" not in declared.stdout
     assert "may have guessed the action codes R = amend." in released.stdout

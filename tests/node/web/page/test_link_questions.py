@@ -89,9 +89,14 @@ class Firm:
         return [int(one.block.price.value) if hasattr(one, "block") else "cancel" for one in sent]
 
 
+@pytest.fixture(params=["reference", "allocation_id"])
+def key(request):
+    return request.param
+
+
 @pytest.fixture
-async def firm(tmp_path):
-    (tmp_path / "trades.toml").write_text(MAPPING)
+async def firm(tmp_path, key):
+    (tmp_path / "trades.toml").write_text(MAPPING.replace("reference", key))
     for name in ("result", "refusal"):
         (tmp_path / f"{name}.toml").write_text(f'extends = "delimited/{name}"\n')
     scene = two_nodes(tmp_path, MemoryLedger())
@@ -139,6 +144,7 @@ async def test_an_approved_answer_sends_the_stopped_trade_once_and_holds_for_lat
     assert firm.list_prices() == [*before, "cancel", 2803, "cancel"]
 
 
+@pytest.mark.parametrize("key", ["reference"])
 async def test_stopped_rows_go_on_in_order_unless_the_firm_has_dealt_with_their_trade(firm):
     await firm.send(table(*(f"T{n},NEW,{n}000" for n in range(1, 6))))
     await firm.send(table(*(f"T{n},M,{n}001" for n in range(1, 6))))
@@ -173,6 +179,7 @@ async def test_a_file_that_arrives_during_the_approval_is_not_overwritten(firm, 
     assert firm.list_prices() == [2800, 2802]
 
 
+@pytest.mark.parametrize("key", ["reference"])
 async def test_a_restore_from_before_the_answer_keeps_it_and_sends_nothing_again(firm, tmp_path):
     node = firm.node
     await firm.send(table("7.5,T1,Q,2801", more="Alpha,"))
