@@ -25,6 +25,7 @@ from node.core.base.named_tasks import run_together
 from node.core.base.priority import lower_priority
 from node.core.rules.document import RulesDocument
 from node.core.store.internal_errors import report_request_error
+from node.pipeline.clients.client import clear_mapping_cache
 from node.reporting.inspection.store_reader import KnownRules, load_current_network
 from node.reporting.trade_index.background_update import index_updater
 from node.web.action_handlers.protocol import ResponseEnvelope
@@ -128,6 +129,7 @@ async def _run(asking: ActionClient) -> None:
         with suppress(asyncio.CancelledError):
             await serving
         settings = await told
+        clear_mapping_cache()
 
 
 def _write_all(pipe: int, line: bytes) -> None:
