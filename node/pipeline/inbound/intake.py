@@ -41,6 +41,7 @@ from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.table import read_revision
 from node.pipeline.history.message_state import MessageState
 from node.pipeline.history.waiting_messages import list_arrivals
+from node.pipeline.inbound import long_tables
 from node.pipeline.inbound.failed_messages import (
     read_one_by_one,
 )
@@ -284,8 +285,28 @@ class MessageIntake:
         if batch:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
-            await self._process(self._processor.process_batch, read)
+            if not any(self._is_long_table(*one) for one in read):
+                await self._process(self._processor.process_batch, read)
+                return True
+            for raw, items in (one for one in read if one[0].client not in self._held):
+                if self._is_long_table(raw, items):
+                    await self._process_in_slices(raw, items)
+                else:
+                    await self._process(self._processor.process_batch, [(raw, items)])
         return bool(batch)
+
+    def _is_long_table(self, raw: StoredArrival, items: Sequence[ReadItem]) -> bool:
+        """Tell whether an arrival is stored in slices. A retry concerns only some of its trades."""
+        if len(items) <= long_tables.SLICE_TRADES or not isinstance(self._clients[raw.client], TableClient):
+            return False
+        return all(one.client != raw.client for one in self._store.read(list_queued))
+
+    async def _process_in_slices(self, raw: StoredArrival, items: Sequence[ReadItem]) -> None:
+        for numbers in await self._store.write(partial(long_tables.list_slices, raw=raw.id, items=items)):
+            await self._process(partial(self._processor.process_slice, numbers=numbers), [(raw, items)])
+            if raw.client in self._held:
+                return
+        await self._write_with_records(partial(raw_table.set_state, raw=raw.id, state="ordered"))
 
     async def _process(self, job: Callable[..., None], read: _ParsedBatch) -> None:
         try:

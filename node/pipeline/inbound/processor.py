@@ -138,6 +138,24 @@ class MessageProcessor:
             self.gate.end_batch(connection)
             self._known, self._retried = {}, {}
 
+    def process_slice(
+        self,
+        connection: sqlite3.Connection,
+        read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]],
+        numbers: Sequence[int],
+        *,
+        isolate: bool = False,
+    ) -> None:
+        """Store some of a long table's trades. Its arrival stays unread: see `long_tables`."""
+        [(raw, items)] = read
+        with closing(self._gathering):
+            self._known, self._retried = {}, {}
+            self.gate.begin_batch(connection)
+            for number in numbers:
+                with self._isolated(connection, raw, {number: items[number]}) if isolate else nullcontext():
+                    self._screen(connection, raw, number, items[number])
+            self.gate.end_batch(connection)
+
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
         """Process a new message, unless it is a resend or has to wait for a code."""
         client = self._clients[raw.client]
