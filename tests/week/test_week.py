@@ -37,8 +37,6 @@ NOVEMBER = Case(
         ),
     },
     known_causes={
-        "a table's first short sale or cover": "save the answer: side_code:",
-        "a table's first amendment or cancellation": "save the answer: (status|action_code):",
         "a J is replaced after the bust of one of its combined orders": "orders busted .*asked to cancel",
     },
 )

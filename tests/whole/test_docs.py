@@ -30,7 +30,8 @@ SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
 
 
 @pytest.mark.parametrize(
-    ("name", "page"), [("command_docs", "commands.md"), ("settings_docs", "settings.md")]
+    ("name", "page"),
+    [("command_docs", "commands.md"), ("settings_docs", "settings.md"), ("verdict_docs", "row-verdicts.md")],
 )
 def test_generated_pages_are_current(name: str, page: str):
     """Write a page again with `.venv/bin/python scripts/NAME.py`."""

@@ -218,6 +218,8 @@ class _KeyedChanges:
             and self._sent.find_agreed_reference(block.trade) != block.trade.reference
         ):
             raise BlockError("awaits_consent")
+        if block and any(one.key not in self._rows for one in rows) and not block.is_as_sent():
+            raise BlockError("block_changed")
         keys = {one.key for one in rows}.union(block.rows if block else ())
         applied = (row for key in keys if key in self._histories for row in self._histories[key].applied)
         last = max(applied, key=lambda row: row.line, default=None)

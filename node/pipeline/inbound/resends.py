@@ -109,8 +109,7 @@ class ResendDetector:
                 return State.UNKNOWN, None
             versions = find_own_versions(connection, item.submission, sent.reference).sent
             names += (one[0].reference for one in versions[1:] if one)
-        # Keyed rows are not outdated by a later version of their block: it may have changed other rows.
-        for name in reversed(names[-1:] if KEYED_ROWS in getattr(item, "echo", ()) else names):
+        for name in reversed(names[-1:] if _is_judged_by_row(connection, client, item) else names):
             if (found := self._find(connection, client, sent._replace(reference=name), item)) is not None:
                 if name == names[-1]:
                     return State.QUEUED if found.is_queued else State.ACCEPTED, found
@@ -239,6 +238,16 @@ class ResendDetector:
         link_parts(connection, name, [one for one in new if not is_processed(connection, *one[:2])], source)
         echo = client.echo(name, *(part.decoded for part in parts))
         yield PartOutcome(held[-1].raw, held[-1].item, _repeat(name, source, echo, found))
+
+
+def _is_judged_by_row(connection: sqlite3.Connection, client: Client, item: SentItem) -> bool:
+    """Tell whether a message is keyed rows, which a later version of their block need not have replaced.
+
+    While a change of the block waits for a code, an old file is stopped here: it would take that one's place.
+    """
+    if not isinstance(item, ParsedSubmission) or KEYED_ROWS not in item.echo:
+        return False
+    return not resolve(connection, client.sender, get_reference(item)).is_in(State.WAITING)
 
 
 def _get_group(client: Client, item: UnresolvedMessage) -> PartGroup:

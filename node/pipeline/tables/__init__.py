@@ -3,5 +3,9 @@
 adapters.formats.delimited.table finds the header and the rows, and sheets joins several. layout and proposals
 settle the meaning of each column, units its unit, and questions records what a person has confirmed. rows
 reads the cells; drafts, rates and charges build the messages; totals checks sums. reader joins these steps.
-identity joins the versions of a trade in one file, and earlier_trades compares the last with sent_trades.
+
+What rows do to earlier trades is decided in verdicts, on the terms of a link's contract. For whole trades,
+identity joins the versions in one file, and earlier_trades compares the last with sent_trades. For rows with
+keys, row_keys groups them, row_history compares each with sent_blocks, and block_rows rebuilds the block.
+Both ask outdated whether a row is an old one.
 """

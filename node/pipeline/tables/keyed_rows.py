@@ -108,4 +108,5 @@ def covers_rows(new: Mapping[str, str], old: Mapping[str, str]) -> bool:
     if KEYED_ROWS not in new or KEYED_ROWS not in old:
         return KEYED_ROWS not in new
     own, others = (KeyedRows.model_validate_json(one[KEYED_ROWS]).rows for one in (new, old))
-    return {one.key for one in own} >= {one.key for one in others}
+    keys, changed = {one.key for one in own}, {one.key for one in own if one.mark is not Mark.NEW}
+    return all(one.key in (keys if one.mark is Mark.NEW else changed) for one in others)

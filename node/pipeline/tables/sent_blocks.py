@@ -4,10 +4,12 @@ import json
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 
+from canonical.contracts.facade import account_key
 from canonical.message import Message
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.history.pending_submissions import find_pending
 from node.pipeline.history.references import resolve_sent
+from node.pipeline.history.sides import iter_fund_lines, load_side
 from node.pipeline.history.versions import Messages
 from node.pipeline.tables.block_rows import FILLS, FILLS_JSON, BlockRow, Fills, split_block
 from node.pipeline.tables.sent_trades import SentTrades
@@ -33,6 +35,22 @@ class SentBlock:
         queued = (one.source for one in find_pending(connection, lei, first.reference))
         for source in {one.source.raw for one in accepted} or set(queued):
             yield from (json.loads(echo) for _, echo in find_senders(connection, source).values())
+
+    def is_as_sent(self) -> bool:
+        """Tell whether the firm's last messages still describe the block, so that its rows can be kept.
+
+        They do not once the firm has consented to the counterparty's amendment, or cancelled one fund by
+        other means. Sending them again would ask for the old figures, or bring that fund back.
+        """
+        assert self.trade is not None
+        connection, first = self._sent.connection, self.trade.messages[0]
+        records = resolve_sent(connection, self._sent.own.lei, first.reference).list_accepted(first)
+        if not records:  # they are still in the outbox
+            return True
+        if not all(one.live for one in records) or (side := load_side(connection, records[0].half)) is None:
+            return False
+        standing = {line.account for one in records for line in iter_fund_lines(connection, side, one.source)}
+        return standing == {account_key(one.line.entry.account) for one in self.rows.values()}
 
     def list_keys(self) -> list[str]:
         """List the keys that the block has or had."""

@@ -19,7 +19,7 @@ from adapters.formats.delimited.table import column_letter
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened
 from node.consortium.securities.descriptions import read_product
-from node.pipeline.tables.action_codes import read_action_word
+from node.pipeline.tables.action_codes import read_action_word, read_short_side
 from node.pipeline.tables.column_doubts import is_contract_name, is_known_product
 from node.pipeline.tables.column_guess import ACTION, CURRENCY, PRODUCT, has_word, is_cancelled, states_side
 from node.pipeline.tables.findings import Finding
@@ -132,7 +132,8 @@ def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) 
         hints = FigureHints() if looks_numeric(text) else find_hints(text)
         if hints.currency in (values.get(CURRENCY, hints.currency), values.get(SETTLEMENT_CURRENCY)):
             hints = replace(hints, currency="")
-        side = SIDES.get(text.upper(), "")
+        is_phrase = layout.contract.is_declared and not _HARMLESS_CODE.fullmatch(text)  # SS may be initials
+        side = SIDES.get(text.upper(), read_short_side(text) if is_phrase else "")
         is_other_side = bool(side) and values.get(SIDE, side) != side
         is_checked = NET in values or COMMISSION not in layout.columns
         if (

@@ -29,14 +29,14 @@ class Fit(Enum):
     OUTDATED = "it repeats a row that has been replaced since"
     ENDED = "its key is cancelled, and it repeats an earlier row"
     ENDED_CHANGED = "its key is cancelled, and it has other figures"
-    GROWN = "it adds a fund, and the file lists all the others"
+    GROWN = "it adds a row to a block, and the file lists all the others"
     WITHDRAWN = "the file also books the trade, which was never sent"
     # The following doubts outrank the comparison.
     NO_KEY = "it would change a trade, but has no key"
     TWO_ROWS = "it has no key, and could mean two rows"
-    OTHER_TRADE = "it has another security, side or trade date"
+    OTHER_TRADE = "it changes the security, side or trade date of its key"
     OMITS_FUND = "it omits a fund of a trade that changes as a whole"
-    OTHER_HISTORY = "the rows above it lack the version in force"
+    OTHER_HISTORY = "the file's history of a whole trade lacks the version in force"
     UNORDERED = "the file cancels the trade, and books it again unchanged"
     AWAITS_CONSENT = "an earlier correction awaits consent"
     MENTIONS = "an unread cell has another trade's number"
@@ -119,7 +119,7 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "A system that restarts its numbers each day would overwrite yesterday's trades."),
 
         (Mark.AMEND,  Fit.UNSENT,         Relation.UNKNOWN,       "nothing_to_change",
-            "The trade may stand under another key, and would be doubled."),
+            "The trade may stand under another key. Only a rejected booking can be amended."),
         (Mark.AMEND,  Fit.CURRENT,        Relation.UNCHANGED,     "",
             "The correction is already made, or concerns a cell that is not read."),
         (Mark.AMEND,  Fit.CHANGED,        Relation.CORRECTS,      "",

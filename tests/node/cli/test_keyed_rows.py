@@ -4,15 +4,19 @@ import os
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 from functools import cache
 from itertools import count
 from random import Random
 from typing import NamedTuple
 
 import pytest
-from table_links import Link, add, agree_to_all, list_sides
+from table_links import MANAGER, Link, add, agree_to_all, list_sides
 
-from canonical.message import InvestorCalculation
+from canonical.message import Cancellation, InvestorCalculation, Role
+from node.operations.enrolment.stand_in import build_missing_messages
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.history.waiting_messages import list_sources
 
 SEEDS = int(os.environ.get("YAKUJO_TABLE_HISTORIES", "2"))
 HEADER = "Allocation ID,Action,Fund,Qty,Price,Commission,Side,Trade Date,Settle Date,ISIN,Currency"
@@ -218,3 +222,38 @@ def test_the_bust_of_an_equal_fill_does_not_cancel_the_first(links, contract: st
     with links(contract, has_blocks=False).restart() as link:
         assert [send(link, one, has_blocks=False) for one in ("+k", "=k", "-k")] == [["F1=600"], [], []]
         assert cause in link.take_rejections()
+
+
+@pytest.mark.heavy
+@pytest.mark.parametrize("means", ["cancellation", "consent"])
+def test_a_kept_row_does_not_undo_a_change_by_other_means(links, means: str):
+    with links(CHANGES, has_blocks=True).restart() as link:
+        send(link, "+a +x")
+        first = link.run.submissions[-1].messages[0]
+        if means == "cancellation":
+            parties, fund = {"broker": first.broker, "investor": first.investor}, first.allocations[1].account
+            cancellation = Cancellation(reference="C1", cancels="T1", account=fund, **parties)
+            link.run.receive(staff_name(MANAGER), encode_staff_messages([cancellation]))
+        else:
+            agree_to_all(link)
+            old = link.run.submissions[-1].messages[0].reference
+            [item] = link.parse(write([("NEW", ROWS["a"]), ("NEW", ROWS["y"])]))
+            stated = build_missing_messages(item.submission.messages, None)[Role.BROKER]
+            amendment = [replace(one, reference="B2", replaces=old) for one in stated]
+            link.run.receive(staff_name(first.broker.lei), encode_staff_messages(amendment))
+            link.run.assume_answers(first.broker.lei, (), {})
+        assert link.take_rejections() == ""
+        assert send(link, "~b") == []
+        assert "changed by other means" in link.take_rejections()
+
+
+@pytest.mark.heavy
+@pytest.mark.parametrize(
+    ("files", "waiting"), [("+? +x | -x", 2), ("+? +x | -? -x", 0), ("+a | +x | ~? | +a", 1)]
+)
+def test_rows_that_wait_for_a_fund_end_only_with_their_own_keys(links, files: str, waiting: int):
+    with links(CHANGES, has_blocks=True).restart() as link:
+        for file in files.split("|"):
+            send(link, file)
+        link.run._resume_waiting(MANAGER)
+        assert len(list_sources(link.run.connection)) == waiting

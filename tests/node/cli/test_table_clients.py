@@ -345,3 +345,24 @@ def test_a_status_that_changes_in_place_cancels_by_its_saved_answer(tmp_path: Pa
         assert link.send(file("Void")) == []
         assert "status:Status: Void=" in link.take_rejections()
         assert link.send(file("Cancelled")) == ["cancel"]
+
+
+def report(row: str = "Filled,FF,Buy", title: str = "Printed by abc") -> bytes:
+    return table("Ref,Status,Lot Method,Side,Fund,Qty", f"T1,{row},F1,100", title=f"{title}\n")
+
+
+def test_the_second_days_file_is_read_like_the_first(tmp_path: Path):
+    options = ("--column=ignored=Lot Method", "--answer=title_text:Printed by abc=irrelevant")
+    with add(tmp_path, report(), *options, contract='key = "reference"') as link:
+        for file in (report(title="Printed by xyz"), report("Filled,HC,BC"), report().upper()):
+            assert link.read(file) == ["buy F1=100"]
+        assert link.read(report("Filled,FF,SS")) == ["sell F1=100"]
+        for text in ("in thousands", "CANCELLED", "USD", "sales", "F2", "Fund: Growth", "prices per 100"):
+            assert link.send(report(title=f"Printed by xyz - {text}")) == [], text
+        for text in ("X", "Cancelled", "in thousands", "USD", "Sell", "F2"):
+            assert link.send(report(f"Filled,{text},Buy")) == [], text
+        assert "status:Status: ZZ=" in link.read(report("ZZ,FF,Buy"))[0]
+        assert [link.send(report(f"{one},FF,Buy")) for one in ("Filled", "Cancelled")] == [
+            ["F1=100"],
+            ["cancel"],
+        ]
