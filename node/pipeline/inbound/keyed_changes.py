@@ -19,6 +19,7 @@ from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, reject_valid_message
+from node.pipeline.compatibility.known_fields import fit_to_version
 from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.message_state import list_local_echoes
 from node.pipeline.history.references import resolve
@@ -69,7 +70,7 @@ def apply_keyed_rows(
         group.parts[number] = tuple(one.model_copy(update=parties) for one in messages)
     changes = _KeyedChanges(connection, client, replace(ready, submission=said), group, record)
     try:
-        blocks = changes.rebuild()
+        blocks = changes.rebuild(parser.contract)
     except BlockError as error:
         changes.note_early_cancellations()
         return process(changes.reject(error))
@@ -108,8 +109,8 @@ class _KeyedChanges:
         self._histories = dict[str, RowHistory]()
         self._moves = list[tuple[str, str]]()  # keys with their new blocks
 
-    def rebuild(self) -> list[ParsedSubmission]:
-        """Return the blocks that change, those in force first. Raises BlockError."""
+    def rebuild(self, contract: str | None) -> list[ParsedSubmission]:
+        """Return the blocks that change, old ones first. contract: matching version. Raises BlockError."""
         if not all(one.has_keys for one in self._blocks):
             return [self._state_whole_trade()]
         holders = Counter(key for block in self._blocks for key in block.rows)
@@ -119,7 +120,7 @@ class _KeyedChanges:
             self._histories[key] = self._open_history(key)
         for key, history in self._histories.items():
             history.apply(self._rows[key])
-        found = [self._build(*one) for one in self._iter_changed_blocks()]
+        found = [self._build(*one, contract) for one in self._iter_changed_blocks()]
         if not found and any(self._is_unordered(key) for key in self._rows):
             raise BlockError("cancels_unclear")
         # The last block has the group's own source: if a crash loses any, the group is applied again.
@@ -227,7 +228,9 @@ class _KeyedChanges:
         if rows and last and last.block_quantity not in (None, quantity):
             raise BlockError("funds_differ", last.line, stated=last.block_quantity, sum=quantity)
 
-    def _build(self, block: SentBlock | None, rows: Sequence[BlockRow]) -> ParsedSubmission:
+    def _build(
+        self, block: SentBlock | None, rows: Sequence[BlockRow], contract: str | None
+    ) -> ParsedSubmission:
         """Return a block as the statement or the cancellation of a whole trade."""
         first, echo = self._first, dict(self._echo)
         name = block.number if block else self._name_block(rows)
@@ -236,6 +239,9 @@ class _KeyedChanges:
         )
         if rows:
             messages, fills = build_block(rows, name)
+            messages, problems = fit_to_version(messages, contract)  # the rows may only fit one by one
+            if problems:
+                raise BlockError("", problem=problems[0])
             echo |= {FILLS: FILLS_JSON.dump_json(fills, exclude_none=True).decode()} if fills else {}
         trade, action = self._sent.read(messages), NEW if block is None else AMEND if rows else CANCEL
         echo[IDENTITY] = RowIdentity(

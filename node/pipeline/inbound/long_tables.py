@@ -13,7 +13,7 @@ from node.pipeline.history.message_state import find_processed_sources
 from node.pipeline.history.waiting_messages import list_in_arrival
 from node.pipeline.inbound.processor import ReadItem
 
-SLICE_TRADES: Final = 2_000
+SLICE_TRADES: Final = 500
 
 
 def list_slices(connection: sqlite3.Connection, raw: int, items: Sequence[ReadItem]) -> list[list[int]]:

@@ -24,7 +24,8 @@ from canonical.message import (
     Message,
     Role,
 )
-from canonical.trade import FUNDS_MAX, Allocation, Figure, FundFigures
+from canonical.problems import Problem
+from canonical.trade import FUNDS_MAX, Allocation, Figure, FundFigures, OrderFormat
 from node.pipeline.history.versions import Messages
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.summary import UploadedTrade, summarise
@@ -39,9 +40,11 @@ _Amount = TypeVar("_Amount", bound=Money)
 class BlockError(Exception):
     """Keyed rows cannot be applied."""
 
-    def __init__(self, code: str, line: int | None = None, **values: object) -> None:
+    def __init__(
+        self, code: str, line: int | None = None, problem: Problem | None = None, **values: object
+    ) -> None:
         super().__init__(code)
-        self.finding = Finding(code, line, values=values)
+        self.finding = Finding(code, line, values=values, problem=problem)
 
 
 class FundLine(NamedTuple):
@@ -89,9 +92,15 @@ class BlockRow:
 
 
 def split_block(messages: Messages, fills: Mapping[str, Sequence[FundLine]]) -> list[BlockRow]:
-    """List a block's rows. Their settlement details are left out, since each version takes the SSIs anew."""
+    """List a block's rows. Each has its own order format, and no settlement details: SSIs apply anew."""
     allocations, amounts = (
-        {one.account: replace(one, settlement=None) for each in messages for one in getattr(each, name, ())}
+        {
+            one.account: replace(
+                one, settlement=None, order_format=one.order_format or _get_order_format(each)
+            )
+            for each in messages
+            for one in getattr(each, name, ())
+        }
         for name in ("allocations", "funds")
     )
     rows = list[BlockRow]()
@@ -156,17 +165,35 @@ def build_block(rows: Sequence[BlockRow], reference: str) -> tuple[Messages, Fil
     if len(by_fund) > FUNDS_MAX:
         raise BlockError("block_too_large")
     sums = [(_sum_lines(own), own) for own in by_fund.values()]
-    messages = _with_lines(rows[-1].messages, [line for line, _ in sums])
+    formats = {one.line.entry.order_format for one in rows}
+    shared = formats.pop() if len(formats) == 1 else None
+    lines = [_without_order_format(line) if shared else line for line, _ in sums]
+    messages = _with_lines(rows[-1].messages, lines, shared)
     return (
         tuple(replace(one, reference=reference, replaces=None) for one in messages),
         {line.entry.reference or "": own for line, own in sums if len(own) > 1},
     )
 
 
-def _with_lines(messages: Messages, lines: Sequence[FundLine]) -> Messages:
+def _get_order_format(message: Message) -> OrderFormat | None:
+    return terms.order_format if (terms := getattr(message, "terms", None)) else None
+
+
+def _without_order_format(line: FundLine) -> FundLine:
+    allocation, amounts = line
+    return FundLine(
+        allocation and replace(allocation, order_format=None), amounts and replace(amounts, order_format=None)
+    )
+
+
+def _with_lines(
+    messages: Messages, lines: Sequence[FundLine], order_format: OrderFormat | None = None
+) -> Messages:
     quantity, found = total(one.entry.quantity for one in lines), list[Message]()
     for message in messages:
         update = dict[str, object]()
+        if terms := getattr(message, "terms", None):
+            update["terms"] = terms.model_copy(update={"order_format": order_format})
         if (block := getattr(message, "block", None)) and block.quantity != quantity:
             update["block"] = replace(block, quantity=quantity, gross=None)
         if isinstance(message, AllocationInstruction):

@@ -253,6 +253,7 @@ def test_a_kept_row_does_not_undo_a_change_by_other_means(links, means: str):
 )
 def test_rows_that_wait_for_a_fund_end_only_with_their_own_keys(links, files: str, waiting: int):
     with links(CHANGES, has_blocks=True).restart() as link:
+        link.run._clients["desk"].settings = link.client.settings  # a dry run's own client never waits
         for file in files.split("|"):
             send(link, file)
         link.run._resume_waiting(MANAGER)
