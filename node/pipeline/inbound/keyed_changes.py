@@ -39,7 +39,7 @@ from node.pipeline.tables.block_rows import (
 from node.pipeline.tables.identity import IDENTITY, RowIdentity
 from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRow, KeyedRows
 from node.pipeline.tables.link_file import build_finding_problem
-from node.pipeline.tables.outdated import is_outdated_row
+from node.pipeline.tables.outdated_versions import is_outdated_row
 from node.pipeline.tables.row_history import RowHistory
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_blocks import SentBlock, find_blocks

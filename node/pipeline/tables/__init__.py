@@ -7,5 +7,5 @@ reads the cells; drafts, rates and charges build the messages; totals checks sum
 What rows do to earlier trades is decided in verdicts, on the terms of a link's contract. For whole trades,
 identity joins the versions in one file, and earlier_trades compares the last with sent_trades. For rows with
 keys, row_keys groups them, row_history compares each with sent_blocks, and block_rows rebuilds the block.
-Both ask outdated whether a row is an old one.
+Both ask outdated_versions whether a row is an old one.
 """

@@ -47,7 +47,7 @@ class BlockError(Exception):
         self.finding = Finding(code, line, values=values, problem=problem)
 
 
-class FundLine(NamedTuple):
+class RowLine(NamedTuple):
     """A row's entries in the messages. A broker sends no allocation, and some firms send no amounts."""
 
     allocation: Allocation | None
@@ -61,7 +61,7 @@ class FundLine(NamedTuple):
         return found
 
 
-Fills: TypeAlias = dict[str, list[FundLine]]
+Fills: TypeAlias = dict[str, list[RowLine]]
 FILLS_JSON: Final = TypeAdapter(Fills)
 
 
@@ -70,7 +70,7 @@ class BlockRow:
     """One version of a row. messages: those that stated it, for its terms."""
 
     messages: Messages
-    line: FundLine
+    line: RowLine
 
     @property
     def key(self) -> str:
@@ -91,7 +91,7 @@ class BlockRow:
         return self.summary.terms, self.summary.price, self.summary.order
 
 
-def split_block(messages: Messages, fills: Mapping[str, Sequence[FundLine]]) -> list[BlockRow]:
+def split_block(messages: Messages, fills: Mapping[str, Sequence[RowLine]]) -> list[BlockRow]:
     """List a block's rows. Each has its own order format, and no settlement details: SSIs apply anew."""
     allocations, amounts = (
         {
@@ -105,7 +105,7 @@ def split_block(messages: Messages, fills: Mapping[str, Sequence[FundLine]]) -> 
     )
     rows = list[BlockRow]()
     for account in allocations | amounts:
-        row = BlockRow(messages, FundLine(allocations.get(account), amounts.get(account)))
+        row = BlockRow(messages, RowLine(allocations.get(account), amounts.get(account)))
         behind = fills.get(row.line.entry.reference or "", ())
         is_intact = behind and BlockRow(messages, _sum_lines(behind)).summary == row.summary
         rows += [BlockRow(messages, one) for one in behind] if is_intact else [row]
@@ -159,7 +159,7 @@ def build_block(rows: Sequence[BlockRow], reference: str) -> tuple[Messages, Fil
     """Build the messages of rows with equal terms. Raises BlockError."""
     if len({(one.line.allocation is None, one.line.amounts is None) for one in rows}) > 1:
         raise BlockError("amounts_of_some_rows")
-    by_fund = defaultdict[object, list[FundLine]](list)
+    by_fund = defaultdict[object, list[RowLine]](list)
     for row in rows:
         by_fund[row.line.entry.account].append(row.line)
     if len(by_fund) > FUNDS_MAX:
@@ -179,15 +179,15 @@ def _get_order_format(message: Message) -> OrderFormat | None:
     return terms.order_format if (terms := getattr(message, "terms", None)) else None
 
 
-def _without_order_format(line: FundLine) -> FundLine:
+def _without_order_format(line: RowLine) -> RowLine:
     allocation, amounts = line
-    return FundLine(
+    return RowLine(
         allocation and replace(allocation, order_format=None), amounts and replace(amounts, order_format=None)
     )
 
 
 def _with_lines(
-    messages: Messages, lines: Sequence[FundLine], order_format: OrderFormat | None = None
+    messages: Messages, lines: Sequence[RowLine], order_format: OrderFormat | None = None
 ) -> Messages:
     quantity, found = total(one.entry.quantity for one in lines), list[Message]()
     for message in messages:
@@ -206,7 +206,7 @@ def _with_lines(
     return tuple(found)
 
 
-def _sum_lines(lines: Sequence[FundLine]) -> FundLine:
+def _sum_lines(lines: Sequence[RowLine]) -> RowLine:
     """Add up one fund's fills, each as the firm has rounded it. The sum is named by a digest of its rows."""
     if len(lines) == 1:
         return lines[0]
@@ -215,13 +215,13 @@ def _sum_lines(lines: Sequence[FundLine]) -> FundLine:
     name = _SUM + b32encode(sha256(FILLS_JSON.dump_json({"": list(lines)})).digest()).decode()[:12]
     quantity, first = total(one.entry.quantity for one in lines), lines[0].allocation
     amounts = [one.amounts for one in lines if one.amounts]
-    return FundLine(
+    return RowLine(
         first and replace(first, quantity=quantity, reference=name),
         replace(reduce(_add_amounts, amounts), quantity=quantity, reference=name) if amounts else None,
     )
 
 
-def _get_shared_terms(line: FundLine) -> object:
+def _get_shared_terms(line: RowLine) -> object:
     """Return what cannot be added up: currencies, the exchange rate, and the order format."""
     allocation, paid = line.allocation, line.amounts and line.amounts.settlement_amount
     return (

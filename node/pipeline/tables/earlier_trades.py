@@ -10,7 +10,7 @@ from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import State, resolve_sent
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import RowIdentity
-from node.pipeline.tables.outdated import is_outdated_cancellation, is_outdated_trade, was_skipped
+from node.pipeline.tables.outdated_versions import is_outdated_cancellation, is_outdated_trade, was_skipped
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade

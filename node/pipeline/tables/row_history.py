@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from node.pipeline.tables.block_rows import BlockError, BlockRow
 from node.pipeline.tables.keyed_rows import KeyedRow
-from node.pipeline.tables.outdated import is_outdated_row
+from node.pipeline.tables.outdated_versions import is_outdated_row
 from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 

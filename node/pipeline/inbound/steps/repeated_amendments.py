@@ -8,7 +8,7 @@ from canonical.message import Role
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.pipeline.history.versions import find_own_versions
-from node.pipeline.tables.outdated import is_outdated
+from node.pipeline.tables.outdated_versions import is_outdated
 from node.pipeline.tables.summary import summarise
 
 
