@@ -52,18 +52,17 @@ from node.daemon.own_membership import find_membership_problems
 from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
 from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
+from node.onboarding.new_client.guessed_codes import describe_guessed_codes
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.exposed_clients import read_exposed_clients
 from node.pipeline.clients.links import NullRejectionHandler, build_links
 from node.pipeline.clients.settings_files import paths_named_in
-from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
-from node.pipeline.tables.standing_answers import list_guessed_codes
 from node.web.api.service import http_settings
 from node.web.users.checks import find_page_problems, find_unserved_users
 from node.web.users.origins import list_origins
@@ -383,15 +382,7 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
         does = f"reads {', '.join(settings.reads)}" if settings.reads else "receives only copies"
         format_and_link = f"{settings.format.kind}, {does}, {settings.link.description}"
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
-        for name in settings.reads.values() if isinstance(client, TableClient) else ():
-            if (rule := client.mapping(name).table) and (codes := list_guessed_codes(rule)):
-                listed = ", ".join(f"{code} = {action}" for code, action in codes.items())
-                yield _warning(
-                    subject,
-                    f"release 0.6.0 may have guessed the action codes {listed}. Confirm them with the "
-                    f"firm, and correct them in the mapping {name}.toml. Setting `key` "
-                    "under [table] ends this warning",
-                )
+        yield from (_warning(subject, text) for text in describe_guessed_codes(client))
 
 
 def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck]:

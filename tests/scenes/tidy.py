@@ -77,7 +77,8 @@ SPEAKERS = (
             "value_forms",
         )
     ),
-    "node/onboarding/new_client/table_mapping.py",  # the same
+    "node/onboarding/new_client/table_survey.py",  # the same
+    "node/onboarding/new_client/contract_questions.py",  # the same
     "node/core/base/list_files.py",  # reads lists that operators keep
     "node/operations/securities/list_reader.py",  # and those of exchanges and vendors
     "node/operations/securities/columns.py",  # gives the column recogniser the fields of a list

@@ -7,8 +7,7 @@ from typing import Final
 from typing_extensions import override
 
 from adapters.formats.delimited.hints import is_ordinary_status
-from adapters.mapping.table_rule import TableRule
-from node.pipeline.tables.action_codes import is_action_word, read_action_word
+from node.pipeline.tables.action_codes import is_action_word
 from node.pipeline.tables.meanings import IGNORED, REPEATABLE
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
 from node.pipeline.tables.unread import SEND
@@ -81,17 +80,3 @@ class StandingAnswers(Questionnaire):
 def locate_column(question: Question) -> int:
     """Return the index of the column whose meaning a question asks for."""
     return int(question.evidence.split()[0])
-
-
-def list_guessed_codes(rule: TableRule) -> dict[str, str]:
-    """Return the action codes that release 0.6.0 may have saved without showing them. It wrote no key."""
-    codes = {
-        name.removeprefix("action_code:"): one
-        for name, one in rule.answers.items()
-        if name.startswith("action_code:")
-    }
-    return {
-        code: action
-        for code, action in codes.items()
-        if rule.key is None and read_action_word(code) != action
-    }

@@ -56,11 +56,7 @@ def name_form_field(client: TableClient, question: str) -> str:
 def iter_table_clients(view: StoreReader, institution: str) -> Iterator[TableClient]:
     """Yield a firm's clients that send tables in a layout of their own."""
     for settings in view.settings.clients:
-        if (
-            settings.institution == institution
-            and settings.format.kind == "delimited"
-            and not settings.drop_copy
-        ):
+        if settings.institution == institution and settings.reads and not settings.drop_copy:
             client = build_client(settings, view.register.now, view.settings.provider_bic)
             if isinstance(client, TableClient):
                 yield client
