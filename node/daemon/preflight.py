@@ -52,6 +52,7 @@ from node.daemon.own_membership import find_membership_problems
 from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
 from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
+from node.onboarding.new_client.guessed_codes import describe_guessed_codes
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
 from node.pipeline.clients.canonical_client import build_client
@@ -381,6 +382,7 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
         does = f"reads {', '.join(settings.reads)}" if settings.reads else "receives only copies"
         format_and_link = f"{settings.format.kind}, {does}, {settings.link.description}"
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
+        yield from (_warning(subject, text) for text in describe_guessed_codes(client))
 
 
 def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck]:

@@ -1,5 +1,6 @@
 """A client whose mapping `client add` drafts from a table, in a dry run of a node's pipeline."""
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -7,11 +8,16 @@ from types import SimpleNamespace
 
 from running_node import yakujo
 
+from canonical.contracts.facade import Half
+from canonical.message import Role
 from node.consortium.setup.settings import load_settings
 from node.operations.enrolment.planned_node import PlannedNode
+from node.operations.enrolment.stand_in import build_missing_messages
 from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import clear_mapping_cache
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.staff import staff_name
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.history.sides import list_messages_in_force
 from node.pipeline.preview.dry_run import DryRun
 from node.web.uploads.preview import Upload, preview_upload
 
@@ -83,12 +89,34 @@ class Link:
 
 
 @contextmanager
-def add(folder: Path, sample: bytes, *options: str) -> Iterator[Link]:
+def add(folder: Path, sample: bytes, *options: str, contract: str | None = None) -> Iterator[Link]:
+    """Draft a client. contract: replaces the keys under [table]; empty for a mapping as 0.6.0 saved it."""
     node, path = folder / "sp1", folder / "sample"
     path.write_bytes(sample)
     yakujo("init", node)
     done = yakujo("client", "add", "desk", node, "--sample", path, "--institution", MANAGER, *options)
     assert "trades agreed: 1" in done.stdout, done.stdout + done.stderr
+    for mapping in node.rglob("*.toml") if contract is not None else ():
+        if "[table.columns]" in (text := mapping.read_text()):
+            text = re.sub(r"(?m)^(\[table]|key = |files = ).*\n", "", text)
+            mapping.write_text(text.replace("[table.columns]", f"[table]\n{contract}\n[table.columns]"))
+            clear_mapping_cache()
     plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
     with plan.run(plan.drafts) as run:
         yield Link(plan, run)
+
+
+def list_sides(link: Link) -> Iterator[tuple[Half, list]]:
+    connection = link.run.connection
+    for (text,) in connection.execute("SELECT value FROM state WHERE class = 'Half'").fetchall():
+        if (side := Half.model_validate_json(text)).role is Role.INVESTOR and side.statements:
+            yield side, [one for _, part in list_messages_in_force(connection, side) for one in part]
+
+
+def agree_to_all(link: Link) -> None:
+    """Have the broker consent to every request, and confirm every open trade."""
+    link.run.assume_answers(MANAGER, (), {})
+    for side, messages in list(list_sides(link)):
+        if not side.agreed:
+            confirmed = build_missing_messages(messages, None)[Role.BROKER]
+            link.run.receive(staff_name(side.broker), encode_staff_messages(confirmed))

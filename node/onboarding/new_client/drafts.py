@@ -25,12 +25,15 @@ from node.onboarding.new_client.client_files import NewClient
 
 _INBOUND = "trades"
 INBOUND_FILE = f"{_INBOUND}.toml"
-"""The inbound mapping. A table's is empty at first: `draft_table_mapping` needs the firm's master data."""
+"""The inbound mapping. A table's is empty at first: reading its sample needs the firm's master data."""
 _TABLES = ("delimited",)
 _WAIT_SECONDS = 86_400
 _EXAMPLES = {"swift_mt": "mt", "iso20022": "iso20022"}  # as in the names of conf/clients
 _EXTENSIONS = {"delimited": "csv", "fixed_width": "txt"}
-_COPIES = {("delimited", Role.INVESTOR): {"execution_notice": "notice", "confirmation": "confirmation"}}
+_COPIES = {
+    ("delimited", Role.BROKER): {"confirmation": "confirmation"},
+    ("delimited", Role.INVESTOR): {"execution_notice": "notice", "confirmation": "confirmation"},
+}
 
 
 def is_fix_log(sample: Path) -> bool:

@@ -39,7 +39,7 @@ from node.pipeline.clients.open_orders import OpenOrder, read_open_order
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
 from node.pipeline.clients.stored_upload import digest_upload_source
-from node.pipeline.clients.table_client import TableClient
+from node.pipeline.clients.table_client import TableClient, select_continued
 from node.pipeline.clients.trust_bank import apply_sender_role
 from node.pipeline.compatibility.known_fields import (
     cancels_one_fund,
@@ -48,6 +48,7 @@ from node.pipeline.compatibility.known_fields import (
     supports_bonds,
 )
 from node.pipeline.publishing.outbox import serialize_submission
+from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.bonds import WAS_PERCENT
 from node.pipeline.terms.code_lookup import MasterDataIndex
@@ -347,6 +348,14 @@ class MessageParser:
         problems = problems or check_counterparty(self._directory.state, messages, client.institution.role)
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
 
+    def resolve_messages(
+        self, client: Client, messages: tuple[Message, ...]
+    ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
+        """Give further messages from a table's rows their ledger form, as `check` does for the first."""
+        day = terms.trade_date if (terms := getattr(messages[0], "terms", None)) else None
+        messages, problems = self._resolved(MappingResult(messages, (), "", day, ()), client.institution.lei)
+        return (messages, problems) if problems else fit_to_version(messages, self._contract())
+
     def _is_firm(self, message: Message, role: Role, name: str) -> bool:
         firm = self._directory.network.by_lei.get(getattr(message, role.value).lei)
         real = self._directory.state.guests.reveal(firm.lei, firm.lei) if firm else ""
@@ -484,7 +493,8 @@ def decode_with_sources(
 ) -> list[tuple[NativeMessage, str]]:
     """Decode `raw` into native messages, each with its source digest. digest: the SHA-256 of `raw`.
 
-    Messages of a section get the digests that they would have in the whole file.
+    Messages of a section get the digests that they would have in the whole file. So do the trades that go on
+    after an answer on the page; the file's other trades are left out.
     """
     section, _ = unpack_section(raw)
     digest = digest_upload_source(raw) or digest
@@ -492,6 +502,8 @@ def decode_with_sources(
         decoded = client.read_file(raw, parser.directory.state, parser.contract, digest)
     else:
         decoded = client.decode(raw)
+    if isinstance(client, TableClient) and (head := split_answers(raw)[0]).original:
+        return select_continued(decoded, digest, head)
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]
     file, first = (section.file, section.first) if section is not None else (digest, 0)

@@ -36,9 +36,12 @@ from node.pipeline.clients.message_parser import (
     ParsedSubmission,
     get_reference,
 )
+from node.pipeline.clients.table_answers import extract_values, load_answers
+from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.table import read_revision
 from node.pipeline.history.message_state import MessageState
 from node.pipeline.history.waiting_messages import list_arrivals
+from node.pipeline.inbound import long_tables
 from node.pipeline.inbound.failed_messages import (
     read_one_by_one,
 )
@@ -50,6 +53,7 @@ from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unp
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 from node.pipeline.publishing.replication import Replication
+from node.pipeline.tables.answered_file import FileAnswers, attach_answers
 
 LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages and waiting ones
 RECHECK_SECONDS = 300  # of waiting messages, for old fund records that become readable late
@@ -98,6 +102,9 @@ class MessageIntake:
 
     async def receive(self, arrival: Arrival) -> None:
         """Store a received message durably before returning. A repeated origin is stored once."""
+        if isinstance(client := self._clients.get(arrival.client), TableClient) and arrival.problem is None:
+            answers = extract_values(self._store.read(partial(load_answers, client=client)))
+            arrival = replace(arrival, raw=attach_answers(FileAnswers(answers=answers), arrival.raw))
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = epoch_microseconds()
         origin = arrival.origin or f"{now}:{digest}"
@@ -278,8 +285,28 @@ class MessageIntake:
         if batch:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
-            await self._process(self._processor.process_batch, read)
+            if not any(self._is_long_table(*one) for one in read):
+                await self._process(self._processor.process_batch, read)
+                return True
+            for raw, items in (one for one in read if one[0].client not in self._held):
+                if self._is_long_table(raw, items):
+                    await self._process_in_slices(raw, items)
+                else:
+                    await self._process(self._processor.process_batch, [(raw, items)])
         return bool(batch)
+
+    def _is_long_table(self, raw: StoredArrival, items: Sequence[ReadItem]) -> bool:
+        """Tell whether an arrival is stored in slices. A retry concerns only some of its trades."""
+        if len(items) <= long_tables.SLICE_TRADES or not isinstance(self._clients[raw.client], TableClient):
+            return False
+        return all(one.client != raw.client for one in self._store.read(list_queued))
+
+    async def _process_in_slices(self, raw: StoredArrival, items: Sequence[ReadItem]) -> None:
+        for numbers in await self._store.write(partial(long_tables.list_slices, raw=raw.id, items=items)):
+            await self._process(partial(self._processor.process_slice, numbers=numbers), [(raw, items)])
+            if raw.client in self._held:
+                return
+        await self._write_with_records(partial(raw_table.set_state, raw=raw.id, state="ordered"))
 
     async def _process(self, job: Callable[..., None], read: _ParsedBatch) -> None:
         try:

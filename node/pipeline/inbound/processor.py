@@ -49,6 +49,7 @@ from node.pipeline.inbound.failed_messages import (
     take_retries,
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
+from node.pipeline.inbound.keyed_changes import apply_keyed_rows
 from node.pipeline.inbound.multipart import ANSWERED, HELD
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
@@ -74,6 +75,7 @@ from node.pipeline.settlement.custodian_responses import queue_custodian_respons
 from node.pipeline.settlement.network_reports import apply_report
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_market import note_uncovered_markets
+from node.pipeline.tables.keyed_rows import KEYED_ROWS
 
 ReadItem: TypeAlias = Item | UnchangedSubmission | FailedMessage
 """One native message as it was read."""
@@ -137,6 +139,24 @@ class MessageProcessor:
             raw_table.release_held(connection, ANSWERED)
             self.gate.end_batch(connection)
             self._known, self._retried = {}, {}
+
+    def process_slice(
+        self,
+        connection: sqlite3.Connection,
+        read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]],
+        numbers: Sequence[int],
+        *,
+        isolate: bool = False,
+    ) -> None:
+        """Store some of a long table's trades. Its arrival stays unread: see `long_tables`."""
+        [(raw, items)] = read
+        with closing(self._gathering):
+            self._known, self._retried = {}, {}
+            self.gate.begin_batch(connection)
+            for number in numbers:
+                with self._isolated(connection, raw, {number: items[number]}) if isolate else nullcontext():
+                    self._screen(connection, raw, number, items[number])
+            self.gate.end_batch(connection)
 
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
         """Process a new message, unless it is a resend or has to wait for a code."""
@@ -337,6 +357,9 @@ class MessageProcessor:
             self._keep_taken(connection, raw, released)
         take_back = partial(self._take_back, connection, client, raw, 0)
         record = partial(self.gate.record_ended, connection, client, raw=raw.id, mapping=ready.name, echo={})
+        if KEYED_ROWS in ready.echo and not ready.is_resend:
+            process = partial(self.process_item, connection, raw, 0)
+            return apply_keyed_rows(connection, client, self._parser(), ready, process, record)
         meant = apply_rewrites(
             RewriteContext(
                 connection, client, ready, self._parser(), take_back, partial(has_ssis, connection), record
@@ -350,7 +373,7 @@ class MessageProcessor:
             case Problem():
                 return self.process_item(connection, raw, 0, reject_valid_message(client, ready, meant))
         if meant is not ready.submission:
-            for old in list_corrected_rejections(connection, client, ready):
+            for old in list_corrected_rejections(connection, client, ready, raw.raw):
                 record(old)
             note_uncovered_markets(connection, self._parser().directory.securities, meant)
             if may_reuse_reference(client, ready.name):

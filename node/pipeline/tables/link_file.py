@@ -2,6 +2,7 @@
 
 import hashlib
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import date
@@ -18,6 +19,7 @@ from adapters.messages import CodedText
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
+from node.pipeline.tables.contract import load_contract
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -52,7 +54,18 @@ _RULES: Final = {
     "no_table": Rule.EMPTY,
     "nothing_to": Rule.UNKNOWN_REFERENCE,
     **dict.fromkeys(
-        ("maybe_repeated", "_used", "_rejected", "mentions", "_omitted", "cancel", "_version", "_consent"),
+        (
+            "maybe_repeated",
+            "_used",
+            "_rejected",
+            "mentions",
+            "_omitted",
+            "cancel",
+            "_version",
+            "_consent",
+            "change_",
+            "keys_",
+        ),
         Rule.NOT_ALLOWED,
     ),
 }
@@ -82,16 +95,20 @@ class LinkFile:
         headings: Sequence[str] | None,
         today: date,
     ) -> None:
+        table = _restore_case(table, (*(headings or ()), *rule.columns))
         self.headings = list_headings(table)
         fields = {at: rule.columns[one] for at, one in enumerate(self.headings) if one in rule.columns}
         meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
         table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
         self.form = StandingAnswers(rule.answers, meanings, is_sample=headings is None)
-        self.layout = Layout(table, known, self.form, today)
+        self.layout = Layout(table, known, self.form, today, load_contract(rule))
         faults = (*self._check_header(rule, headings or self.headings),) or (*self.layout.faults(),)
         self.drafts, errors, _, self.identities = (
             TableTrades([], faults, (), {}) if faults else read_trades(self.layout, raw)
         )
+        self._groups = defaultdict[int, list[Draft]](list)
+        for draft in (one for one in self.drafts if one.group):
+            self._groups[draft.group].append(draft)
         asked = [_build_question_problem(one, None) for one in self.form.unanswered[None].values()]
         self.problems = [*map(self.describe, faults), *asked] or [*map(self.describe, errors)]
 
@@ -104,6 +121,10 @@ class LinkFile:
         if old != new and (not self.layout.table.header or any("_unit-" in one for one in rule.answers)):
             yield Finding("headings_changed")
 
+    def list_parts(self, draft: Draft) -> Sequence[Draft]:
+        """List the drafts that are accepted or rejected together with one, including that one."""
+        return self._groups.get(draft.group, (draft,))
+
     def read(self, draft: Draft) -> MappingResult:
         """Return a trade's messages or problems. A correction may have the number of the trade itself."""
         known, terms, reference = self.layout.known, draft.terms, draft.reference
@@ -114,7 +135,10 @@ class LinkFile:
         document["reference"], is_new = reference, not self.identities[draft.line].is_change
         if not is_new:
             document["cancels" if draft.cancels else "replaces"] = draft.target
-        problems, messages = self._list_problems(draft), list[Message | None]()
+        problems = list(
+            dict.fromkeys(one for part in self.list_parts(draft) for one in self._list_problems(part))
+        )
+        messages = list[Message | None]()
         if terms[ACTION] == NEW and draft.target != reference and ACTION in self.layout.columns:
             problems.append(self.describe(Finding("new_cites", draft.line, self.layout.column(EARLIER))))
         if draft.cancels:
@@ -135,6 +159,9 @@ class LinkFile:
 
     def may_change(self, draft: Draft) -> bool:
         """Tell whether rows change an earlier trade, or are rejected because they may reverse one."""
+        return any(map(self._may_change, self.list_parts(draft)))
+
+    def _may_change(self, draft: Draft) -> bool:
         doubts = {one.topic for row in draft.sources for one in self.form.unanswered[row.line].values()}
         doubts |= {one.code for one in draft.errors}
         is_marked = any(row.values[ACTION] != NEW for row in draft.rows)
@@ -143,10 +170,14 @@ class LinkFile:
     def iter_last_versions(self) -> Iterator[tuple[Draft, str]]:
         """Yield each number's last version, with a digest of all cells that identifies a resend."""
         earlier = dict[int, str]()
-        for draft in sorted(self.drafts, key=lambda one: len(self.identities[one.line].history)):
+        # A group is represented by its last part that states figures.
+        main = (max(parts, key=lambda one: (not one.cancels, one.line)) for parts in self._groups.values())
+        drafts = (*(one for one in self.drafts if not one.group), *main)
+        for draft in sorted(drafts, key=lambda one: len(self.identities[one.line].history)):
+            rows = [row for part in self.list_parts(draft) for row in (*part.sources, *part.removed)]
             cells = [
                 sorted(zip(self.headings, (one.text for one in row.source.cells), strict=True))
-                for row in (*draft.sources, *draft.removed)
+                for row in (sorted(rows, key=lambda one: one.line) if draft.group else rows)
             ]
             digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
             if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
@@ -164,7 +195,12 @@ class LinkFile:
             if not (draft.cancels and one.topic == "minus")  # its side is stated, and its sign is not read
         ]
         unknown = {one.rule for one in errors} & {Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACCOUNT}
-        if unknown and draft.cancels and draft.terms.keys() >= {REFERENCE, COUNTERPARTY}:
+        if (
+            unknown
+            and draft.cancels
+            and COUNTERPARTY in draft.terms
+            and (draft.group or REFERENCE in draft.terms)
+        ):
             return [*self.problems] or asked  # it must end its trade now, not wait for the code
         return [*self.problems] or (errors if Rule.UNKNOWN_INSTRUMENT in unknown else asked or errors)
 
@@ -174,6 +210,19 @@ class LinkFile:
         if row is None or at is None:
             return build_finding_problem(finding)
         return build_finding_problem(finding, self.headings[at], row.cells[at].text)
+
+
+def _restore_case(table: Table, saved: Sequence[str]) -> Table:
+    """Spell the headings as the mapping does, so that its columns and answers apply in any letter case."""
+    stated = {cell.text for row in table.header for cell in row.cells}
+    parts = {part for one in saved for part in (one, *one.split(" / "))}
+    missing = {one.casefold(): one for one in sorted(parts - stated)}
+    spelled = {one: one if one in parts else missing.get(one.casefold(), one) for one in stated}
+    header = (
+        replace(row, cells=tuple(replace(cell, text=spelled[cell.text]) for cell in row.cells))
+        for row in table.header
+    )
+    return replace(table, header=tuple(header))
 
 
 def list_headings(table: Table) -> list[str]:

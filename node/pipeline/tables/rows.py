@@ -27,7 +27,12 @@ from node.consortium.securities.resolver import (
     find_currency,
     resolve_security,
 )
-from node.pipeline.tables.action_codes import infer_action_codes, infer_side_codes
+from node.pipeline.tables.action_codes import (
+    infer_action_codes,
+    infer_side_codes,
+    read_action_word,
+    read_short_side,
+)
 from node.pipeline.tables.bonds import ask_price_unit
 from node.pipeline.tables.column_guess import (
     ACTION,
@@ -79,7 +84,7 @@ from node.pipeline.tables.meanings import (
 from node.pipeline.tables.questions import Option, Question, options_of
 from node.pipeline.tables.terms import FileTerms
 from node.pipeline.tables.units import OF_BLOCK, PERCENT
-from node.pipeline.tables.unread import AMEND, CANCEL, SKIP, check_unread_cells
+from node.pipeline.tables.unread import AMEND, CANCEL, SKIP, check_unread_cells, is_restated
 from node.pipeline.terms.market_dates import find_market_date
 from node.pipeline.terms.security_lookup import note_listing
 
@@ -103,7 +108,7 @@ class Row:
 
     price_unit: the factor by which its price was multiplied, such as PERCENT. in_minor_unit: it was also
     divided by 100, being in pence or cents. rates: by column, charges that are not yet the fund's amount.
-    block: the block row that it allocates.
+    block: the block row that it allocates. is_restated: it has no action, in a file of the current state.
     """
 
     source: GridRow
@@ -113,6 +118,7 @@ class Row:
     in_minor_unit: bool = False
     rates: dict[int, Decimal] = field(default_factory=dict[int, Decimal])
     block: "Row | None" = None
+    is_restated: bool = False
 
     @property
     def line(self) -> int:
@@ -147,6 +153,7 @@ class RowReader:
         remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
         row.values[REMARKS] = " ".join(filter(None, remarks))
         row.values[ACTION] = action or row.values.get(ACTION, NEW)
+        row.is_restated = row.values[ACTION] == NEW and is_restated(self._layout, source)
         self._apply_column_side(row)
         self._apply_signs(row)
         row.errors += self._terms.apply(row.line, row.values)
@@ -305,9 +312,10 @@ class RowReader:
         proposed = (
             side if side and self._known.own.role is Role.INVESTOR and not self._layout.reverses_side else ""
         )
-        answer = self._form.ask(
-            Question("side_code", shortened(text), options, proposed=proposed, evidence=text)
-        )
+        question = Question("side_code", shortened(text), options, proposed=proposed, evidence=text)
+        if (side := read_short_side(text)) and self._layout.takes_plain_word(question):
+            return OPPOSITE[side] if self._layout.reverses_side else side
+        answer = self._form.ask(question)
         return "" if answer == SKIP else answer
 
     def _read_action(self, text: str) -> str:
@@ -320,9 +328,10 @@ class RowReader:
         is_new = text.upper() in ("N", "A", "I", "0", "1") or is_ordinary_status(text)
         proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW if is_new else ""
         options = options_of("action", NEW, AMEND, CANCEL)
-        return self._form.ask(
-            Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
-        )
+        question = Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
+        if (action := read_action_word(text)) and self._layout.takes_plain_word(question):
+            return action
+        return self._form.ask(question)
 
     @cached_property
     def _action_codes(self) -> Any:

@@ -6,6 +6,7 @@ from typing import Final
 
 from typing_extensions import override
 
+from adapters.formats.delimited.hints import is_ordinary_status
 from node.pipeline.tables.action_codes import is_action_word
 from node.pipeline.tables.meanings import IGNORED, REPEATABLE
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
@@ -13,11 +14,13 @@ from node.pipeline.tables.unread import SEND
 
 AS_PROPOSED: Final = "proposed"
 """The answer that accepts what each file suggests, such as the only date in its title."""
+QUESTION_CODES: Final = ("upload_question_open", "upload_column_open")
+"""The texts of the rejections that a saved answer can end."""
 _MARKED_ROWS: Final = ("row_void", "row_struck", "row_hidden", "row_total")
 OF_ONE_FILE: Final = (*_MARKED_ROWS, "comment", "side", "trade_date", "settlement_date")
 """The topics for which no fixed answer can hold."""
 _LOOKED_UP: Final = ("party", "fund_name")  # without an answer, the row has an unknown code
-_GUESSED: Final = ("trade_date", "minus", "action_code")  # only a sample's proposal is reviewed
+_GUESSED: Final = ("trade_date", "minus")  # only a sample's proposal is reviewed
 _OF_ROW: Final = (
     *(*_MARKED_ROWS, "status", "unread", "security_name", "side_code", "action_code", "price_unit"),
     *("currency", "currency_of_code", "currency_of_country", "tax"),
@@ -41,7 +44,7 @@ class StandingAnswers(Questionnaire):
     def known_answer(self, question: Question) -> str:
         """Return the saved answer; empty where there is none."""
         if question.scope is Scope.COLUMN:
-            return self._meanings.get(int(question.evidence.split()[0]), "")
+            return self._meanings.get(locate_column(question), "")
         answer = self.saved.get(question.key) or self.saved.get(question.name, "")
         return question.proposed if answer == AS_PROPOSED else "" if question.topic in OF_ONE_FILE else answer
 
@@ -65,5 +68,15 @@ class StandingAnswers(Questionnaire):
         if question.scope is Scope.COLUMN and question.proposed in self._meanings.values():
             is_rival = question.proposed not in REPEATABLE
             return IGNORED if is_rival and self._is_sample else question.proposed
-        is_guess = question.topic in _GUESSED and not (self._is_sample or is_action_word(question.subject))
+        if question.topic == "action_code":  # R replaces a trade in one system, and removes it in another
+            is_word = is_action_word(question.subject) or (
+                len(question.subject) > 1 and is_ordinary_status(question.subject)
+            )
+            return question.proposed if is_word else ""
+        is_guess = question.topic in _GUESSED and not self._is_sample
         return "" if is_guess or question.topic in _LOOKED_UP else question.proposed
+
+
+def locate_column(question: Question) -> int:
+    """Return the index of the column whose meaning a question asks for."""
+    return int(question.evidence.split()[0])
