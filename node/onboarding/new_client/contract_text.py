@@ -66,6 +66,10 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
         )
     if layout.notes:
         yield "Titles", "They are read in every file, for dates, units, the counterparty and the fund."
+    yield from _describe_answers(survey)
+
+
+def _describe_answers(survey: TableSurvey) -> Iterator[tuple[str, str]]:
     for name, answer, question in list_saved_answers(survey):
         if question is not None and name != COUNTERPARTY:
             option = next((one for one in question.options if one.value == answer), None)
