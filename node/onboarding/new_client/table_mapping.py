@@ -32,7 +32,7 @@ _HEAD: Final = (
 )
 
 
-class SavedAnswer(NamedTuple):
+class MappingAnswer(NamedTuple):
     """A line of [table.answers]. question: None if the sample does not raise it."""
 
     name: str
@@ -54,7 +54,7 @@ def render_table_mapping(survey: TableSurvey) -> str:
     return "\n".join([*lines, ""])
 
 
-def list_saved_answers(survey: TableSurvey) -> Iterator[SavedAnswer]:
+def list_saved_answers(survey: TableSurvey) -> Iterator[MappingAnswer]:
     """Yield the answers for later files. A proposed date or fund is taken from each file anew."""
     form, seen = survey.file.form, set[str]()
     for key, answer in form.answers.items():
@@ -64,13 +64,13 @@ def list_saved_answers(survey: TableSurvey) -> Iterator[SavedAnswer]:
         name = question.name if is_general else key
         if question.scope is not Scope.COLUMN and not is_plain and name not in seen:
             is_of_file = question.scope is Scope.FILE and question.proposed == answer
-            yield SavedAnswer(name, AS_PROPOSED if is_of_file else answer, question)
+            yield MappingAnswer(name, AS_PROPOSED if is_of_file else answer, question)
         seen.add(name)
     asked = {one.name for one in form.questions.values()}
     for name, answer in survey.rule.answers.items():
         is_needless = name == COUNTERPARTY and COUNTERPARTY in survey.file.layout.columns
         if name not in asked and not name.startswith(COLUMN_OF) and not is_needless:
-            yield SavedAnswer(name, answer, None)
+            yield MappingAnswer(name, answer, None)
 
 
 def _render(settings: Mapping[str, str]) -> Iterator[str]:

@@ -66,7 +66,7 @@ class LinkCard(NamedTuple):
     files: list[FileCard]
 
 
-class ProposalCard(NamedTuple):
+class AnswersCard(NamedTuple):
     """An open proposal, with the files as they would be read after its approval."""
 
     proposal: AnswerProposal
@@ -109,13 +109,13 @@ async def _show(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRes
     return ViewResult("questions.html", await sources.ask(load, reader.language))
 
 
-def _show_proposal(view: StoreReader, reader: Viewer, proposal: AnswerProposal) -> ProposalCard:
+def _show_proposal(view: StoreReader, reader: Viewer, proposal: AnswerProposal) -> AnswersCard:
     person, files = reader.person, list[FileCard]()
     if client := find_proposal_client(view, proposal):
         answers = merge_answers((load_answers(view.connection, client), proposal.change.answers))
         files = [_show_file(view, one) for one in StoppedFiles(view, client).read(extract_values(answers))]
     can_answer = person.may(Permission.APPROVE) and not proposal.deed.is_by(person.name, person.full_name)
-    return ProposalCard(proposal, view.market_time(proposal.deed.at), can_answer, files)
+    return AnswersCard(proposal, view.market_time(proposal.deed.at), can_answer, files)
 
 
 def _show_link(view: StoreReader, client: TableClient, fields: Mapping[str, str]) -> LinkCard:
