@@ -62,15 +62,16 @@ class FileIntake:
 
 async def digest_file(file: BinaryIO) -> str:
     """Return the SHA-256 of an open file, computed in a thread. Raises FileNotStoredError."""
-
-    def read_all() -> str:
-        digest = hashlib.sha256()
-        file.seek(0)
-        while block := file.read(1 << 20):
-            digest.update(block)
-        return digest.hexdigest()
-
     try:
-        return await asyncio.to_thread(read_all)
+        return await asyncio.to_thread(hash_file, file)
     except OSError as error:
         raise FileNotStoredError(describe_os_error(error)) from error
+
+
+def hash_file(file: BinaryIO) -> str:
+    """Return the SHA-256 of an open file. Raises OSError."""
+    digest = hashlib.sha256()
+    file.seek(0)
+    while block := file.read(1 << 20):
+        digest.update(block)
+    return digest.hexdigest()

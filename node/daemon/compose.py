@@ -34,6 +34,7 @@ from node.daemon.lease_renewal import LeaseRenewer
 from node.daemon.link_alarms import watch_links
 from node.daemon.mirrored_ledger import MirroredLedger
 from node.daemon.operator_commands import OperatorCommandHandler, build_command_handler
+from node.daemon.outside_folders import prepare_folders
 from node.daemon.own_membership import watch_membership
 from node.daemon.periodic_tasks import PeriodicTasks, TaskIntervals
 from node.daemon.port_alarms import watch_ports
@@ -304,6 +305,7 @@ def _transport(  # noqa: PLR0917 - the parts built by `serve`
     """Build the links, the step through which they reach the intake, and the sender that feeds them."""
     keyrings = ClientKeyrings(clients)
     decrypting = DecryptingIntake(inbound, clients, keyrings, settings.data_folder)
+    store.read(partial(prepare_folders, settings=settings))
     links = (make_links or build_links)(settings, decrypting)
     sender = DeliverySender(
         links_by_client(clients, links), clients, store, changed.add(), keyrings, lease=lease

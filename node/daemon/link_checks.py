@@ -1,9 +1,7 @@
 """The part of `yakujo check` that connects to each client's peer and tries its OpenPGP keys."""
 
 import asyncio
-import os
-from collections.abc import Iterator, Sequence
-from pathlib import Path
+from collections.abc import Sequence
 from typing import Final
 
 from adapters.clock import epoch_seconds
@@ -11,6 +9,7 @@ from adapters.link import CheckableLink, Link, LinkFinding
 from adapters.openpgp.gpg import OpenPgpUnusableError
 from adapters.openpgp.settings import OpenPgpSettings
 from node.consortium.setup.settings import ClientSettings, NodeSettings, SettingsError
+from node.daemon.outside_folders import check_client_folders
 from node.pipeline.clients.keyrings import ClientKeyrings, get_openpgp_settings
 from node.pipeline.clients.links import NullRejectionHandler, build_links
 
@@ -20,10 +19,11 @@ CHECKS_AT_ONCE: Final = 50
 
 async def check_links(settings: NodeSettings) -> list[tuple[str, LinkFinding]]:
     """Check all clients' links concurrently, and return each finding with its client's name."""
+    folders = list(check_client_folders(settings))
     try:
         links = build_links(settings, NullRejectionHandler())
     except (SettingsError, OSError):  # the check of the clients' settings reports it
-        return []
+        return folders
     slots = asyncio.Semaphore(CHECKS_AT_ONCE)
 
     async def check(client: ClientSettings) -> list[tuple[str, LinkFinding]]:
@@ -32,24 +32,7 @@ async def check_links(settings: NodeSettings) -> list[tuple[str, LinkFinding]]:
         return [(client.name, finding) for finding in found]
 
     checks = await asyncio.gather(*map(check, settings.clients), _check_keyrings(settings.clients))
-    return [*(one for found in checks for one in found), *_check_shared_folders(settings)]
-
-
-def _check_shared_folders(settings: NodeSettings) -> Iterator[tuple[str, LinkFinding]]:
-    """Warn of folder links on this host's own disk: after a takeover the other host would not see them."""
-    if settings.standby is None:
-        return
-    text = "its folders are on this host's disk: with [standby], put them on storage that both hosts share"
-    own = _find_device(settings.data_folder)
-    for client in settings.clients:
-        if own in map(_find_device, client.link.shared_folders):
-            yield client.name, LinkFinding("warning", text)
-
-
-def _find_device(folder: Path) -> int:
-    """Return the device on which a folder lies, or would be made."""
-    path = Path(os.path.realpath(folder))
-    return next(one for one in (path, *path.parents) if os.access(one, os.F_OK)).stat().st_dev
+    return [*folders, *(one for found in checks for one in found)]
 
 
 async def _check_peer(link: Link | None, client: str) -> Sequence[LinkFinding]:

@@ -10,10 +10,9 @@ from contextlib import closing
 from datetime import time
 from enum import StrEnum
 from os.path import normpath
-from pathlib import Path
 
-from adapters.file_errors import describe_os_error, describe_read_error, describe_unwritable
-from adapters.link import LinkSettings
+from adapters.file_errors import describe_os_error, describe_read_error
+from adapters.folder_threads import inspect_folders
 from adapters.mapping.file import MappingError
 from adapters.secret_files import SecretFileError
 from node.consortium.nats.config import NatsServerSettings, settings_problems
@@ -48,6 +47,11 @@ from node.daemon.approval_limits import find_bare_limits
 from node.daemon.example_values import find_example_values
 from node.daemon.interpreter import PythonBuild, measure_interpreter
 from node.daemon.link_checks import check_links
+from node.daemon.outside_folders import (
+    check_mirror,
+    describe_hanging,
+    describe_unusable,
+)
 from node.daemon.own_membership import find_membership_problems
 from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
 from node.daemon.route_tls import uses_route_tls
@@ -123,6 +127,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     checks += _catch_os_error("page", _page(settings, register))
     checks += _ports(settings)
     checks += _catch_os_error("data", _disk(settings))
+    checks += _catch_os_error("mirror", _mirror(settings))
     checks += _catch_os_error("certificates", _certificates(settings))
     checks += [_warning("examples", text) for text in find_example_values(settings, register.now)]
     checks += _times(settings)
@@ -387,30 +392,8 @@ def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck
     subject, link = f"client {client.name}", client.link
     if link.caution:
         yield (_warning if is_served else _error)(subject, link.caution)
-    for fault in find_folder_problems(link):
-        yield _error(subject, fault)
     if link.pattern_warning:  # other patterns of the client may take files
         yield _warning(subject, link.pattern_warning)
-
-
-def find_folder_problems(link: LinkSettings) -> Iterator[str]:
-    """Yield the reasons why this OS user cannot use a link's folders."""
-    for folder in link.folders:
-        if fault := _unusable(folder, "the client's files must have a folder"):
-            yield fault
-
-
-def _unusable(folder: Path, needed: str) -> str:
-    """Return why this user cannot store files in a folder, which may not exist yet; else empty."""
-    existing = next(path for path in (folder, *folder.parents) if path.exists())
-    shown = normpath(existing)
-    if not existing.is_dir():
-        return f"{shown} is a file, where {needed}: move it away"
-    if not os.access(existing, os.R_OK | os.W_OK | os.X_OK):
-        return f"{shown} {describe_unwritable(existing)}"
-    if os.statvfs(existing).f_blocks == 0:  # such as /proc
-        return f"{normpath(folder)} cannot be created: {shown} cannot store files"
-    return ""
 
 
 def _ports(settings: NodeSettings) -> Iterator[PreflightCheck]:
@@ -432,7 +415,7 @@ def _ports(settings: NodeSettings) -> Iterator[PreflightCheck]:
 
 def _disk(settings: NodeSettings) -> Iterator[PreflightCheck]:
     folder = settings.data_folder
-    if fault := _unusable(folder, "the node needs a folder"):
+    if fault := describe_unusable(folder, "the node needs a folder"):
         yield _error("data", fault)
         return
     space = measure_disk(folder)
@@ -443,6 +426,11 @@ def _disk(settings: NodeSettings) -> Iterator[PreflightCheck]:
         yield _warning("data", f"{shown}: free up disk space")
     else:
         yield _ok("data", shown)
+
+
+def _mirror(settings: NodeSettings) -> Iterator[PreflightCheck]:
+    if text := check_mirror(settings):
+        yield _warning("mirror", text)
 
 
 def _certificates(settings: NodeSettings) -> Iterator[PreflightCheck]:
@@ -479,7 +467,10 @@ def check_destinations(settings: NodeSettings) -> Iterator[PreflightCheck]:
     """Check the folder for archived days and the settings of the telemetry collector."""
     if settings.old_days is not None:
         folder = settings.old_days.folder
-        if folder.is_dir() and os.access(folder, os.W_OK | os.X_OK):
+        found = inspect_folders([folder], lambda one: one.is_dir() and os.access(one, os.W_OK | os.X_OK))
+        if not found:
+            yield _warning("old days", describe_hanging(folder))
+        elif found[folder]:
             yield _ok("old days", f"archived in {folder}")
         else:
             text = "is not a writable folder: create or mount it, or no days can be archived"

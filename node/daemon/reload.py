@@ -30,8 +30,8 @@ from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import InstitutionKeys
 from node.core.store import delivery_table
 from node.core.store.store import Job
+from node.daemon.outside_folders import find_folder_problems
 from node.daemon.ports import ListeningPort
-from node.daemon.preflight import find_folder_problems
 from node.daemon.settings_diff import (
     SettingsChange,
     diff_clients,

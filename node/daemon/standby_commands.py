@@ -15,7 +15,7 @@ from node.core.ledger.ledger import Ledger
 from node.core.store.store import Store
 from node.daemon.host_monitor import host_address
 from node.daemon.operator_commands import FETCH_SETTINGS, READ_AGAIN, TAKE_OVER, OperatorCommand
-from node.daemon.preflight import find_folder_problems
+from node.daemon.outside_folders import find_folder_problems
 from node.daemon.reload import OperatorResult
 from node.daemon.settings_diff import diff_keys, diff_node_settings, merge_reloadable
 from node.daemon.settings_transfer import fetch_settings

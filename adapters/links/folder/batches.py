@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Final
 
 from adapters.durable_files import FileOrder, place_file, sync_renames
+from adapters.folder_record import FolderRecord
+from adapters.folder_threads import FolderThread
 
 STOP_SECONDS: Final = 1.0
 """How long a cancelled batch waits for its current file, so that stopping the node leaves none in doubt."""
@@ -18,6 +20,9 @@ async def write_batch(
     order: FileOrder,
     taken: Callable[[], None],
     begin: Callable[[int], None],
+    *,
+    thread: FolderThread,
+    record: FolderRecord,
 ) -> None:
     """Write files, given by name and content, until one fails. The callbacks are those of BatchLink."""
     durable, is_stopping, is_abandoned = 0, False, False
@@ -27,6 +32,8 @@ async def write_batch(
         placed = 0
         try:
             for name, raw in takewhile(lambda _: not is_stopping, files):
+                record.verify(folder)
+                thread.note_progress()
                 begin(1)
                 if is_abandoned:  # the caller may have missed that call
                     break
@@ -36,7 +43,7 @@ async def write_batch(
             sync_renames((folder,) if placed else ())
             durable = placed
 
-    writing = asyncio.create_task(asyncio.to_thread(write))
+    writing = asyncio.create_task(thread.run(folder, write))
     try:
         await asyncio.shield(writing)
     except asyncio.CancelledError:

@@ -17,7 +17,6 @@ from typing import BinaryIO, Final
 
 from adapters.durable_files import sync_folder
 
-FOLDER_MODE: Final = 0o700
 QUIET_SECONDS: Final = 2.0
 """The time without writes after which a file counts as complete, absent other evidence."""
 OPEN_QUIET_SECONDS: Final = 5.0
@@ -45,14 +44,6 @@ class NotRegularFileError(OSError):
 
 class FileChangingError(OSError):
     """A file is still being written, or changed while it was read."""
-
-
-def make_folder(folder: Path) -> None:
-    """Create a folder and any missing parents, each accessible to its owner only."""
-    if folder.is_dir():
-        return
-    make_folder(folder.parent)
-    folder.mkdir(mode=FOLDER_MODE, exist_ok=True)
 
 
 def list_names(folder: Path, is_meant: Callable[[str], bool], count_max: int) -> tuple[list[str], list[str]]:

@@ -13,6 +13,8 @@ where it is; it is looked at again at each poll, so that a permission mended is 
 Out. Each delivery becomes one file named after its id, or after the file that all of it answers, refusals in
 the error folder and all else in the out folder. To deliver an id again replaces the file by the same bytes;
 where the client has taken the file away in the meantime it comes back, under the same name.
+
+The folders may be on a share that is absent (adapters.folder_record) or hangs (adapters.folder_threads).
 """
 
 import asyncio
@@ -21,20 +23,20 @@ import hashlib
 import os
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack
 from functools import partial
 from itertools import groupby
 from os.path import normpath
 from pathlib import Path
-from typing import Final, Literal
+from typing import BinaryIO, Final, Literal
 
 import structlog
 
 from adapters.client_tasks import ClientTasks
 from adapters.clock import monotonic
 from adapters.durable_files import FileOrder, UnsyncedRenameError, remove_temporary
-from adapters.file_links.faults import describe_ignored, join_faults
-from adapters.file_links.intake import LARGE_BYTES
+from adapters.file_links.faults import MISSING_FOLDER, describe_hanging_client, describe_ignored, join_faults
+from adapters.file_links.intake import LARGE_BYTES, hash_file
 from adapters.file_links.names import (
     DIGEST_MARK_LENGTH,
     REFUSAL,
@@ -43,6 +45,8 @@ from adapters.file_links.names import (
     legible_name,
     tag_file_name,
 )
+from adapters.folder_record import FolderRecord
+from adapters.folder_threads import FolderThread, resolve_folders
 from adapters.link import (
     Arrival,
     ClientUnreachableError,
@@ -60,7 +64,6 @@ from adapters.links.folder.files import (
     are_on_one_file_system,
     check_unchanged,
     list_names,
-    make_folder,
     move,
     open_complete,
     read_complete,
@@ -103,20 +106,22 @@ class FolderLink:
         clients: Iterable[FolderClient],
         refuse_too_large: RefuseTooLarge,
         take_in_sections: TakeInSections = _never_in_sections,
+        record: FolderRecord | None = None,
     ) -> None:
         chosen = list(clients)
         check_folders(chosen)
+        self._record = record or FolderRecord()
         self._make_inbox = partial(
-            _Inbox, refuse_too_large=refuse_too_large, take_in_sections=take_in_sections
+            _Inbox, refuse_too_large=refuse_too_large, take_in_sections=take_in_sections, record=self._record
         )
-        for client in chosen:  # files may arrive before the link runs
-            with suppress(OSError):  # reported once the link runs
-                make_folder(client.in_folder)
         self._inboxes = {client.client: self._make_inbox(client) for client in chosen}
         self._clients = {client.client: client for client in chosen}
         self._unwritten: dict[str, str] = {}
-        self._orders = defaultdict[str, FileOrder](FileOrder)
         """Why the last answer to a client could not be written."""
+        self._orders = defaultdict[str, FileOrder](FileOrder)
+        self._writers = defaultdict[tuple[Path, ...], FolderThread](FolderThread)
+        """By a client's folders, so that after a reload no file overtakes one that hangs."""
+        self._reported: set[str] = set()
         self._tasks = ClientTasks("folder", self._serve)
         self._tasks.start(self._inboxes)
         self._receive: Receive | None = None
@@ -133,7 +138,7 @@ class FolderLink:
     async def prepare(self, clients: Mapping[str, FolderLinkSettings]) -> Sequence[str]:
         """Check that the clients' folders do not conflict; return the problem if they do."""
         try:
-            check_folders(_clients(clients))
+            await asyncio.to_thread(check_folders, _clients(clients))
         except ValueError as error:
             return (str(error),)
         return ()
@@ -160,11 +165,12 @@ class FolderLink:
     ) -> None:
         """Write files in order, with one sync of their folder: see BatchLink."""
         client = self._clients[lot[0].client]
+        order, thread = self._orders[client.client], self._writers[client.folders]
         for is_refusal, group in groupby(lot, lambda one: one.kind == REFUSAL):
             folder = client.error_folder if is_refusal else client.out_folder
             files = ((answer_name(one, client), one.raw) for one in group)
             try:
-                await write_batch(folder, files, self._orders[client.client], taken, begin)
+                await write_batch(folder, files, order, taken, begin, thread=thread, record=self._record)
             except OSError as error:
                 fault = f"cannot write to {folder} of {client.client}: {_reason(error)}"
                 self._unwritten[client.client] = f"answers cannot be delivered: {fault}"
@@ -180,18 +186,34 @@ class FolderLink:
 
     def faults(self) -> dict[str, str]:
         """Return, by client, warnings about files not picked up and answers that cannot be written."""
+        self._reported = self._list_unusable()
         found = {
-            name: join_faults(*inbox.faults()) or self._unwritten.get(name, "")
+            name: self._describe_hanging(inbox)
+            or join_faults(*inbox.faults())
+            or self._unwritten.get(name, "")
             for name, inbox in self._inboxes.items()
         }
         return {f"client {name}": text for name, text in found.items() if text}
 
+    def has_new_faults(self) -> bool:
+        """Return whether a client's folders have failed or returned since `faults` was last called."""
+        return self._list_unusable() != self._reported
+
+    def _list_unusable(self) -> set[str]:
+        return {
+            name for name, one in self._inboxes.items() if one.lacks_folder or self._describe_hanging(one)
+        }
+
+    def _describe_hanging(self, inbox: "_Inbox") -> str:
+        return describe_hanging_client(inbox.client.client, inbox.thread, self._writers[inbox.client.folders])
+
 
 def build_folder_link(
-    clients: Mapping[str, FolderLinkSettings], _: Path, refusals: RejectionHandler
+    clients: Mapping[str, FolderLinkSettings], state: Path, refusals: RejectionHandler
 ) -> FolderLink:
     """Build the link for all clients that exchange files. Raises ValueError if folders conflict."""
-    return FolderLink(_clients(clients), refusals.reject_oversized, refusals.ingest_in_sections)
+    record = FolderRecord(state.parent)
+    return FolderLink(_clients(clients), refusals.reject_oversized, refusals.ingest_in_sections, record)
 
 
 def _clients(clients: Mapping[str, FolderLinkSettings]) -> list[FolderClient]:
@@ -205,13 +227,13 @@ def check_folders(clients: Sequence[FolderClient]) -> None:
     """Raise ValueError if clients share a name or inbound folder, or one's four folders overlap."""
     if len({client.client for client in clients}) != len(clients):
         raise ValueError("two clients have the same name: rename one")
-    owners = dict[Path, str]()
+    owners, real = dict[Path, str](), resolve_folders(one for client in clients for one in client.folders)
     for client in clients:
-        folder = client.in_folder.resolve()
+        folder = real[client.in_folder]
         if (other := owners.setdefault(folder, client.client)) != client.client:
             both = f"{other} and {client.client}"
             raise ValueError(f"clients {both} have the same in_folder, {folder}: give each client its own")
-        if len({folder.resolve() for folder in client.folders}) != len(client.folders):
+        if len({real[folder] for folder in client.folders}) != len(client.folders):
             names = "in_folder, out_folder, error_folder and archive_folder"
             raise ValueError(f"client {client.client}: {names} must be four different folders")
 
@@ -220,9 +242,15 @@ class _Inbox:
     """The poller of one client's inbound folder."""
 
     def __init__(
-        self, client: FolderClient, refuse_too_large: RefuseTooLarge, take_in_sections: TakeInSections
+        self,
+        client: FolderClient,
+        refuse_too_large: RefuseTooLarge,
+        take_in_sections: TakeInSections,
+        record: FolderRecord,
     ) -> None:
         self.client = client
+        self.thread = FolderThread()
+        self._record = record
         self._refuse_too_large = refuse_too_large
         self._take_in_sections = take_in_sections
         self._trouble: dict[str, str] = {}
@@ -236,6 +264,11 @@ class _Inbox:
         self._growing: dict[str, float] = {}
         """Since when files are known that somebody still writes: no trouble until that takes long."""
         self._late = LateWriteMonitor()
+
+    @property
+    def lacks_folder(self) -> bool:
+        """Whether one of the client's folders cannot be used."""
+        return _FOLDER in self._trouble
 
     async def serve(self, receive: Receive, unbroken: asyncio.Lock) -> None:
         """Poll for files until cancelled. unbroken: a lock held while a file is processed."""
@@ -252,7 +285,9 @@ class _Inbox:
 
     async def _prepare(self) -> bool:
         try:
-            await asyncio.to_thread(_prepare_folders, self.client)
+            for folder in self.client.folders:
+                await self.thread.run(folder, self._record.create_once, folder)
+            await self.thread.run(self.client.out_folder, _prepare_folders, self.client)
         except OSError as error:
             self._note(_FOLDER, error)
             return False
@@ -262,21 +297,36 @@ class _Inbox:
         # Stuck files do not count towards the limit, so that they cannot hide the others.
         count_max = FILES_PER_POLL_MAX + len(self._trouble.keys() | self._growing.keys())
         try:
-            found = await asyncio.to_thread(list_names, self.client.in_folder, self._is_meant, count_max)
+            names, others = await self.thread.run(self.client.in_folder, self._list, count_max)
         except OSError as error:
             self._note(_FOLDER, error)
             return []
         if self._late:
-            await asyncio.to_thread(self._late.poll)
-        names, others = found
+            await self.thread.run(self.client.archive_folder, self._late.poll)
         self._note_strangers({name for name in others if not is_unfinished(name)})
-        closed = await asyncio.to_thread(_closed, self.client)
+        closed = await self.thread.run(self.client.out_folder, self._find_unwritable)
         if closed is not None:
             self._note(_FOLDER, closed)
         known = {*names, _FOLDER} if closed is not None else set(names)
         for gone in (self._taken.keys() | self._trouble.keys() | self._growing.keys()) - known:
             self._forget(gone)
         return names
+
+    def _list(self, count_max: int) -> tuple[list[str], list[str]]:
+        self._record.verify(self.client.in_folder)
+        return list_names(self.client.in_folder, self._is_meant, count_max)
+
+    def _find_unwritable(self) -> OSError | None:
+        """Return the error that keeps files from being written or archived, such as an unmounted share."""
+        for folder in (self.client.out_folder, self.client.error_folder, self.client.archive_folder):
+            self.thread.note_progress(folder)
+            try:
+                self._record.verify(folder)
+            except OSError as error:
+                return error
+            if not os.access(folder, os.W_OK | os.X_OK):
+                return OSError(errno.EACCES, os.strerror(errno.EACCES), str(folder))
+        return None
 
     def _note_strangers(self, names: set[str]) -> None:
         """Log, once, each file that has matched no pattern in two consecutive polls."""
@@ -313,7 +363,7 @@ class _Inbox:
         """Receive a file and return whether it was moved away. Errors from `receive` propagate."""
         file = self.client.in_folder / name
         try:
-            identity = await asyncio.to_thread(stat_identity, file)
+            identity = await self.thread.run(file.parent, stat_identity, file)
         except FileNotFoundError:
             return False  # the client removed it
         except OSError as error:
@@ -335,7 +385,7 @@ class _Inbox:
             if not digest:
                 if identity.size > self.client.bytes_max:
                     return await self._refuse(file.name, identity)
-                raw, digest = await asyncio.to_thread(_read_with_digest, file, identity)
+                raw, digest = await self.thread.run(file.parent, _read_with_digest, file, identity)
         except OSError as error:
             self._note(file.name, error)
             return None
@@ -346,17 +396,29 @@ class _Inbox:
 
     async def _in_sections(self, file: Path, identity: FileIdentity) -> str:
         """Submit a large file in sections. Return its digest, or "" if it must be read whole."""
-        with await asyncio.to_thread(open_complete, file, identity) as opened:
-            digest = (await asyncio.to_thread(hashlib.file_digest, opened, "sha256")).hexdigest()
+        opened, check = await self.thread.run(file.parent, self._open_locally, file, identity)
+        with opened:
+            digest = await asyncio.to_thread(hash_file, opened)
             large = LargeFile(
                 client=self.client.client,
                 origin=_origin(file, identity, digest),
                 digest=digest,
                 name=legible_name(file.name),
                 file=opened,
-                check=partial(check_unchanged, opened, identity),
+                check=check,
             )
             return digest if await self._take_in_sections(large) else ""
+
+    def _open_locally(self, file: Path, identity: FileIdentity) -> tuple[BinaryIO, Callable[[], None]]:
+        """Open a large file, or a copy if it is on a share; return it with its `LargeFile.check`."""
+        opened = open_complete(file, identity)
+        if (folder := self._record.find_copy_folder(opened)) is None:
+            return opened, partial(check_unchanged, opened, identity)
+        with opened, ExitStack() as on_failure:
+            copy = on_failure.enter_context(self.thread.copy_locally(opened, folder))
+            check_unchanged(opened, identity)
+            on_failure.pop_all()
+        return copy, lambda: None
 
     async def _refuse(self, name: str, identity: FileIdentity) -> Path:
         target = self.client.error_folder / tag_file_name(name, str(identity.changed_ns))
@@ -374,7 +436,7 @@ class _Inbox:
     async def _clear(self, file: Path) -> bool:
         identity, target = self._taken[file.name]
         try:
-            await asyncio.to_thread(self._move, file, target, identity)
+            await self.thread.run(file.parent, self._move, file, target, identity)
         except OSError as error:
             return self._note(file.name, error)
         self._forget(file.name)
@@ -401,7 +463,7 @@ class _Inbox:
         if isinstance(error, PermissionError):
             reason += ": give the node's user read and write access"
         elif isinstance(error, FileNotFoundError | FileExistsError | NotADirectoryError) and name == _FOLDER:
-            reason += ": create that folder, or name another one under [link]"
+            reason += f": {MISSING_FOLDER}"
         if self._trouble.get(name) != reason:
             self._trouble[name] = reason
             _log.warning("folder_held_up", client=self.client.client, file=legible_name(name), reason=reason)
@@ -409,22 +471,11 @@ class _Inbox:
 
 
 def _prepare_folders(client: FolderClient) -> None:
-    """Create the folders and remove temporary files. Raises OSError, also if they span file systems."""
-    for folder in client.folders:
-        make_folder(folder)
+    """Remove temporary files. Raises OSError, also if the folders span file systems."""
     for folder in (client.out_folder, client.error_folder):
         remove_temporary(folder)
     if not are_on_one_file_system(client.in_folder, client.archive_folder, client.error_folder):
         raise OSError("the folders `in`, `archive` and `error` must be on one file system")
-
-
-def _closed(client: FolderClient) -> OSError | None:
-    """Return the error that makes an outbound folder unwritable, such as an unmounted share."""
-    for folder in (client.out_folder, client.error_folder):
-        if not os.access(folder, os.W_OK | os.X_OK):
-            number = errno.EACCES if folder.is_dir() else errno.ENOENT
-            return OSError(number, os.strerror(number), str(folder))
-    return None
 
 
 def _read_with_digest(file: Path, identity: FileIdentity) -> tuple[bytes, str]:

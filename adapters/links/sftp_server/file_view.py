@@ -1,6 +1,5 @@
 """The files that a logged-in client sees: /in to upload to, /out and /error to read and delete from."""
 
-import asyncio
 import os
 import posixpath
 import re
@@ -60,7 +59,7 @@ class ClientFileView(asyncssh.SFTPServer):
         if folder == IN:
             files = await self.mailbox.list_inbox()
         else:
-            files = await asyncio.to_thread(list_entries, self.mailbox.settings.folder / folder)
+            files = await self.mailbox.run(list_entries, self.mailbox.settings.folder / folder)
         for one in sorted(files, key=lambda one: (files[one].modified, one)):
             if folder == IN or not one.startswith("."):
                 yield SFTPName(os.fsencode(one), b"", attrs=_file_attributes(files[one]))
@@ -92,12 +91,12 @@ class ClientFileView(asyncssh.SFTPServer):
         return await self.stat(path)
 
     @override
-    def fstat(self, file_obj: object) -> SFTPAttrs:
+    async def fstat(self, file_obj: object) -> SFTPAttrs:
         """Return the attributes of an open file."""
         if isinstance(file_obj, StagedUpload):
-            return _file_attributes(describe_upload(file_obj))
+            return _file_attributes(await self.mailbox.run(describe_upload, file_obj))
         assert isinstance(file_obj, FileIO), "`open` returns one of the two"
-        found = os.fstat(file_obj.fileno())
+        found = await self.mailbox.run(os.fstat, file_obj.fileno())
         return _file_attributes(FileEntry(found.st_size, found.st_mtime_ns))
 
     @override
@@ -108,10 +107,10 @@ class ClientFileView(asyncssh.SFTPServer):
             raise asyncssh.SFTPPermissionDenied("a file's size cannot be changed: send the whole file again")
 
     @override
-    def fsetstat(self, file_obj: object, attrs: SFTPAttrs) -> None:
+    async def fsetstat(self, file_obj: object, attrs: SFTPAttrs) -> None:
         """Apply the size of an open upload, and accept other attributes without applying them."""
         if attrs.size is not None:
-            _as_upload(file_obj).resize(attrs.size)
+            await self.mailbox.run(_as_upload(file_obj).resize, attrs.size)
 
     @override
     async def open(self, path: bytes, pflags: int, attrs: SFTPAttrs) -> object:
@@ -136,7 +135,7 @@ class ClientFileView(asyncssh.SFTPServer):
         if not name or await self._on_disk(folder, name) is None:
             raise asyncssh.SFTPNoSuchFile("no such file")
         flags = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
-        file = FileIO(await asyncio.to_thread(os.open, self._local(folder, name), flags))
+        file = await self.mailbox.run(lambda: FileIO(os.open(self._local(folder, name), flags)))
         self._downloads += 1
         return file
 
@@ -145,9 +144,9 @@ class ClientFileView(asyncssh.SFTPServer):
         """Read a block of a download."""
         if not isinstance(file_obj, FileIO):
             raise asyncssh.SFTPPermissionDenied("an open upload cannot be read")
-        if offset >= os.fstat(file_obj.fileno()).st_size:
+        if offset >= (await self.mailbox.run(os.fstat, file_obj.fileno())).st_size:
             return b""
-        return await asyncio.to_thread(os.pread, file_obj.fileno(), size, offset)
+        return await self.mailbox.run(os.pread, file_obj.fileno(), size, offset)
 
     @override
     async def write(self, file_obj: object, offset: int, data: bytes) -> int:
@@ -164,7 +163,7 @@ class ClientFileView(asyncssh.SFTPServer):
         """Close a file. An upload counts only if the client itself asks for this."""
         if isinstance(file_obj, FileIO):
             self._downloads -= 1
-            file_obj.close()
+            self.mailbox.release(file_obj.close)
         elif self.is_in_request:
             await self.mailbox.finish_upload(_as_upload(file_obj))
         else:
@@ -190,14 +189,14 @@ class ClientFileView(asyncssh.SFTPServer):
         if folder == IN and name:
             await self.mailbox.remove(name)
         elif await self._on_disk(folder, name):
-            await asyncio.to_thread(self._local(folder, name).unlink)
+            await self.mailbox.run(self._local(folder, name).unlink)
         else:
             raise asyncssh.SFTPNoSuchFile("no such file")
 
     async def _on_disk(self, folder: str, name: str) -> FileEntry | None:
         """Return the entry of a regular file that the client may see."""
         is_visible = folder == IN or not name.startswith(".")
-        return await asyncio.to_thread(find_file, self._local(folder, name)) if is_visible else None
+        return await self.mailbox.run(find_file, self._local(folder, name)) if is_visible else None
 
     def _local(self, folder: str, name: str) -> Path:
         return self.mailbox.settings.folder / folder / name

@@ -17,6 +17,8 @@ import structlog
 from adapters.client_tasks import ClientTasks
 from adapters.file_links.faults import join_faults
 from adapters.file_links.intake import FileIntake
+from adapters.folder_record import FolderRecord
+from adapters.folder_threads import resolve_folders
 from adapters.link import Delivery, LinkFinding, Receive, RefusedLogon, RejectionHandler, SessionStatus
 from adapters.links.sftp_server.admission import SftpAdmission
 from adapters.links.sftp_server.mailbox import SftpMailbox
@@ -33,9 +35,13 @@ _log = structlog.get_logger(__name__)
 class SftpServerLink:
     """The link to all clients that log in to the node by SFTP."""
 
-    def __init__(self, clients: Mapping[str, SftpServerSettings], rejections: RejectionHandler) -> None:
+    def __init__(
+        self, clients: Mapping[str, SftpServerSettings], rejections: RejectionHandler, record: FolderRecord
+    ) -> None:
+        self._record = record
+        self._reported: set[str] = set()
         self._rejections = rejections
-        self._mailboxes = {name: SftpMailbox(name, settings) for name, settings in clients.items()}
+        self._mailboxes = {name: SftpMailbox(name, settings, record) for name, settings in clients.items()}
         self._admission = SftpAdmission(lambda: [self._mailboxes[name] for name in self._open])
         self._open = set(clients)
         """The clients that may log in: not those that a reload has released."""
@@ -105,7 +111,7 @@ class SftpServerLink:
 
     async def prepare(self, clients: Mapping[str, SftpServerSettings]) -> Sequence[str]:
         """Return the conflicts between the clients, and the unusable secrets of those that have changed."""
-        problems = list(_find_conflicts(clients))
+        problems = await asyncio.to_thread(lambda: list(_find_conflicts(clients)))
         for name, settings in clients.items():
             if name not in self._mailboxes or self._mailboxes[name].settings != settings:
                 problems += (f"client {name}: {problem}" for problem in _find_secret_problems(settings))
@@ -122,7 +128,11 @@ class SftpServerLink:
         await self.release([name for name in self._mailboxes if name not in clients])
         wanted = {settings.address: settings for settings in clients.values()}
         await self._ports.end([one for one in self._by_address() if not self._can_stay(one, wanted.get(one))])
-        fresh = {name: SftpMailbox(name, one) for name, one in clients.items() if name not in self._clients}
+        fresh = {
+            name: SftpMailbox(name, one, self._record)
+            for name, one in clients.items()
+            if name not in self._clients
+        }
         self._mailboxes = {name: fresh.get(name) or self._mailboxes[name] for name in clients}
         self._open = set(clients)
         self._port_faults = {
@@ -172,11 +182,19 @@ class SftpServerLink:
 
     def faults(self) -> dict[str, str]:
         """Return the ports that cannot be opened, and each client's files that are held up."""
+        self._reported = self._list_unusable()
         found = {f"sftp port {address}": fault for address, fault in self._port_faults.items()}
         for name, mailbox in self._mailboxes.items():
             if text := join_faults(*mailbox.faults()):
                 found[f"client {name}"] = CodedText("sftp_client_fault", client=name, fault=text)
         return found
+
+    def has_new_faults(self) -> bool:
+        """Return whether a client's folders have failed or returned since `faults` was last called."""
+        return self._list_unusable() != self._reported
+
+    def _list_unusable(self) -> set[str]:
+        return {name for name, mailbox in self._mailboxes.items() if mailbox.is_unusable}
 
     async def check_peer(self, client: str) -> Sequence[LinkFinding]:
         """Read the host key and the password, and show the fingerprint that the client must pin."""
@@ -187,18 +205,19 @@ class SftpServerLink:
 
 
 def build_sftp_server_link(
-    clients: Mapping[str, SftpServerSettings], _: Path, rejections: RejectionHandler
+    clients: Mapping[str, SftpServerSettings], state: Path, rejections: RejectionHandler
 ) -> SftpServerLink:
     """Build the link for all clients that log in by SFTP. Raises ValueError if their settings conflict."""
     if conflict := next(_find_conflicts(clients), None):
         raise ValueError(conflict)
-    return SftpServerLink(clients, rejections)
+    return SftpServerLink(clients, rejections, FolderRecord(state.parent))
 
 
 def _find_conflicts(clients: Mapping[str, SftpServerSettings]) -> Iterator[str]:
     ports: dict[str, tuple[Path, bool]] = {}
     users: dict[tuple[str, str], str] = {}
-    folders = {name: settings.folder.resolve() for name, settings in clients.items()}
+    real = resolve_folders(settings.folder for settings in clients.values())
+    folders = {name: real[settings.folder] for name, settings in clients.items()}
     owners = {folder: name for name, folder in reversed(folders.items())}
     for name, settings in clients.items():
         shared = (settings.host_key_file.resolve(), settings.legacy_algorithms)

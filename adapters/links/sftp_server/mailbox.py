@@ -17,7 +17,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from os.path import normpath
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import BinaryIO, Final, TypeVar
 
 import structlog
 
@@ -30,7 +30,7 @@ from adapters.durable_files import (
     write_atomically,
 )
 from adapters.file_errors import describe_os_error
-from adapters.file_links.faults import describe_ignored, list_some
+from adapters.file_links.faults import MISSING_FOLDER, describe_hanging_client, describe_ignored, list_some
 from adapters.file_links.intake import FileIntake, FileNotStoredError, digest_file
 from adapters.file_links.names import (
     DIGEST_MARK_LENGTH,
@@ -41,6 +41,8 @@ from adapters.file_links.names import (
     tag_file_name,
 )
 from adapters.file_links.triggers import is_trigger, trigger_name
+from adapters.folder_record import FolderRecord
+from adapters.folder_threads import FolderThread
 from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError, DeliveryUnfinishedError
 from adapters.links.sftp_server.inbox import FileEntry, InboxTable, list_files
 from adapters.links.sftp_server.settings import (
@@ -73,7 +75,9 @@ _log = structlog.get_logger(__name__)
 class SftpMailbox:
     """The files of one client. The methods that a session calls raise OSError, whose text the client sees."""
 
-    def __init__(self, client: str, settings: SftpServerSettings) -> None:
+    def __init__(self, client: str, settings: SftpServerSettings, record: FolderRecord) -> None:
+        self._record = record
+        self._thread = FolderThread()
         self.client = client
         self.settings = settings
         self.replicate: Callable[[str], Awaitable[None]] | None = None
@@ -91,6 +95,24 @@ class SftpMailbox:
         """The seconds for which each file in `in` has been waiting."""
         self._faults: dict[str, str] = {}
 
+    async def run(self, work: Callable[..., _Result], *values: object) -> _Result:
+        """Make a blocking call on the client's folders in its own thread, unless they are absent."""
+
+        def call() -> _Result:
+            self._record.create_once(self._folder / OUT)  # it stands for the five beside it
+            return work(*values)
+
+        return await self._thread.run(self._folder, call)
+
+    def release(self, close: Callable[[], object]) -> None:
+        """Close or discard a file without waiting for it. The next start removes any leftover."""
+        self._thread.submit(close)
+
+    @property
+    def is_unusable(self) -> bool:
+        """Whether the client's folders are absent or hang."""
+        return "folder" in self._faults or self._thread.find_hanging() is not None
+
     async def serve(self, intake: FileIntake, unbroken: asyncio.Lock) -> None:
         """Hand complete files to the node until cancelled. unbroken: held while a file is processed."""
         while True:
@@ -106,11 +128,13 @@ class SftpMailbox:
         """Return the complete files in order, each with its number and its name."""
         try:
             if not self.is_ready:
-                await asyncio.to_thread(self._prepare)
+                await self.run(self._prepare)
                 self.is_ready = True
             self._ages, queued = await self._use_inbox(lambda inbox: (inbox.expire(), inbox.read_queue()))
         except OSError as error:
             reason = describe_os_error(error)
+            if isinstance(error, FileNotFoundError):
+                reason = f"{self._shown(error.filename or OUT)}: {error.strerror}: {MISSING_FOLDER}"
             self._note("folder", CodedText("link_folder_unusable", client=self.client, reason=reason))
             return []
         self._faults.pop("folder", None)
@@ -129,7 +153,7 @@ class SftpMailbox:
 
     async def _use_inbox(self, request: Callable[[InboxTable], _Result]) -> _Result:
         async with self._lock:
-            return await asyncio.to_thread(request, self._inbox)
+            return await self.run(request, self._inbox)
 
     async def _change_inbox(self, request: Callable[[InboxTable], None]) -> None:
         """Change the table, and wait until the change would survive this host."""
@@ -141,7 +165,7 @@ class SftpMailbox:
     async def _submit(self, intake: FileIntake, number: int, name: str, path: Path) -> None:
         """Store one file and move it to the archive; or reject it as too large and move it to `error`."""
         try:
-            file = path.open("rb")
+            file = await self.run(self._open_locally, path)
         except OSError as error:
             return self._note_file(name, describe_os_error(error))
         with file:
@@ -154,11 +178,19 @@ class SftpMailbox:
             except FileNotStoredError as error:
                 return self._note_file(name, str(error))
         try:
-            await asyncio.to_thread(replace_durably, path, target)
+            await self.run(replace_durably, path, target)
         except OSError as error:
             return self._note_file(name, describe_os_error(error))
         self.received += 1
         return None
+
+    def _open_locally(self, path: Path) -> BinaryIO:
+        """Open a file, or a copy if it is on a share."""
+        file = path.open("rb")
+        if (folder := self._record.find_copy_folder(file)) is None:
+            return file
+        with file:
+            return self._thread.copy_locally(file, folder)
 
     async def find(self, name: str) -> FileEntry | None:
         """Look a name up in /in."""
@@ -192,7 +224,7 @@ class SftpMailbox:
             offset = max(offset, upload.size)
         try:
             self._check_room(upload, offset + len(block))
-            await asyncio.to_thread(upload.write, offset, block)
+            await self.run(upload.write, offset, block)
         except OSError as error:
             if not upload.has_failed:
                 self._note_upload(upload.name, error)
@@ -226,8 +258,7 @@ class SftpMailbox:
             "sftp_upload_broken", client=self.client, file=legible_name(upload.name), size=upload.size
         )
         self._inbox.uploads.remove(upload)
-        with suppress(OSError):  # the next start removes it
-            upload.discard()
+        self.release(upload.discard)
 
     async def rename(self, name: str, new_name: str) -> None:
         """Rename a file in `in`; it is complete if that gives it its final name."""
@@ -247,12 +278,10 @@ class SftpMailbox:
         failure = ClientUnreachableError
         try:
             if not delivery.resumes:
-                await asyncio.to_thread(write_atomically, folder, name, delivery.raw, self._order)
+                await self.run(write_atomically, folder, name, delivery.raw, self._order)
             failure = DeliveryUnfinishedError
             if template is not None:
-                await asyncio.to_thread(
-                    write_atomically, folder, trigger_name(template, name), b"", self._order
-                )
+                await self.run(write_atomically, folder, trigger_name(template, name), b"", self._order)
         except OSError as error:
             reason = error.strerror or str(error)
             self._note(
@@ -270,7 +299,7 @@ class SftpMailbox:
 
     def faults(self) -> Iterator[str]:
         """Describe the files that are not being taken or written, and what to do."""
-        yield from self._faults.values()
+        yield from filter(None, (describe_hanging_client(self.client, self._thread), *self._faults.values()))
         folder = self._shown(IN)
         unmatched = {name for name in self._ages if not is_unfinished(name) and not self.settings.takes(name)}
         if ignored := [name for name in unmatched if self._ages[name] > IGNORED_SECONDS]:

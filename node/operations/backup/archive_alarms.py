@@ -13,6 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from adapters.folder_threads import inspect_folders
 from adapters.messages import CodedText
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.settings import NodeSettings
@@ -59,6 +60,10 @@ class _ArchiveChecker:
     def look(self, pause: Callable[[], None]) -> CodedText | None:
         """Return the alarm text; None if all files are intact."""
         self._learn()
+        folders = [self._settings.old_days.folder] if self._settings.old_days else []
+        problems = list(inspect_folders(folders, find_folder_problem).values())
+        if folders and not problems:
+            return CodedText("alarm_old_file", reason=CodedText("folder_hangs", folder=folders[0]))
         path = self._settings.data_folder / STORE_FILE
         try:
             with closing(read_store(path)) as connection, closing(ArchivedDayReader(connection)) as days:
@@ -67,8 +72,7 @@ class _ArchiveChecker:
             return CodedText("alarm_old_files_unchecked", reason=error)
         if len(found) > 1:
             return CodedText("alarm_old_files", count=len(found), first=found[0])
-        wanted = self._settings.old_days
-        fault = found[0] if found else wanted and find_folder_problem(wanted.folder)
+        fault = next(iter(found or problems), "")
         return CodedText("alarm_old_file", reason=fault) if fault else None
 
     def _learn(self) -> None:

@@ -12,6 +12,7 @@ from pathlib import Path, PurePosixPath
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from adapters.clock import current_time, monotonic
+from adapters.folder_record import RECORD_FILE
 from node.consortium.securities.cross_reference import SECURITIES_FILE, copy_cross_reference
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.settings import NodeSettings
@@ -238,7 +239,8 @@ def list_settings_files(settings: NodeSettings, folder: Path) -> Iterator[tuple[
         yield PurePosixPath(path.name), path
     trees = {PurePosixPath(name): folder / name for name in FOLDERS}
     trees |= {PurePosixPath("keys"): settings.keys_folder}
-    trees |= {PurePosixPath("data", one): settings.data_folder / one for one in ("layouts", QUARANTINE_FILE)}
+    kept = ("layouts", QUARANTINE_FILE, RECORD_FILE)
+    trees |= {PurePosixPath("data", one): settings.data_folder / one for one in kept}
     for named in _named(settings):
         if named.is_relative_to(folder):
             trees.setdefault(PurePosixPath(named.relative_to(folder)), named)

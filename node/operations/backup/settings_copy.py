@@ -21,6 +21,7 @@ from node.consortium.setup.settings import NodeSettings, load_client_settings, l
 from node.consortium.setup.toml_folder import toml_files
 from node.core.base.private_file import make_private_folder, write_private
 from node.pipeline.clients.settings_digests import list_host_fields
+from node.pipeline.clients.settings_files import is_folder_setting
 
 FETCHED_FILE: Final = "fetched-settings.cbor"
 """In the data folder: the export that the running standby has fetched for a command."""
@@ -163,7 +164,8 @@ def _read_files(settings: NodeSettings) -> dict[str, _SettingsFile]:
 
 def _read_file(file: Path, name: str, values: Mapping[str, object]) -> _SettingsFile:
     tree = parse_toml(text := file.read_bytes())
-    paths = {key: one for key, one in values.items() if isinstance(one, Path) and not is_credential(one)}
+    named = {key: one for key, one in values.items() if not is_folder_setting(key)}
+    paths = {key: one for key, one in named.items() if isinstance(one, Path) and not is_credential(one)}
     mappings = toml_files(paths[_MAPPINGS], "**/*.toml") if _MAPPINGS in paths else ()
     return _SettingsFile(
         name,

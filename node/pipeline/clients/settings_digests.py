@@ -13,7 +13,7 @@ from node.consortium.setup.toml_folder import toml_files
 from node.consortium.setup.user_files import read_user_files
 from node.core.keys.keyring import KeyRing
 from node.pipeline.clients.client import mappings_folder
-from node.pipeline.clients.settings_files import digest_files
+from node.pipeline.clients.settings_files import digest_files, is_folder_setting
 
 _OF_ONE_HOST = frozenset({"host", "certificate_file", "key_file"})
 
@@ -91,7 +91,8 @@ def _values(part: object) -> Iterator[str]:
     if isinstance(part, BaseModel):
         for name in sorted(type(part).model_fields.keys() - list_host_fields(part)):
             yield name
-            yield from _values(getattr(part, name))
+            value = getattr(part, name)
+            yield from _values("" if isinstance(value, Path) and is_folder_setting(name) else value)
     elif isinstance(part, Path):
         yield from _contents(part)
     elif isinstance(part, dict):

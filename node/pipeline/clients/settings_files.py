@@ -72,13 +72,24 @@ def named_files(settings: NodeSettings) -> Iterator[Path]:
 
 def files_named_in(part: object) -> Iterator[Path]:
     """Yield the existing files that a settings model names at any depth, except credentials."""
-    return (path for path in paths_named_in(part) if not is_credential(path) and path.is_file())
+    paths = (path for name, path in list_path_settings(part) if not is_folder_setting(name))
+    return (path for path in paths if not is_credential(path) and path.is_file())
+
+
+def is_folder_setting(name: str) -> bool:
+    """Return whether a setting names a folder. The file system is not asked, because a share may hang."""
+    return name.endswith("folder")
 
 
 def paths_named_in(part: object) -> Iterator[Path]:
     """Yield every path that a settings model names at any depth, whether or not it exists."""
+    return (path for _, path in list_path_settings(part))
+
+
+def list_path_settings(part: object, name: str = "") -> Iterator[tuple[str, Path]]:
+    """Yield every path that a settings model names at any depth, with the name of its setting."""
     if isinstance(part, BaseModel):
-        for name in type(part).model_fields:
-            yield from paths_named_in(getattr(part, name))
+        for field in type(part).model_fields:
+            yield from list_path_settings(getattr(part, field), field)
     elif isinstance(part, Path):
-        yield part
+        yield name, part

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
 
+from adapters.folder_threads import inspect_folders
 from node.consortium.setup.settings import NodeSettings
 from node.consortium.watchdog.disk import DiskThresholds
 from node.core.base.output_model import OutputModel
@@ -66,10 +67,15 @@ def read_data_disk(settings: NodeSettings) -> DataDiskStatus:
 
 def read_archive_disk(settings: NodeSettings) -> DiskStatus | None:
     """Return the status of the disk of archived days; None if they have no disk of their own."""
-    with suppress(OSError):  # an unreadable folder has its own alarm
-        if settings.old_days and settings.old_days.folder.stat().st_dev != settings.data_folder.stat().st_dev:
-            return _read_disk(settings.data_folder, settings.old_days.folder, reserve=0)
-    return None
+
+    def read(folder: Path) -> DiskStatus | None:
+        with suppress(OSError):  # an unreadable folder has its own alarm, like one that hangs
+            if folder.stat().st_dev != settings.data_folder.stat().st_dev:
+                return _read_disk(settings.data_folder, folder, reserve=0)
+        return None
+
+    wanted = settings.old_days
+    return inspect_folders([wanted.folder], read).get(wanted.folder) if wanted else None
 
 
 def _read_disk(data_folder: Path, folder: Path, reserve: int) -> DiskStatus:
@@ -95,7 +101,10 @@ def record_disk_use(settings: NodeSettings, now: float) -> None:
     samples = dict(before)
     for folder in folders:
         with suppress(OSError):  # an unreadable folder of archived days has its own alarm
-            usage, name = shutil.disk_usage(folder), str(folder.resolve())
+            found = inspect_folders([folder], lambda one: (shutil.disk_usage(one), str(one.resolve())))
+            if not found:
+                continue
+            usage, name = found[folder]
             # A sample from the future was taken by a wrong clock.
             kept = [one for one in samples.get(name, ()) if one.at <= now]
             if not kept or now - kept[-1].at >= DAY_SECONDS:

@@ -2,7 +2,6 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from pathlib import Path
 
 import asyncssh
 from folder_scene import names, running
@@ -21,7 +20,8 @@ async def serving(node: RecordingNode, *clients: Client, **changes: object) -> A
         one.user: SftpServerSettings.model_validate(one.settings | (changes if one is clients[0] else {}))
         for one in clients
     }
-    link = build_sftp_server_link(settings, Path(), node)
+    state = next(iter(settings.values())).host_key_file.parent / "sftp_server"
+    link = build_sftp_server_link(settings, state, node)
     async with running(link, node.receive):
         await until(lambda: bool(link._listening) and all(one.is_ready for one in link._mailboxes.values()))
         yield link
