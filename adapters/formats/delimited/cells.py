@@ -36,13 +36,22 @@ _QUOTED: Final = re.compile(
 _MARKS: Final = frozenset(_SINGLE + _DOUBLE)
 _PREFIXED: Final = re.compile(r"'(?=[=+\-@0-9])")
 _NARROW: Final = {0x3000: " "} | {wide: wide - 0xFEE0 for wide in range(0xFF01, 0xFF5F)}
-_NUMBER: Final = re.compile(r"[+-]?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]{1,14})?")
-_CHANGED: Final = re.compile(
-    r"""[+-]?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?  # leading zeros, an exponent, more than 15 digits
-    |[0-9]{1,2}[-/][0-9]{1,4}(?:[-/][0-9]{1,4})?      # becomes a date
-    |[=+\-@\t\r].*                                    # is run as a formula""",
-    re.VERBOSE | re.DOTALL,
+_KEPT: Final = re.compile(r"0|[1-9][0-9]{0,10}")  # Excel shows a longer number with an exponent
+_CONVERTED: Final = re.compile(
+    r"""[\d\s.,:/%()$¥￥€£+-]*\d[\d\s.,:/%()$¥￥€£+-]*(?:[AP]M?|E[+-]?\d+)?  # a number, date or time
+    |\d{0,4}[-/\s]?(?:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)[A-Z]{0,6}[-/\s]?\d{0,4}
+    |[MTSHR]\d\d?[./-]\d\d?[./-]\d\d?|[\d年月日]{2,11}  # a Japanese date
+    |TRUE|FALSE|\#.*|\s*[=+@＝＋－＠-].*|[\t\r].*""",
+    re.VERBOSE | re.IGNORECASE | re.DOTALL,
 )
+_FORMATTED: Final = re.compile(
+    r"""[+-]?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]{1,14})?  # a plain number
+    |(?![0-9]+(?:\.[0-9]+)?$|[0-9]{1,2}[-/][0-9]{1,4}(?:[-/][0-9]{1,4})?$)  # unlike 0001 and 1-2:
+        [0-9][0-9 .,:/%+年月日-]*                       # a date, a time or a grouped number
+    |[0-9]{1,4}[-/ ]?[A-Za-z]{3,9}[-/ ]?[0-9]{2,4}|[A-Za-z]+  # a date with its month's name, or a word""",
+    re.VERBOSE,
+)
+"""Values as a mapping writes them, and as a client's program expects them."""
 
 
 def normalize_cell(cell: str) -> str:
@@ -88,10 +97,20 @@ def _strip_markup(cell: str) -> str:
     return text
 
 
+def escape_text(text: str) -> str:
+    """Escape a text so that a spreadsheet shows it unchanged and `normalize_cell` reads it back.
+
+    All CSV output passes its texts through this guard.
+    """
+    if _KEPT.fullmatch(text):
+        return text
+    if len(text) > _FORMULA_CHARACTERS_MAX:
+        return f"'{text}" if text.lstrip().startswith(tuple("=+-@＝＋－＠")) or text.isdecimal() else text
+    if _CONVERTED.fullmatch(text) or normalize_cell(text) != text:
+        return '="' + text.replace('"', '""') + '"'
+    return text
+
+
 def escape_cell(cell: str) -> str:
-    """Escape a cell so that a spreadsheet shows it unchanged and `normalize_cell` reads it back."""
-    if _NUMBER.fullmatch(cell) or (not _CHANGED.fullmatch(cell) and normalize_cell(cell) == cell):
-        return cell
-    if len(cell) > _FORMULA_CHARACTERS_MAX:
-        return f"'{cell}" if cell[0] in "=+-@" else cell
-    return '="' + cell.replace('"', '""') + '"'
+    """Escape a cell that a mapping has written, which may also be a number or a date."""
+    return cell if _FORMATTED.fullmatch(cell) and cell[-1] != " " else escape_text(cell)

@@ -11,6 +11,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
+from adapters.formats.delimited.cells import escape_text
 from node.reporting.stats.report import (
     Card,
     CardField,
@@ -39,7 +40,7 @@ class StatsTable:
 
 def build_tables(report: FiguresReport) -> tuple[StatsTable, ...]:
     """Convert a statistics report to tables. The last one identifies the ledger that was counted."""
-    fields = [(card.counterparty, *(_texts(field))) for card in report.cards for field in card.fields]
+    fields = [(_text(card.counterparty), *(_texts(field))) for card in report.cards for field in card.fields]
     return (
         _table("total", Figures, [report.total]),
         _table("days", DayFigures, report.days),
@@ -92,5 +93,7 @@ def _text(value: Any) -> str:
     if isinstance(value, Decimal):
         return f"{value:f}"
     if isinstance(value, tuple):
-        return " ".join(value)
+        return escape_text(" ".join(value))
+    if isinstance(value, str):
+        return escape_text(str(value))
     return value.isoformat() if hasattr(value, "isoformat") else str(value)

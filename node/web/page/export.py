@@ -9,7 +9,6 @@ begins, and a later failure writes a last line that says so.
 
 import csv
 import io
-import re
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
 from datetime import date, datetime
@@ -19,7 +18,7 @@ from http import HTTPStatus
 import structlog
 
 from adapters.clock import monotonic
-from adapters.formats.delimited.cells import escape_cell as text
+from adapters.formats.delimited.cells import escape_text as text
 from adapters.links.http.call import HttpError, HttpResponse, current_client
 from adapters.messages import LANGUAGES
 from node.web.api.query_worker import UNREADABLE_DAY
@@ -32,15 +31,6 @@ CSV = "text/csv; charset=utf-8"
 PREPARE_SECONDS = 600.0  # for an export's handler: to wait for the index, and to count a workbook's rows
 READ_AHEAD_SECONDS, READ_AHEAD_BYTES = 15.0, 4 * 1024 * 1024  # of a CSV file, before its response begins
 _MARK = "\ufeff"  # byte order mark: without it, Excel assumes a legacy encoding
-_LITERAL_MAX = 255  # characters of a text in a formula
-_KEPT = re.compile(r"0|[1-9][0-9]{0,10}")  # Excel shows a longer number with an exponent
-_CONVERTED = re.compile(
-    r"""[\d\s.,:/%()$¥￥€£+-]*\d[\d\s.,:/%()$¥￥€£+-]*(?:[AP]M?|E[+-]?\d+)?  # a number, date or time
-    |\d{0,4}[-/\s]?(?:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)[A-Z]{0,6}[-/\s]?\d{0,4}
-    |[MTSHR]\d\d?[./-]\d\d?[./-]\d\d?|[\d年月日]{2,11}  # a Japanese date
-    |TRUE|FALSE|\#.*|\s*[=+@＝＋－＠-].*""",
-    re.VERBOSE | re.IGNORECASE | re.DOTALL,
-)
 
 log = structlog.get_logger(__name__)
 
@@ -77,12 +67,8 @@ def _download(file: str, content_type: str, parts: AsyncGenerator[bytes, None]) 
 def _csv_cell(value: Cell) -> object:
     """Write a typed cell. Text that a spreadsheet would convert or run becomes a literal: ="0001"."""
     match value:
-        case str() if _KEPT.fullmatch(value):
-            return value
-        case str() if len(value) > _LITERAL_MAX:
-            return f"'{value}" if value.lstrip()[:1] in "=+-@＝＋－＠" or value.isdecimal() else value
         case str():
-            return '="{}"'.format(value.replace('"', '""')) if _CONVERTED.fullmatch(value) else text(value)
+            return text(value)
         case Decimal():
             return f"{value:f}"
         case datetime():

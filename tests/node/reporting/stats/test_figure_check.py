@@ -149,6 +149,13 @@ def rows_of(sheet: Path) -> list[dict[str, str]]:
     return list(csv.DictReader(io.StringIO(sheet.read_bytes().decode("utf-8"), newline="")))
 
 
+def test_fund_codes_stay_text_in_a_spreadsheet(made: dict[str, Path], tmp_path: Path):
+    found, codes = counted(made["sp1"], institution=BROKER), ("0012", "=1+2", "MAR1", "1-2")
+    funds = tuple(found.funds[0].model_copy(update={"fund": one}) for one in codes)
+    write_csv(found.model_copy(update={"funds": funds}), tmp_path)
+    assert [row["fund"] for row in rows_of(tmp_path / "funds.csv")] == [f'="{one}"' for one in codes]
+
+
 def test_sheets_read_back_to_the_same_figures(made: dict[str, Path], tmp_path: Path):
     """Every number of the report stands in a sheet, and reads as the number that it is."""
     found = counted(made["sp1"], institution=BROKER)
