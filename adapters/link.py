@@ -20,6 +20,7 @@ from typing import Any, BinaryIO, ClassVar, Literal, NamedTuple, Protocol, runti
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from adapters.messages import CodedText
 from adapters.openpgp.settings import OpenPgpSettings
 from canonical.problems import Problem
 
@@ -345,6 +346,7 @@ class LinkSettings(BaseModel):
     - has_stable_origins: a message that is repeated after a takeover has the origin that it had before.
     - waits_for_port: the node serves its other clients while another program holds this link's port.
     - hears_again: a resent message is answered with its current status, not as a duplicate.
+    - watched_certificates: the settings whose first certificate's expiry is among the link's own faults.
     - state_files: patterns, as for `Path.glob`, of the files in the link's state folder that a backup keeps.
     - processes: the name in `yakujo status` of each child process, by a substring of its command line.
     """
@@ -358,6 +360,7 @@ class LinkSettings(BaseModel):
     has_stable_origins: ClassVar[bool] = False
     waits_for_port: ClassVar[bool] = False
     hears_again: ClassVar[bool] = True
+    watched_certificates: ClassVar[tuple[str, ...]] = ()
     state_files: ClassVar[tuple[str, ...]] = ()
     processes: ClassVar[Mapping[str, str]] = {}
 
@@ -414,6 +417,10 @@ class LinkSettings(BaseModel):
 
     def prepare_takeover(self, state: Path) -> None:
         """Adapt the copies of `replicated_files`, which may lack the last moment, before the link starts."""
+
+    def list_state_findings(self, client: str, state: Path) -> Sequence[CodedText]:  # noqa: ARG002 - most have none
+        """Return the findings of `yakujo status` about the client's files in the link's state folder."""
+        return ()
 
     def takes(self, name: str) -> bool:  # noqa: ARG002 - most links have no file names
         """Return whether the link would pick up a file of this name."""

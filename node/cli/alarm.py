@@ -13,7 +13,12 @@ from node.consortium.setup.settings import SettingsError, load_without_clients
 from node.core.base.exit_codes import FOUND
 from node.core.base.output_model import OutputModel
 from node.operations.monitoring.notices import build_notice
-from node.operations.monitoring.receivers import NoticeDeliveryError, Send, build_senders
+from node.operations.monitoring.receivers import (
+    NoticeDeliveryError,
+    RecipientsRefusedError,
+    Send,
+    build_senders,
+)
 
 
 class AlarmTestResult(OutputModel):
@@ -51,6 +56,8 @@ async def _try(sp: str, receivers: dict[str, Send]) -> list[AlarmTestResult]:
     for name, send in receivers.items():
         try:
             found.append(AlarmTestResult(by=name, taken=True, answer=await send(notice)))
+        except RecipientsRefusedError as error:
+            found.append(AlarmTestResult(by=name, taken=error.accepted > 0, answer=str(error)))
         except NoticeDeliveryError as error:
             found.append(AlarmTestResult(by=name, taken=False, answer=str(error)))
     return found

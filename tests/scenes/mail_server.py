@@ -13,7 +13,9 @@ def mail_server(letters: list[bytes], context: ssl.SSLContext | None = None) -> 
     """One that speaks as much of SMTP (RFC 5321) as a sender needs, and takes nothing for nobody@.
 
     context: of TLS, from the beginning. Who logs in is `sp1` with the password `secret`.
+    The first mail for late@ is deferred.
     """
+    deferrals = [b"451 try again"]
 
     class Session(socketserver.StreamRequestHandler):
         def handle(self) -> None:
@@ -27,6 +29,8 @@ def mail_server(letters: list[bytes], context: ssl.SSLContext | None = None) -> 
                     answer = b"235 welcome" if is_known else b"535 wrong password"
                 elif word == b"RCPT" and b"nobody@" in line:
                     answer = b"550 no such user"
+                elif word == b"RCPT" and b"late@" in line and deferrals:
+                    answer = deferrals.pop()
                 elif word == b"DATA":
                     self.wfile.write(b"354 go on\r\n")
                     letters.append(b"".join(iter(self.rfile.readline, b".\r\n")))

@@ -42,6 +42,7 @@ class AmqpLinkSettings(LinkSettings):
     """
 
     state_files = ("*.json",)  # the origins of the latest messages
+    watched_certificates = ("certificate_file",)
 
     kind: Literal["amqp"] = "amqp"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
     broker: Literal["rabbitmq", "artemis", "ibm-mq", "other"]

@@ -65,6 +65,8 @@ class FixAccessSettings(LinkSettings):
     username, password_file: what stands in tags 553 and 554 of the logon of whoever connects.
     """
 
+    watched_certificates = ("certificate_file", "authority_file")
+
     allowed_addresses: tuple[Network, ...] = ()
     protected_by_network: bool = False
     tls: FixTlsSettings | None = None

@@ -16,6 +16,8 @@ from adapters.links.fix.access_settings import FixAccessSettings
 from adapters.links.fix.field_scanner import DataFields
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule, Weekday
 from adapters.links.fix.store import STORED, PowerCutRecovery, locate_store
+from adapters.links.fix.store_size import measure_overgrown_store
+from adapters.messages import CodedText
 from adapters.settings_text import HOST, is_loopback
 
 
@@ -151,6 +153,14 @@ class FixLinkSettings(FixAccessSettings):
     def prepare_takeover(self, state: Path) -> None:
         """Skip the outgoing numbers that the former host may have used last."""
         PowerCutRecovery(locate_store(state, self.sender_comp_id), self.name).record_lost_host()
+
+    @override
+    def list_state_findings(self, client: str, state: Path) -> tuple[CodedText, ...]:
+        """Suggest a reset once the session's store has grown large, unless its hours bring one."""
+        size = measure_overgrown_store(locate_store(state, self.sender_comp_id), self.name)
+        if not size or self.start_time is not None:
+            return ()
+        return (CodedText("finding_fix_store", client=client, megabytes=round(size / 1_000_000)),)
 
     @property
     def hours(self) -> FixSchedule | None:

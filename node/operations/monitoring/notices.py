@@ -65,9 +65,15 @@ def queue_notices(
 
 
 def mark_delivered(book: NoticeQueue, receiver: str, notice: AlarmNotice) -> NoticeQueue:
-    """Return the queue without a notice that a receiver has accepted."""
+    """Return the queue without a notice that a receiver has accepted, or rejected for good."""
     left = tuple(one for one in book.waiting.get(receiver, ()) if one.id != notice.id)
     return book.model_copy(update={"waiting": {**book.waiting, receiver: left}})
+
+
+def defer_notice(book: NoticeQueue, receiver: str, notice: AlarmNotice) -> NoticeQueue:
+    """Return the queue with a notice that one mail recipient has yet to get."""
+    waiting = (*book.waiting.get(receiver, ()), notice)[-WAITING_MAX:]
+    return book.model_copy(update={"waiting": {**book.waiting, receiver: waiting}})
 
 
 def build_notice(sp: str, state: State, about: str, text: str, at: datetime) -> AlarmNotice:

@@ -27,11 +27,31 @@ ANSWER_CHARACTERS_MAX = 200
 _ENCRYPTION = (ssl.SSLError, smtplib.SMTPNotSupportedError, smtplib.SMTPServerDisconnected)
 """Errors which suggest that the mail server expects another kind of encryption."""
 
+_PERMANENT_MIN = 500  # RFC 5321, 4.2.1
+_NOT_SIGNED_IN = (530, 534, 535, 538)
+"""Replies about the node's login (RFC 4954). The server has not judged the mail, which waits for a repair."""
+
 Send = Callable[[AlarmNotice], Awaitable[str]]
 
 
 class NoticeDeliveryError(YakujoError):
-    """Raised when a receiver does not accept an alarm notice. The text says why, without secrets."""
+    """Raised when a receiver does not accept an alarm notice. The text says why, without secrets.
+
+    code: a mail server's reply, if there is one.
+    """
+
+    def __init__(self, text: str, code: int = 0) -> None:
+        super().__init__(text)
+        self.is_permanent = code >= _PERMANENT_MIN and code not in _NOT_SIGNED_IN
+
+
+class RecipientsRefusedError(NoticeDeliveryError):
+    """The mail server has treated a mail's recipients differently. refused: the errors, by address."""
+
+    def __init__(self, text: str, replies: dict[str, tuple[int, bytes]], accepted: int) -> None:
+        super().__init__(text)
+        self.accepted = accepted
+        self.refused = {address: _build_reply_error(*reply) for address, reply in replies.items()}
 
 
 def build_senders(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
@@ -42,6 +62,16 @@ def build_senders(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
     if alarms.mail is not None:
         found["mail"] = partial(_mail, alarms.mail, ZoneInfo(time_zone))
     return found
+
+
+def build_recipient_senders(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
+    """Return a send function for each single mail recipient, by address."""
+    if (mail := alarms.mail) is None:
+        return {}
+    return {
+        one: partial(_mail, mail.model_copy(update={"recipients": (one,)}), ZoneInfo(time_zone))
+        for one in mail.recipients
+    }
 
 
 async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
@@ -85,14 +115,14 @@ async def send_mail(mail: MailSettings, letter: EmailMessage) -> str:
     try:
         refused = await asyncio.to_thread(_hand_over, mail, password, letter)
     except smtplib.SMTPRecipientsRefused as error:
-        raise NoticeDeliveryError(
-            f"the mail server rejected all recipients: {_refusals(error.recipients)}."
-            " Check [alarms.mail] in node.toml"
-        ) from error
+        text = f"the mail server rejected all recipients: {_refusals(error.recipients)}"
+        text += ". Check [alarms.mail] in node.toml"
+        codes = {code for code, _ in error.recipients.values()}
+        if len(codes) > 1 and error.recipients.keys() == set(mail.recipients):  # a 421 ends the list early
+            raise RecipientsRefusedError(text, error.recipients, accepted=0) from error
+        raise NoticeDeliveryError(text, min(codes)) from error
     except smtplib.SMTPResponseException as error:
-        raise NoticeDeliveryError(
-            f"the mail server answered: {_answer(error.smtp_code, error.smtp_error)}"
-        ) from error
+        raise _build_reply_error(error.smtp_code, error.smtp_error) from error
     except TimeoutError as error:
         raise NoticeDeliveryError(
             f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds:"
@@ -108,8 +138,14 @@ async def send_mail(mail: MailSettings, letter: EmailMessage) -> str:
             )
         raise NoticeDeliveryError(text) from error
     count = len(mail.recipients) - len(refused)
-    beside = f", but not for {_refusals(refused)}" if refused else ""
-    return f"the mail server accepted the message for {count} recipient{'s' if count > 1 else ''}{beside}"
+    text = f"the mail server accepted the message for {count} recipient{'s' if count > 1 else ''}"
+    if refused:
+        raise RecipientsRefusedError(f"{text}, but not for {_refusals(refused)}", refused, count)
+    return text
+
+
+def _build_reply_error(code: int, text: bytes | str) -> NoticeDeliveryError:
+    return NoticeDeliveryError(f"the mail server answered: {_answer(code, text)}", code)
 
 
 def _hand_over(mail: MailSettings, password: str, letter: EmailMessage) -> dict[str, tuple[int, bytes]]:

@@ -56,6 +56,7 @@ from node.reporting.inspection.disk_forecast import (
     read_data_disk,
 )
 from node.reporting.inspection.failed_backups import find_backup_failure
+from node.reporting.inspection.failed_notices import find_failed_notices
 from node.reporting.inspection.heartbeat import CatchUpProgress, Heartbeat, OperatorAction, read_heartbeat
 from node.reporting.inspection.host_status import HostStatus, read_host_status
 from node.reporting.inspection.members import (
@@ -367,6 +368,9 @@ def _settings_findings(
 def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Iterator[CodedText]:
     connection, now = view.connection, current_time()
     yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
+    yield from find_failed_notices(view.settings.data_folder)
+    for client in view.settings.clients:
+        yield from client.link.list_state_findings(client.name, view.settings.data_folder / client.link.kind)
     yield from list_mirror_findings(view.settings, view.register)
     yield from list_unsigned_rules(view.register, view.settings.sp)
     yield from list_ssi_findings(connection, view.register, view.settings.sp)

@@ -36,6 +36,7 @@ LINKS: Final = 3  # for one mail address at once, and then one as each expires
 REQUESTS, REQUEST_SECONDS = 10, 60.0  # from one IP address at once, and the time until a further one
 LOOK_SECONDS: Final = 60.0
 QUIET_SECONDS: Final = 3_600.0  # between two notices of waiting trades
+LINK_PAUSES: Final = (5.0, 25.0, 90.0, 200.0)  # before each retry of a link, well within its validity
 RETRY_SECONDS: Final = 7 * 86_400.0  # for the notice of a changed address
 
 log = structlog.get_logger(__name__)
@@ -87,11 +88,17 @@ class GuestMail:
 
     async def send_links(self) -> None:
         """Mail the requested links until cancelled."""
-        while True:
-            guest, address = await self._requests.get()
-            with _logged():
-                if secret := self._sessions.create_link(build_guest_login(address, guest.id)):
-                    await self._send(guest, address, "link", f"{SIGN_IN_PATH}/{secret}")
+        async with asyncio.TaskGroup() as group:
+            while True:
+                group.create_task(self._send_link(*await self._requests.get()), name="sign-in link")
+
+    async def _send_link(self, guest: Guest, address: str) -> None:
+        with _logged():
+            secret = self._sessions.create_link(build_guest_login(address, guest.id))
+            for pause in (0, *LINK_PAUSES) if secret else ():
+                await asyncio.sleep(pause)
+                if await self._send(guest, address, "link", f"{SIGN_IN_PATH}/{secret}"):
+                    return
 
     async def keep_notifying(self) -> None:
         """Mail the notices as they fall due, until cancelled."""
@@ -101,7 +108,7 @@ class GuestMail:
                 await self.notify()
 
     async def notify(self) -> None:
-        """Mail the notices that are due. One that fails stays due."""
+        """Mail the notices that are due. One that fails stays due, unless it is rejected for good."""
         guests = list(self._sessions.roster.guests.values())
         changed = await self._sources.ask(lambda view, _: _list_address_changes(view, guests))
         for (guest, address), topics in changed.items():
@@ -118,11 +125,12 @@ class GuestMail:
         last = self._sent.get(key, _Sent())
         if topics - last.topics and now - last.at >= pause:
             with _logged():
-                await self._send(guest, address, kind, PATH)
-                self._sent[key] = _Sent(now, topics)
-                write_private(self._file, _SENT.dump_json(self._sent))
+                if await self._send(guest, address, kind, PATH):
+                    self._sent[key] = _Sent(now, topics)
+                    write_private(self._file, _SENT.dump_json(self._sent))
 
-    async def _send(self, guest: Guest, address: str, kind: str, path: str) -> None:
+    async def _send(self, guest: Guest, address: str, kind: str, path: str) -> bool:
+        """Send a mail once; return False if it is to be retried."""
         subjects, texts = list[str](), list[str]()
         for language in LANGUAGES:
             sponsor = await self._sources.ask(lambda view, _: view.name_of(guest.sponsor), language)
@@ -134,16 +142,18 @@ class GuestMail:
         try:
             await send_mail(server, letter)
         except NoticeDeliveryError as error:
+            log.error("guest_mail_failed", reason=str(error))  # noqa: TRY400 - the cause is known
             if address in guest.addresses:  # a removed mailbox often no longer exists
                 report_mail_failure(self._sessions.data_folder, guest.name, str(error))
-            raise
+            return error.is_permanent
+        return True
 
 
 @contextmanager
 def _logged() -> Iterator[None]:
     try:
         yield
-    except (NoticeDeliveryError, HttpError, OSError) as error:
+    except (HttpError, OSError) as error:
         log.error("guest_mail_failed", reason=str(error))  # noqa: TRY400 - the cause is known
 
 

@@ -28,7 +28,8 @@ from node.consortium.setup.monitoring_settings import AlarmSettings, MailSetting
 from node.operations.monitoring import notifier
 from node.operations.monitoring.notices import NoticeQueue, build_notice, mark_delivered, queue_notices
 from node.operations.monitoring.notifier import AlarmNotifier
-from node.operations.monitoring.receivers import NoticeDeliveryError, build_senders
+from node.operations.monitoring.receivers import NoticeDeliveryError, build_recipient_senders, build_senders
+from node.reporting.inspection.failed_notices import find_failed_notices
 from node.reporting.inspection.status import StatusAlarm
 
 AT = datetime(2026, 11, 20, 6, 0, tzinfo=UTC)
@@ -189,6 +190,26 @@ async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
     done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
     assert done.returncode == 2
     assert "has no alarm recipients" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("names", "count"), [("late", 1), ("nobody", 0), ("late nobody", 1), ("desk late nobody", 2)]
+)
+async def test_mail_is_retried_after_451_and_reported_after_550(tmp_path: Path, monkeypatch, names, count):
+    monkeypatch.setattr(notifier, "list_current_alarms", lambda _: (DISK,))
+    letters, path = [], tmp_path / "notices.json"
+    sampler: Any = SimpleNamespace(now=lambda: asyncio.sleep(0, SimpleNamespace(pid=os.getpid())))
+    with mail_server(letters) as port:
+        settings = AlarmSettings(mail=mail(port, *(f"{one}@sp1.example" for one in names.split())))
+        senders, single = build_senders(settings, "UTC"), build_recipient_senders(settings, "UTC")
+        made = AlarmNotifier("sp1", path, senders, sampler, recipients=single, look=0.01, pause=0.01)
+        task = asyncio.create_task(made.run())
+        await until(lambda: path.exists() and not any(json.loads(path.read_bytes())["waiting"].values()))
+        task.cancel()
+    assert len(letters) == count
+    assert ["550 no such user" in one for one in find_failed_notices(tmp_path)] == [True] * (
+        "nobody" in names
+    )
 
 
 async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -13,6 +13,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 from detail_markets import market
+from fix_certificates import identity
+from instructed_custodians import custodian
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, client
@@ -20,6 +22,7 @@ from scene import PACE, Node, Scene, in_folder, running, until
 from structlog.testing import capture_logs
 
 from adapters.clock import current_time, epoch_microseconds, monotonic
+from adapters.links.mqtt.settings import MqttLinkSettings
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.monitoring_settings import MetricsSettings
 from node.consortium.setup.settings import ApiSettings
@@ -187,6 +190,21 @@ def received(connection: sqlite3.Connection, name: str, at: datetime) -> None:
         " VALUES (?, ?, ?, '', X'', 'ordered')",
         (name, at.isoformat(), to_microseconds(at)),
     )
+
+
+def test_a_clients_certificate_chain_is_watched_until_it_is_renewed(tmp_path: Path):
+    made = (("node", 90), ("issuer", 2), ("issuer", 400))
+    own, old, new = (identity(tmp_path, *one).certificate_file.read_bytes() for one in made)
+    file, settings = tmp_path / "chain.pem", Node("sp1", tmp_path, MemoryLedger()).settings
+    link = MqttLinkSettings.model_construct(
+        **dict.fromkeys(MqttLinkSettings.model_fields) | {"ca_file": file}
+    )
+    client = custodian("desk", ()).model_copy(update={"link": link})
+    settings = settings.model_copy(update={"clients": (client,)})
+    file.write_bytes(own + old)
+    assert find_expiring_certificates(settings).keys() == {"certificate/client desk/ca_file"}
+    file.write_bytes(own + new + old)
+    assert find_expiring_certificates(settings) == {}
 
 
 def test_certificates_that_end_are_told(tmp_path: Path):
