@@ -6,19 +6,20 @@ from typing import Annotated
 
 import typer
 
-from adapters.charsets import decode_text
+from adapters.formats.delimited.rows import FileRejectedError
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, Folder, ask_if_missing, load_node_settings, make_console
 from node.cli.plain_table import print_wide_table
 from node.cli.prose import print_prose
 from node.consortium.setup.settings import SettingsError
 from node.core.base.exit_codes import FOUND
+from node.core.base.list_files import read_list_file
 from node.core.keys.file_format import lock_key_folder
 from node.operations.recovery.quarantine_steps import (
-    compare_references,
     confirm_steps,
     list_held_instructions,
     list_open_custodians,
+    pair_instructions,
 )
 from node.pipeline.settlement.quarantine import Quarantine, read_quarantine, write_quarantine
 from node.reporting.inspection.store_reader import StoreReader, open_reader
@@ -33,7 +34,7 @@ Custodian = Annotated[
 ]
 References = Annotated[
     Path | None,
-    typer.Option(metavar="FILE", help="The instructions that it has received and not cancelled, one a line."),
+    typer.Option(metavar="FILE", help="Its live instructions with their terms, as CSV, Excel or text."),
 ]
 Person = Annotated[str | None, typer.Option(metavar="NAME", help="The full name of the person who confirms.")]
 
@@ -79,15 +80,15 @@ def quarantine(
 
 
 def _compare(view: StoreReader, state: Quarantine, custodian: str, file: Path) -> Quarantine:
-    lei = next(one.institution for one in view.settings.clients if one.name == custodian)
     try:
-        text = decode_text(file.read_bytes())
-    except ValueError as error:
-        raise SettingsError(f"{file} is not text: write one reference on each line") from error
-    found = compare_references(view.connection, lei, text)
-    return state.model_copy(
-        update={"instructed": (*state.instructed, *found), "known_as": state.known_as | found}
-    )
+        after = pair_instructions(view, state, custodian, read_list_file(file, SettingsError))
+    except FileRejectedError as error:
+        raise SettingsError("\n".join(f"{file}: {one.text}" for one in error.problems)) from error
+    new = after.known_as.keys() - state.known_as.keys()
+    print_prose(f"Held instructions that {custodian} already has, and does not get again: {len(new):,}.")
+    if new - after.paired_with.keys():
+        print_prose("Follow and cancel them by hand: another provider of the firm runs an earlier release.")
+    return after
 
 
 def _print_steps(view: StoreReader, state: Quarantine, folder: str) -> None:
@@ -104,7 +105,10 @@ def _print_steps(view: StoreReader, state: Quarantine, folder: str) -> None:
     if custodians := list_open_custodians(view.settings, state):
         print_prose("Have clients resend all messages since that time, also those with a receipt.")
     for name in custodians:
-        print_prose(f"Ask {name} for the instructions that it has received since, and not cancelled. Then:")
+        print_prose(
+            f"Ask {name} for the instructions that it has received since, and not cancelled, with reference, "
+            "ISIN, direction, quantity, amount, settlement date and account. Then:"
+        )
         print(f"{command} --custodian {name} --references FILE")
     rows = [
         (
@@ -113,6 +117,7 @@ def _print_steps(view: StoreReader, state: Quarantine, folder: str) -> None:
             one.own_account,
         )
         for one in (record.instruction for record in list_held_instructions(view.connection))
+        if one.reference not in state.known_as
     ]
     if rows:
         print_wide_table(make_console(), _COLUMNS, rows, words=4, again=1)

@@ -63,6 +63,10 @@ class InstitutionSecrets:
                 return self._open(entry)
         return self._opened.get(key_id)
 
+    def get_opened(self, key_id: bytes) -> DaySecret | None:
+        """Return the secret with this key id if it is in memory."""
+        return self._opened.get(key_id)
+
     def current_secret(self, lei: str, day: date) -> DaySecret | None:
         """Return the secret to encrypt with on a business day; None if one must be published first."""
         secret = self._in_force.get((lei, day))

@@ -5,17 +5,20 @@ import sqlite3
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from canonical.settlement.identifiers import REFERENCE_CHARACTERS
+from canonical.settlement.identifiers import REFERENCE_CHARACTERS, cancellation_reference
 from node.core.store.compression import compress
 from node.core.store.position_key import name_position
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
-DELIVERED = """(
-    SELECT COALESCE(MIN(delivered IS NOT NULL), IIF(recipients <> '' AND dispatched = '', 0, NULL))
+PAIRED = "paired"
+"""Among the dispatched functions: the custodian has listed the instruction as received from a lost ledger."""
+DELIVERED = f"""(
+    SELECT COALESCE(MIN(delivered IS NOT NULL), CASE
+        WHEN recipients <> '' AND dispatched = '' THEN 0 WHEN instr(dispatched, '{PAIRED}') THEN 1 END)
     FROM delivery
     WHERE id > instruction.reference || '-' AND id < instruction.reference || '.' AND NOT instr(id, '~')
-)"""
+)"""  # noqa: S608 - a constant
 """SQL for whether the link has delivered a row of `instruction`; NULL unless this node dispatches it."""
 _TOUCH = "UPDATE instruction SET rowid = (SELECT MAX(rowid) + 1 FROM instruction) WHERE reference = ?"
 
@@ -160,6 +163,15 @@ def set_content(connection: sqlite3.Connection, reference: str, content: str) ->
     connection.execute(
         declare(query, "instruction", text=2, changes="reference = ?2"), (compress(content), reference)
     )
+
+
+def rename(connection: sqlite3.Connection, reference: str, new: str, content: str) -> None:
+    """Give an instruction that was never dispatched another reference. content: its JSON with that one."""
+    query = """UPDATE instruction SET reference = ?, taken_back = ?, instruction = ?, exposure = ''
+        WHERE reference = ?"""
+    values = (new, cancellation_reference(new), compress(content), reference)
+    connection.execute(declare(query, "instruction", text=4), values)
+    touch_instructions(connection, (new,))
 
 
 def touch_instructions(connection: sqlite3.Connection, names: Iterable[str]) -> None:

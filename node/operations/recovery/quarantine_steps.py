@@ -1,23 +1,24 @@
 """Begin a quarantine, list its open steps, and record people's confirmations until it ends."""
 
 import asyncio
-import re
 import sqlite3
 from collections.abc import Iterator, Sequence
-from decimal import Decimal
 from functools import partial
 from typing import Final
 
 from adapters.clock import current_time
 from canonical.guest_ids import is_guest_id
-from canonical.settlement.instruction import SettlementInstruction
-from canonical.settlement.next_step import Standing
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.store.store import Store
+from node.operations.recovery.custodian_list import read_custodian_list
+from node.operations.recovery.list_comparison import compare_list
+from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.dismissals import dismiss_held
-from node.pipeline.settlement.holds import HoldReason, awaits_release, list_held_messages
+from node.pipeline.settlement.dispatch_record import Addressee
+from node.pipeline.settlement.holds import list_held_messages
+from node.pipeline.settlement.pairing import publish_pairing
 from node.pipeline.settlement.quarantine import (
     Quarantine,
     read_quarantine,
@@ -26,11 +27,9 @@ from node.pipeline.settlement.quarantine import (
 )
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.reporting.inspection.possible_loss import LOSS_FILE, find_last_own_block
+from node.reporting.inspection.store_reader import StoreReader
 
 POLL_SECONDS: Final = 1.0
-_LINE: Final = re.compile(r"([A-Z0-9]{16})(?:[\s,;]+([A-Z0-9]{16}))?(?:[\s,;]+(.*))?")
-_TERMS: Final = re.compile(r"(\d+(?:\.\d+)?)[\s,;]+(-?\d+(?:\.\d+)?)[\s,;]+(\d{4}-\d\d-\d\d)[\s,;]+(.+)")
-_LIVE: Final = (Standing.INSTRUCTED, Standing.SETTLED, Standing.KEPT, Standing.CANCELLING)
 
 
 def begin_quarantine(connection: sqlite3.Connection, settings: NodeSettings, network: Network) -> None:
@@ -62,10 +61,14 @@ async def follow_quarantine(settings: NodeSettings, store: Store) -> None:
 
 
 def apply_quarantine(connection: sqlite3.Connection, state: Quarantine | None) -> None:
-    """Store the state, in one transaction with ending the instructions that custodians already have."""
+    """Store the state, in one transaction with pairing the instructions that custodians already have."""
     if state is not None:
         for reference in state.instructed:
-            dismiss_held(connection, reference, state.known_as.get(reference, ""))
+            known_as = state.known_as.get(reference, "")
+            if custodian := state.paired_with.get(reference):
+                publish_pairing(connection, reference, known_as, Addressee(*custodian, ()))
+            else:
+                dismiss_held(connection, reference, known_as)
     store_quarantine(connection, state)
 
 
@@ -82,56 +85,21 @@ def list_held_instructions(connection: sqlite3.Connection) -> Iterator[Instructi
             yield record
 
 
-def compare_references(connection: sqlite3.Connection, lei: str, text: str) -> dict[str, str]:
-    """Return the held instructions that a firm's custodian already has, each with its reference there.
-
-    A line is a live reference, and optionally that of a held instruction, with the custodian's terms. Raises
-    SettingsError for every line that the node could not account for.
-    """
-    instructed, faults = dict[str, str](), list[str]()
-    for number, line in enumerate(map(str.strip, text.splitlines()), start=1):
-        if (found := _LINE.fullmatch(line)) is None:
-            faults += [f"line {number}: write one or two references of 16 characters"] if line else []
-            continue
-        reference = found[2] or found[1]
-        record = find_instruction(connection, reference)
-        if record is None or (record.institution, record.instruction.reference) != (lei, reference):
-            faults.append(f"line {number}: this node has no instruction {reference} of this firm")
-        elif record.standing not in _LIVE:
-            faults.append(f"line {number}: {reference} is {record.standing} here")
-        elif reference in instructed:
-            faults.append(f"line {number}: {reference} is listed twice")
-        elif awaits_release(connection, reference) or (
-            record.hold is not None and record.hold.reason is not HoldReason.DISMISSED
-        ):
-            instructed[reference] = found[1]
-            faults += (f"line {number}: {one}" for one in _compare_terms(record.instruction, found[3] or ""))
-        elif record.hold is None and reference != found[1]:
-            faults.append(f"line {number}: {reference} has been sent, so {found[1]} is a duplicate")
-    if faults:
-        remedy = (
-            "Nothing is released. Have the custodian cancel each of these, and delete its line. Or write the "
-            "reference of an equal held instruction after it, which is then never sent, and the custodian's "
-            "quantity, amount, settlement date and account"
-        )
-        raise SettingsError("\n".join((*faults, remedy)))
-    return instructed
-
-
-def _compare_terms(held: SettlementInstruction, text: str) -> Iterator[str]:
-    """Yield how the custodian's instruction differs: the trade or its SSI may have changed since."""
-    if (found := _TERMS.fullmatch(text)) is None:
-        yield "add the custodian's quantity, amount, date and account, as in 100 2510.50 2027-01-05 1234567"
-        return
-    pairs = {
-        "quantity": (Decimal(found[1]), held.quantity),
-        "amount": (Decimal(found[2]), held.net.amount),
-        "settlement date": (found[3], held.terms.settlement_date.isoformat()),
-        "account": (found[4], held.own_account),
+def pair_instructions(view: StoreReader, state: Quarantine, name: str, raw: bytes) -> Quarantine:
+    """Return the state with the pairs from a custodian's list. Raises SettingsError, FileRejectedError."""
+    clients = view.settings.clients
+    custodian = next(one for one in clients if one.name == name)
+    found = compare_list(view.connection, clients, custodian, read_custodian_list(raw), state.known_as)
+    update: dict[str, object] = {
+        "instructed": (*state.instructed, *found),
+        "known_as": state.known_as | found,
     }
-    for name, (theirs, ours) in pairs.items():
-        if theirs != ours:
-            yield f"the custodian has the {name} {theirs}, but {held.reference} has {ours}"
+    others = {one.sp for one in view.register.now.by_lei[custodian.institution].delegations} - {state.sp}
+    if not list_lacking(
+        view.connection, Capability.PAIRINGS, others
+    ):  # else they would keep the old reference
+        update["paired_with"] = state.paired_with | dict.fromkeys(found, (name, custodian.bic))
+    return state.model_copy(update=update)
 
 
 def confirm_steps(

@@ -23,6 +23,7 @@ class Capability(StrEnum):
     """A feature of a release. This release has them all. Names are never reused."""
 
     GENERATION_SALT = "generation-salt"  # node.pipeline.history.generations
+    PAIRINGS = "pairings"  # node.pipeline.settlement.pairing
     CLEARANCES = "clearances"  # node.pipeline.trade_notes.clearance, and the findings that need one
     CLOSED_DAYS = "closed-days"  # node.pipeline.settlement.closed_days: its hold, question and answer
 

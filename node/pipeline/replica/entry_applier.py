@@ -238,8 +238,8 @@ class EntryApplier:
             return None
         if not isinstance(entry, SealedEntry) or entry.kind in _BY_WRITER:
             raise LeftToWriterError(type(entry).__name__)
-        if entry.kind is EntryKind.DISPATCH and handlers.custodians.shares_firms_with(sp):
-            raise LeftToWriterError("another provider's dispatches")
+        if entry.kind is EntryKind.DISPATCH and handlers.custodians.may_change_instructions(sp, entry):
+            raise LeftToWriterError("dispatches that change instructions")
         secret = handlers.secrets.for_entry(entry)
         if entry.kind in _BESIDE or secret is None:
             return None

@@ -5,11 +5,13 @@ A response is put on the ledger for all of the institution's providers, and take
 
 import datetime
 import sqlite3
+import zlib
 from collections.abc import Iterator
 from dataclasses import replace
 from decimal import Decimal
 from functools import partial
 
+from cbor2 import CBORDecodeError
 from pydantic import TypeAdapter
 
 from canonical.amounts import total
@@ -22,7 +24,7 @@ from canonical.settlement.lifecycle import progress_of
 from canonical.settlement.markers import Marker, as_repairable, as_still_on_hold, has_marker
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.reconciliation import with_discrepancies, with_tolerance
-from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, decrypt_entry
+from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, EncryptionError, decrypt_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.profiles import find_profile
@@ -37,7 +39,7 @@ from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.attempts import clear_failed_attempt
 from node.pipeline.settlement.dispatch import restore_quantity_type
 from node.pipeline.settlement.dispatch_reader import DispatchReader
-from node.pipeline.settlement.dispatch_record import decode_records
+from node.pipeline.settlement.dispatch_record import decode_records, may_be_pairing
 from node.pipeline.settlement.due_messages import DueMessage, add_due, remove_due
 from node.pipeline.settlement.holds import clear_hold, find_hold, name_withdrawal
 from node.pipeline.settlement.in_transit import end_transit
@@ -129,9 +131,16 @@ class CustodianResponseHandler:
         self._dispatches = DispatchReader(deliveries, instructing)
         self._sp = deliveries.sp
 
-    def shares_firms_with(self, sp: str) -> bool:
-        """Return whether another provider's dispatch records may change this node's instructions."""
-        return sp != self._sp and bool(self._register.served_by(sp) & self._register.served_by(self._sp))
+    def may_change_instructions(self, sp: str, entry: SealedEntry) -> bool:
+        """Return whether dispatch records may change instructions here: another provider's, or a pairing."""
+        if sp != self._sp:
+            return bool(self._register.served_by(sp) & self._register.served_by(self._sp))
+        if (secret := self._secrets.get_opened(entry.key_id)) is None:
+            return True
+        try:
+            return any(map(may_be_pairing, unpack_records(decrypt_entry(entry, secret, sp))))
+        except (EncryptionError, zlib.error, CBORDecodeError):  # `take` reports it
+            return True
 
     def take(self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry) -> None:
         """Decrypt and apply a settlement note, if this node has its key. Raises EncryptionError."""

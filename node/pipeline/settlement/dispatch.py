@@ -278,12 +278,14 @@ class InstructionDispatcher:
         if isinstance(kind, KindDoubt):
             return InstructionHold(HoldReason.KIND_IN_DOUBT, (kind.value,))
         is_checked = not self._deliveries.is_restoring()
-        if is_checked and (findings := self._checks.run(connection, told, message, custodians)):
-            return InstructionHold(HoldReason.UNPROVEN, findings=findings)
+        findings = self._checks.run(connection, told, message, custodians) if is_checked else ()
         message = message.model_copy(update={"quantity_type": kind})
-        if kind is QuantityType.FACE_AMOUNT or _looks_like_bond(message):  # none means units otherwise
+        may_go_live = not findings or is_in_quarantine(connection)  # there by a pairing
+        if may_go_live and (
+            kind is QuantityType.FACE_AMOUNT or _looks_like_bond(message)
+        ):  # none means units
             instruction_table.set_content(connection, message.reference, canonical_bytes(message).decode())
-        return message
+        return InstructionHold(HoldReason.UNPROVEN, findings=findings) if findings else message
 
     def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
         """Find which settlement details make a message unwritable, by trying each alone."""

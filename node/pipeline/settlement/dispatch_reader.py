@@ -34,6 +34,7 @@ from node.pipeline.settlement.holds import (
 from node.pipeline.settlement.in_transit import end_transit, start_transit, would_overtake
 from node.pipeline.settlement.inherited_instructions import mark_inherited
 from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.pairing import apply_pairing, is_pairing_applied
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
 
 
@@ -57,6 +58,10 @@ class DispatchReader:
                 end_transit(connection, record.reference, is_needless=True)
             elif record.function == DISMISSED:
                 apply_dismissal(connection, record)
+            elif record.paired_with is not None:
+                if not known.functions and not is_pairing_applied(connection, record):
+                    self._apply_decision(connection, author, record, known)
+                    changed[apply_pairing(connection, author, record)] = None
             elif record.function not in known.functions:
                 changed[self._apply_decision(connection, author, record, known)] = None
             elif record.is_past and record.is_in_transit:  # for a provider that was added since

@@ -53,8 +53,8 @@ class DispatchRecord:
 
     row: the instruction as the sender had it. outcome, source: as in the table `delivery`. may_be_known: an
     earlier release may have sent it. is_in_transit: a report of its delivery will follow. parties: broker and
-    investor of a dismissed trade. The other fields describe a past message. sender: its provider, unless
-    that wrote the record. upto: see `inherited_instructions`.
+    investor of a dismissed trade. paired_with: see `pairing`. The other fields describe a past message.
+    sender: its provider, unless that wrote the record. upto: see `inherited_instructions`.
     """
 
     reference: str
@@ -67,6 +67,7 @@ class DispatchRecord:
     may_be_known: bool = False
     is_in_transit: bool = False
     parties: tuple[str, ...] = ()
+    paired_with: Addressee | None = None
     is_past: bool = False
     is_delivered: bool = False
     sender: str = ""
@@ -102,6 +103,11 @@ def encode_record(record: DispatchRecord) -> bytes:
 def decode_records(encoded: list[bytes]) -> list[DispatchRecord]:
     """Decode records. Raises ValueError and CBORDecodeError."""
     return _RECORDS.validate_python([cbor2.loads(one) for one in encoded])
+
+
+def may_be_pairing(encoded: bytes) -> bool:
+    """Return whether a record may have `paired_with`, without the cost of decoding it."""
+    return b"paired_with" in encoded
 
 
 def hold_message(

@@ -185,6 +185,12 @@ def list_held_messages(connection: sqlite3.Connection) -> list[tuple[str, str, I
     return [(reference, lei, parse_hold(text)) for reference, lei, text in fetch_all(connection, query)]
 
 
+def list_undismissed(connection: sqlite3.Connection, lei: str) -> list[str]:
+    """List an institution's held messages in order, also those that are never released, unless dismissed."""
+    query = "SELECT reference FROM hold WHERE institution = ? AND hold NOT GLOB ? ORDER BY rowid"
+    return [reference for (reference,) in fetch_all(connection, query, lei, f"{HoldReason.DISMISSED}*")]
+
+
 def list_bases(connection: sqlite3.Connection) -> list[tuple[str, str, InstructionHold, str | None]]:
     """List reference, trade, hold and basis of the instructions that await release from a finding."""
     query = f"""SELECT reference, trade, hold, basis FROM hold CROSS JOIN instruction USING (reference)

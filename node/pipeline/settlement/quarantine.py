@@ -27,6 +27,7 @@ from node.core.store.store import drop_setting, read_setting, save_setting
 
 QUARANTINE_FILE: Final = "quarantine.json"
 QUARANTINE: Final = "quarantine"  # the setting, and the alarm
+_PAIRS: Final = {"instructed", "known_as", "paired_with"}  # not in the setting, which each check parses
 
 
 class Quarantine(OutputModel):
@@ -34,7 +35,8 @@ class Quarantine(OutputModel):
 
     ssis, users: the firms that have yet to confirm theirs; the provider's own users go by its name. compared:
     the custodians that are confirmed. instructed: held instructions that a custodian has from the lost
-    ledger. known_as: the custodian's reference for each. confirmations: who confirmed what, and when.
+    ledger. known_as: the custodian's reference for each. paired_with: the custodian's name and BIC, for each
+    that takes this reference; the others are only dismissed. confirmations: who confirmed what, and when.
     """
 
     since: datetime | None
@@ -44,6 +46,7 @@ class Quarantine(OutputModel):
     compared: tuple[str, ...] = ()
     instructed: tuple[str, ...] = ()
     known_as: dict[str, str] = Field(default_factory=dict)
+    paired_with: dict[str, tuple[str, str | None]] = Field(default_factory=dict)
     confirmations: tuple[str, ...] = ()
     has_ended: bool = False
 
@@ -79,7 +82,7 @@ def store_quarantine(connection: sqlite3.Connection, state: Quarantine | None) -
         drop_setting(connection, QUARANTINE)
         sync_alarms(connection, QUARANTINE, {})
     else:
-        save_setting(connection, QUARANTINE, state.model_dump_json())
+        save_setting(connection, QUARANTINE, state.model_dump_json(exclude=_PAIRS))
         sync_alarms(connection, QUARANTINE, {QUARANTINE: CodedText("alarm_quarantine")})
 
 
@@ -102,4 +105,5 @@ def is_quarantined(data_folder: Path) -> bool:
 
 def write_quarantine(data_folder: Path, state: Quarantine) -> None:
     """Replace the file durably."""
-    write_private(data_folder / QUARANTINE_FILE, state.model_dump_json(indent=2).encode())
+    unused = None if state.paired_with else {"paired_with"}  # 0.6.0 rejects the field
+    write_private(data_folder / QUARANTINE_FILE, state.model_dump_json(indent=2, exclude=unused).encode())

@@ -100,7 +100,11 @@ def _revoke_unpublished(connection: sqlite3.Connection, sp: str) -> None:
     for record in decode_records(take_dispatches(connection)):
         row = record.row
         known = instruction_table.read_dispatch(connection, row.reference)
-        if record.function in (DELIVERED, DISMISSED) or (record.is_past and not known.sender):
+        if (
+            record.function in (DELIVERED, DISMISSED)
+            or record.paired_with
+            or (record.is_past and not known.sender)
+        ):
             publish_record(connection, record)
         elif record.function not in known.functions and (record.addressees or record.hold):
             if record.function == Function.NEW:
