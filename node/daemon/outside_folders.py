@@ -34,7 +34,7 @@ def prepare_folders(connection: sqlite3.Connection, settings: NodeSettings) -> N
     elif loaded is None and (settings.standby is not None or not is_recorded):  # another host may have served
         used = _name_folders(settings.clients) if find_last_own_block(connection, settings.sp) else used
     try:
-        lost = _list_local(settings, settings.file.parent, record.read()) if loaded is None else set[str]()
+        lost = _list_lost(settings)
     except OSError as error:  # each link raises the alarm
         structlog.get_logger().warning("folder_record_unreadable", reason=describe_os_error(error))
         return
@@ -51,9 +51,12 @@ def _list_shared(settings: NodeSettings) -> list[Path]:
     return [folder for client in settings.clients for folder in client.link.shared_folders]
 
 
-def _list_local(settings: NodeSettings, node_folder: Path, mounts: dict[str, str]) -> set[str]:
-    """Name the folders of which each host has its own, so that a new host creates them again."""
-    every, own = _name_folders(settings.clients), name_folder(node_folder)
+def _list_lost(settings: NodeSettings) -> set[str]:
+    """Name the folders that a host creates again when it takes over, because each host has its own."""
+    if settings.file is None or read_loaded_settings(settings.data_folder) is not None:
+        return set()
+    every, own = _name_folders(settings.clients), name_folder(settings.file.parent)
+    mounts = FolderRecord(settings.data_folder).read()
     local = {one for one in every if Path(one).is_relative_to(own) and not mounts.get(one)}
     return local | every.difference(map(name_folder, _list_shared(settings))) if settings.standby else local
 
@@ -66,7 +69,7 @@ def _try_creating(record: FolderRecord, folder: Path) -> None:
 def check_client_folders(settings: NodeSettings) -> Iterator[tuple[str, LinkFinding]]:
     """Yield the findings of `yakujo check` about clients' folders, each with its client's name."""
     folders = (folder for client in settings.clients for folder in client.link.folders)
-    found = inspect_folders(folders, partial(_check_folder, FolderRecord(settings.data_folder)))
+    found = inspect_folders(folders, partial(_check_folder, settings))
     local = _list_on_own_disk(settings, _list_shared(settings) if settings.standby else ())
     text = "its folders are on this host's disk: with [standby], put them on storage that both hosts share"
     for client in settings.clients:
@@ -77,12 +80,14 @@ def check_client_folders(settings: NodeSettings) -> Iterator[tuple[str, LinkFind
             yield client.name, LinkFinding("warning", text)
 
 
-def _check_folder(record: FolderRecord, folder: Path) -> LinkFinding | None:
+def _check_folder(settings: NodeSettings, folder: Path) -> LinkFinding | None:
     if fault := _find_client_fault(folder):
         return LinkFinding("error", fault)
     try:
-        record.check(folder)
+        FolderRecord(settings.data_folder).check(folder)
     except FileNotFoundError:
+        if name_folder(folder) in _list_lost(settings):
+            return None
         return LinkFinding("warning", f"{normpath(folder)} is gone: mount its share, or create it again")
     except OSError as error:
         return LinkFinding("warning", f"{normpath(error.filename or folder)}: {error.strerror}")

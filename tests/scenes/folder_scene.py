@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from waits import watch_progress
+from waits import until, watch_progress
 
 from adapters.link import Arrival, OversizedInput, Receive
 from adapters.links.folder.link import FolderLink
@@ -47,6 +47,7 @@ class FakeInbox:
 async def running(link: FolderLink, receive: Receive) -> AsyncIterator[None]:
     task = asyncio.create_task(link.run(receive))
     try:
+        await until(lambda: all(one.is_ready or one.lacks_folder for one in link._inboxes.values()))
         yield
     finally:
         task.cancel()

@@ -249,6 +249,7 @@ class _Inbox:
         record: FolderRecord,
     ) -> None:
         self.client = client
+        self.is_ready = False
         self.thread = FolderThread()
         self._record = record
         self._refuse_too_large = refuse_too_large
@@ -272,10 +273,9 @@ class _Inbox:
 
     async def serve(self, receive: Receive, unbroken: asyncio.Lock) -> None:
         """Poll for files until cancelled. unbroken: a lock held while a file is processed."""
-        is_ready = False
         while True:
-            is_ready = is_ready or await self._prepare()
-            names = await self._names() if is_ready else []
+            self.is_ready = self.is_ready or await self._prepare()
+            names = await self._names() if self.is_ready else []
             moved = False
             for name in names:
                 async with unbroken:

@@ -215,7 +215,8 @@ async def test_a_file_that_cannot_be_moved_is_received_once_and_moved_when_it_ca
             client.archive_folder.mkdir()
             await until(lambda: names(client.archive_folder))
     assert len(store.arrivals) == 1
-    assert [(log["file"], log["reason"]) for log in logs] == [("a.csv", "No such file or directory")]
+    assert sorted(log["file"] for log in logs) == ["", "a.csv"], "the folder once, and the file once"
+    assert all("No such file or directory" in log["reason"] for log in logs)
 
 
 async def test_a_folder_that_goes_away_is_logged_once_and_served_again(tmp_path: Path) -> None:

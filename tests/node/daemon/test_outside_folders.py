@@ -27,13 +27,14 @@ def configure(top: Path, **places: str) -> NodeSettings:
     """Add clients to a node, each with its folders under a place in `top`."""
     (top / "node/clients").mkdir(parents=True, exist_ok=True)
     ledger = '[ledger]\nkind = "embedded"\ncluster_secret_file = "secret"\n'
+    ledger += "client_port = 4222\ncluster_port = 6222\nmonitor_port = 8222\n"
     (top / "node/node.toml").write_text(f'sp = "sp1"\nmirror_folder = "../mirror"\n{ledger}')
     for name, place in places.items():
         parts = ("in", "out", "error", "archive")
         folders = "".join(f'{one}_folder = "{top}/{place}/{name}/{one}"\n' for one in parts)
         (top / f"node/clients/{name}.toml").write_text(
             f'name = "{name}"\ninstitution = "5493001KJTIIGC8Y1R12"\nformat = "canonical"\n'
-            f'[link]\nkind = "folder"\npoll_seconds = 0.02\npattern = "*.csv"\n{folders}'
+            f'[link]\nkind = "folder"\npoll_seconds = 0.02\npattern = "*.csv"\nextension = "csv"\n{folders}'
         )
     return load_settings(top / "node/node.toml")
 

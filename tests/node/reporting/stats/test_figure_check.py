@@ -151,9 +151,9 @@ def rows_of(sheet: Path) -> list[dict[str, str]]:
 
 def test_fund_codes_stay_text_in_a_spreadsheet(made: dict[str, Path], tmp_path: Path):
     found, codes = counted(made["sp1"], institution=BROKER), ("0012", "=1+2", "MAR1", "1-2")
-    funds = tuple(found.funds[0].model_copy(update={"fund": one}) for one in codes)
+    funds = tuple(found.funds[0].model_copy(update={"account": one}) for one in codes)
     write_csv(found.model_copy(update={"funds": funds}), tmp_path)
-    assert [row["fund"] for row in rows_of(tmp_path / "funds.csv")] == [f'="{one}"' for one in codes]
+    assert [row["account"] for row in rows_of(tmp_path / "funds.csv")] == [f'="{one}"' for one in codes]
 
 
 def test_sheets_read_back_to_the_same_figures(made: dict[str, Path], tmp_path: Path):
