@@ -422,6 +422,18 @@ class LinkSettings(BaseModel):
         """Return the findings of `yakujo status` about the client's files in the link's state folder."""
         return ()
 
+    def prepare_recovery(self, state: Path) -> None:
+        """Adapt the state of a backup or of the ledger, which may lack many hours, before the link starts."""
+
+    @property
+    def repeats_unacknowledged(self) -> bool:
+        """Whether the client's side sends again what a lost host has not acknowledged."""
+        return True
+
+    def find_first_sending(self, raw: bytes) -> datetime | None:  # noqa: ARG002 - most keep no history
+        """Return when a message was first sent, if the link is replaying it from its history."""
+        return None
+
     def takes(self, name: str) -> bool:  # noqa: ARG002 - most links have no file names
         """Return whether the link would pick up a file of this name."""
         return True

@@ -25,7 +25,7 @@ from node.operations.proofs.check import join_names
 from node.operations.recovery.generation import members_at, read_generation
 from node.operations.recovery.restore import StoreRestoreReport
 from node.pipeline.settlement.quarantine import is_quarantined
-from node.reporting.inspection.possible_loss import read_possible_loss
+from node.reporting.inspection.possible_loss import narrow_possible_loss
 
 Backups = Annotated[
     Path | None, typer.Option(metavar="DIRECTORY", help="The backups, if the node's folder is lost.")
@@ -70,8 +70,10 @@ def recover(
         restored = _fetch(recovery, found, restored)
     elif not _start_stream(recovery, found, statement, name):
         raise typer.Exit(FOUND)
-    if (loss := read_possible_loss(settings.data_folder)) is not None:
+    if (loss := narrow_possible_loss(settings)) is not None:
         print_possible_loss(settings, loss)
+    elif restored is not None and restored.possible_loss is not None:
+        print_prose("The ledger has all that the links had acknowledged. Clients need not resend or reset.")
     print_prose("Next, start the node, and take a backup:")
     print(f"  yakujo run {name}")
     if is_quarantined(settings.data_folder):

@@ -28,7 +28,12 @@ from node.operations.recovery.salvage import SalvageReport, TableSalvageReport
 from node.operations.recovery.stream_refill import ArchiveMismatchError, LedgerRewoundError
 from node.pipeline.replica.replica import LedgerHead
 from node.pipeline.settlement.quarantine import is_quarantined
-from node.reporting.inspection.possible_loss import PossibleLoss, add_last_block, describe_possible_loss
+from node.reporting.inspection.possible_loss import (
+    PossibleLoss,
+    add_last_block,
+    describe_possible_loss,
+    narrow_possible_loss,
+)
 
 SILENT_SECONDS = 30.0
 _SILENCE = (
@@ -106,6 +111,8 @@ def restore(
     reached = None
     if done.backup_sequence is not None and catch_up:
         done, reached = _catch_up_from_backup(settings, done)
+    if reached is not None:
+        done = done.model_copy(update={"possible_loss": narrow_possible_loss(settings)})
     if as_json:
         print_json(done)
     else:
@@ -117,8 +124,9 @@ def restore(
         make_console().print(
             "Next: `yakujo run`: the node gets the ledger from the other members, then serves its clients."
         )
-    if done.possible_loss is not None:
-        print_possible_loss(settings, done.possible_loss, has_read=catch_up, stderr=as_json)
+    loss = narrow_possible_loss(settings) if done.possible_loss and catch_up else done.possible_loss
+    if loss is not None:
+        print_possible_loss(settings, loss, has_read=catch_up, stderr=as_json)
     raise typer.Exit(FOUND if done.salvaged is not None and not done.salvaged.is_whole else 0)
 
 

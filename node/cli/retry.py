@@ -13,7 +13,7 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.exit_codes import FOUND
 from node.core.base.output_model import OutputModel
 from node.core.store.set_aside import WorkKind, list_failed
-from node.daemon.operator_commands import DISMISS, RETRY, OperatorCommand
+from node.daemon.operator_commands import DISMISS, RELEASE, RETRY, OperatorCommand
 from node.reporting.inspection.store_reader import open_reader
 
 NOTHING = "nothing is set aside"
@@ -47,6 +47,14 @@ def retry(
             "`instruction differs` alarm: keep that instruction as it was sent.",
         ),
     ] = "",
+    release: Annotated[
+        str,
+        typer.Option(
+            metavar="ID",
+            help="Process a message that waits with the alarm `replayed`, because its sender still wants it. "
+            "With a client's name: all its messages that wait so.",
+        ),
+    ] = "",
     as_json: AsJson = False,
 ) -> None:
     """Retry work that an internal error has set aside: messages, matching, answers and instructions.
@@ -58,9 +66,13 @@ def retry(
     """
     if only_list and dismiss:
         raise typer.BadParameter("--list changes nothing, so it cannot be combined with --dismiss")
+    if release and (only_list or dismiss):
+        raise typer.BadParameter("--release cannot be combined with --list or --dismiss")
     if only_list:
         _print_list(folder, as_json=as_json)
-    order = OperatorCommand(word=DISMISS, reference=dismiss) if dismiss else OperatorCommand(word=RETRY)
+    order = OperatorCommand(
+        word=DISMISS if dismiss else RELEASE if release else RETRY, reference=dismiss or release
+    )
     run_operator_order(folder, order, as_json=as_json, nothing=NOTHING)
 
 

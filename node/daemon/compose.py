@@ -1,6 +1,7 @@
 """The composition root: builds a node's running tasks from its settings."""
 
 import asyncio
+import math
 from collections import deque
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import AsyncExitStack, suppress
@@ -41,7 +42,7 @@ from node.daemon.port_alarms import watch_ports
 from node.daemon.ports import check_ports
 from node.daemon.readiness import HostReadiness
 from node.daemon.replica_alarms import watch_replicas
-from node.daemon.replication_setup import start_replication
+from node.daemon.replication_setup import build_replication, start_serving
 from node.daemon.startup import (
     IntakeGate,
     LedgerAttachment,
@@ -82,6 +83,7 @@ from node.pipeline.preview.previewer import Previewer
 from node.pipeline.publishing.block_builder import make_block_builder
 from node.pipeline.publishing.lease import NO_LEASE, HostLease
 from node.pipeline.publishing.publisher import Publisher
+from node.pipeline.publishing.recovery_state import read_recovery
 from node.pipeline.replica.assembly import MakeHandlers, build_replica
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -148,7 +150,9 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
                 roles = HostRoles(lambda: in_effect[0], *parts, lease, taken_over, guarded=found)
                 while True:
                     with suppress_disk_full(settings.data_folder) as room:
-                        await roles.run(lambda: active(in_effect[0], *parts, lease=lease))
+                        await roles.run(
+                            lambda: active(in_effect[0], *parts, lease=lease, is_ledger_safe=ledger.is_safe)
+                        )
                     await room.wait()
 
 
@@ -216,6 +220,7 @@ async def serve(
     desk: ActionDispatcher | None = None,
     make_workers: MakeWorkers = build_workers,
     lease: HostLease = NO_LEASE,
+    is_ledger_safe: Callable[[], bool] = lambda: False,
 ) -> None:
     """Build the inbound and outbound pipelines and the links, and run all their tasks.
 
@@ -226,7 +231,7 @@ async def serve(
     apply = partial(build_replica, settings, network, ring, store, ledger, changed=changed, records=records)
     clients, deliveries, handlers, replica = await apply(make_handlers=make_handlers, judges=workers.judges)
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.register
-    first = StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, pace.away, lease)
+    first = _startup_replay(store, replica, ledger, pace, lease)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
@@ -248,18 +253,29 @@ async def serve(
     publisher = Publisher(blocks, replica, store, ledger, to_publish)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
-    replicate = partial(start_replication, settings, state, ring, serving, (api, desk), lease, today)
+    replicate = partial(build_replication, settings, state, ring, serving, (api, desk), lease, today)
+    for_clients = await start_serving(
+        *(settings, store, replicate(is_ledger_safe, to_publish, changed.add()), replica.caught_up),
+        *(_both_ways(serving, api, replica.caught_up, lease), _acts(desk, serving, changed, state, today)),
+        _links(serving, decrypting, _copies(settings, network, serving, store), first),
+    )
     tasks: tuple[NamedTask, ...] = (
-        *(await replicate(to_publish, changed.add()), ("publisher", publisher.run())),
+        ("publisher", publisher.run()),
         *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
-        *(*_both_ways(serving, api, replica.caught_up, lease), *_acts(desk, serving, changed, state, today)),
-        *_links(serving, decrypting, _copies(settings, network, serving, store), first),
+        *for_clients,
         *_operators(settings, links, api, guarded, operating, first),
     )
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
+
+
+def _startup_replay(
+    store: Store, replica: Replica, ledger: Ledger, pace: TaskIntervals, lease: HostLease
+) -> StartupReplay:
+    away = math.inf if store.read(read_recovery) else pace.away  # only the ledger has the links' state
+    return StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, away, lease)
 
 
 def _applying(replica: Replica, workers: NodeWorkers) -> Iterator[NamedTask]:
@@ -333,7 +349,7 @@ def _acts(
     if desk is not None:
         rules = partial(register.agreed.known, but=frozenset())
         previewer = Previewer(serving.store, register, serving.deliveries, today)
-        yield "acts", desk.run(serving.inbound.receive, serving.store, queued, rules, previewer)
+        yield "acts", desk.run(serving.inbound.store_arrival, serving.store, queued, rules, previewer)
 
 
 def _duties(  # noqa: PLR0917 - the parts built by `serve`

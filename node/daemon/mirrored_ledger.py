@@ -1,8 +1,8 @@
 """Copy the ledger to the node's mirror, and keep each block from the node until it is durable there.
 
 Receipts and instructions follow only from blocks that the node has applied. So this one condition ensures
-that nothing leaves which a recovery from the mirror would not know. While the mirror fails, the node stores
-its clients' messages and answers none. Once the ledger has several replicas, it no longer waits.
+that nothing leaves which a recovery from the mirror would not know. While the mirror fails, the node neither
+acknowledges nor answers a message. Once the ledger has several replicas, it no longer waits.
 """
 
 import asyncio
@@ -64,6 +64,10 @@ class MirroredLedger:
     def read(self, after: int) -> AsyncGenerator[tuple[int, bytes], None]:
         """See Ledger."""
         return self._ledger.read(after) if self._folder is None else self._read_mirrored(after)
+
+    def is_safe(self) -> bool:
+        """Return whether a block that has been read would survive the loss of this host."""
+        return self._folder is not None or not self._is_required()
 
     async def run(self) -> None:
         """Write the mirror until cancelled, and retry after each failure. Raises MirrorConflictError."""

@@ -35,6 +35,7 @@ DELIVER_AGAIN = "deliver again"
 ARRIVED = "arrived"
 RETRY = "retry"
 DISMISS = "dismiss"
+RELEASE = "release replayed"
 TAKE_OVER = "take over"
 FETCH_SETTINGS = "fetch settings"
 KEPT = 20
@@ -139,6 +140,8 @@ class OperatorCommandHandler:
             outcome = await self._redelivery.confirm(order.client, order.reference)
         elif order.word == RETRY:
             outcome = await self._retrying.retry_all()
+        elif order.word == RELEASE:
+            outcome = await self._retrying.release(order.reference)
         elif order.word == DISMISS:
             outcome = await self._retrying.dismiss(order.reference)
         elif order.word in (TAKE_OVER, FETCH_SETTINGS):

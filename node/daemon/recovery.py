@@ -169,7 +169,7 @@ class NodeRecovery:
             with self._lock_store() as connection:
                 save_archive_folder(connection, self.settings)
                 if is_alarm_active(connection, FOREIGN):
-                    mark_as_old_copy(connection)
+                    mark_as_old_copy(connection, self.settings)
             with closing(read_store(self._store)) as connection:
                 verifier_at = partial(build_verifier, self.network, connection)
                 open_block, follow = verifier_at(0)
@@ -228,7 +228,7 @@ class NodeRecovery:
     def distrust_store(self) -> None:
         """Treat the store as an old copy, whose ledger may lack its end."""
         with self._lock_store() as connection:
-            mark_as_old_copy(connection)
+            mark_as_old_copy(connection, self.settings)
 
     def _find_end(self) -> MirrorEnd:
         with closing(read_store(self._store)) as connection:

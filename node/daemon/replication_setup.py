@@ -1,30 +1,35 @@
-"""Connect the replication to a standby with the parts of a node that acknowledge and answer."""
+"""Connect the replication with the parts of a node that acknowledge and answer."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from datetime import date
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 from adapters.link import StagingLink
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
-from node.core.base.named_tasks import NamedTask
+from node.core.base.named_tasks import NamedTask, run_together
 from node.core.keys.keyring import KeyRing
+from node.core.store.store import Store
 from node.daemon.takeover_hooks import list_file_groups
 from node.operations.backup.create import SNAPSHOT_MARK
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.publishing.host_records import HostRecords
 from node.pipeline.publishing.lease import HostLease
+from node.pipeline.publishing.recovery_state import read_recovery
 from node.pipeline.publishing.replicated_files import FileGroup
-from node.pipeline.publishing.replication import Replication, StandbyReplication
+from node.pipeline.publishing.replication import LedgerReplication
+from node.pipeline.publishing.standby_updates import PEOPLE
+from node.reporting.inspection.possible_loss import narrow_possible_loss
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.service import ApiService
 
 
-async def start_replication(  # noqa: PLR0917 - the parts built by `serve`
+def build_replication(  # noqa: PLR0917 - the parts built by `serve`
     settings: NodeSettings,
     state: NetworkState,
     ring: KeyRing,
@@ -32,15 +37,14 @@ async def start_replication(  # noqa: PLR0917 - the parts built by `serve`
     web: tuple[ApiService | None, ActionDispatcher | None],
     lease: HostLease,
     today: Callable[[], date],
+    is_ledger_safe: Callable[[], bool],
     changed: asyncio.Event,
     applied: asyncio.Event,
-) -> NamedTask:
-    """Start to record changes for the standby, if there is one, and return the task to run.
+) -> LedgerReplication:
+    """Build the replication, and have links, API and page wait for it.
 
     changed: wakes the publisher. applied: set when blocks are read back.
     """
-    if settings.standby is None:
-        return "replication", Replication().run()
 
     def institutions() -> dict[str, str]:
         staff = {staff_name(lei): lei for lei in (*ring.keys.institutions, *state.public.sponsors)}
@@ -49,10 +53,10 @@ async def start_replication(  # noqa: PLR0917 - the parts built by `serve`
 
     def groups() -> dict[str, FileGroup]:
         found = list_file_groups(serving.with_current_clients(settings), ring.keys.institutions)
-        return {group.name: group for group in found}
+        return {group.name: group for group in found if settings.standby or group.name != PEOPLE}
 
     staging = {kind: link for kind, link in serving.links.items() if isinstance(link, StagingLink)}
-    replication = StandbyReplication(
+    replication = LedgerReplication(
         settings.sp,
         serving.store,
         HostRecords(SelfCipher(state.id, settings.sp, ring)),
@@ -62,16 +66,41 @@ async def start_replication(  # noqa: PLR0917 - the parts built by `serve`
         groups=groups,
         last_backup=partial(_read_backup_mark, settings.data_folder),
         staging={client.name for client in settings.clients if client.link.kind in staging},
+        is_ledger_safe=is_ledger_safe,
         changed=changed,
         applied=applied,
     )
-    await replication.start()
     for part in (serving.inbound, serving.outbound, *web):
         if part is not None:
             part.replication = replication
     for link in staging.values():
         link.replicate_with(replication.wait_with_files)
-    return "replication", replication.run()
+    return replication
+
+
+async def start_serving(
+    settings: NodeSettings,
+    store: Store,
+    replication: LedgerReplication,
+    caught_up: asyncio.Event,
+    *tasks: Iterator[NamedTask],
+) -> Iterable[NamedTask]:
+    """Start the replication, and return its task with those that read or answer clients' messages.
+
+    In a recovery they all wait for the end of the replay: until then the store passes through states that
+    the lost host has long left, such as a rejected message that is still unread.
+    """
+
+    async def start() -> Iterable[NamedTask]:
+        await replication.start()
+        return chain([("replication", replication.run())], *tasks)
+
+    async def run_after_replay() -> None:
+        await caught_up.wait()
+        await asyncio.to_thread(narrow_possible_loss, settings)
+        await run_together(await start())
+
+    return [("clients", run_after_replay())] if store.read(read_recovery) else await start()
 
 
 def _read_backup_mark(data_folder: Path) -> str:

@@ -9,9 +9,11 @@ from pathlib import Path
 from adapters.clock import epoch_microseconds
 from node.core.store.awaited_days import watch_day_files
 from node.core.store.set_aside import (
+    REPLAYED,
     WorkItem,
     WorkKind,
     clear_other_alarms,
+    clear_replayed_alarms,
     dismiss,
     list_failed,
     remove,
@@ -67,7 +69,7 @@ class FailedWorkRetrier:
         await self._caught_up.wait()
         failed = await self._store.write(list_failed)
         # Matching was already retried, before the ledger was read.
-        earlier = (one.item for one in failed if one.noted < started)
+        earlier = (one.item for one in failed if one.noted < started and one.item.detail != REPLAYED)
         await self._retry([item for item in earlier if item.kind is not WorkKind.MATCHING])
 
     async def watch_day_files(self) -> None:
@@ -79,6 +81,24 @@ class FailedWorkRetrier:
         """Retry all set-aside work, and clear the alarms of internal errors that do not recur."""
         await self._store.write(clear_other_alarms)
         items = [one.item for one in await self._store.write(list_failed)]
+        result = await self._retry_and_report([item for item in items if item.detail != REPLAYED])
+        held = (
+            f"{one.id}: {one.subject} needs --release or --dismiss" for one in items if one.detail == REPLAYED
+        )
+        return OperatorResult(done=result.done, refused=(*result.refused, *held))
+
+    async def release(self, name: str) -> OperatorResult:
+        """Process the replayed message with this id, or all those of the client with this name."""
+        waiting = (one.item for one in await self._store.write(list_failed))
+        if not (items := [one for one in waiting if one.detail == REPLAYED and name in (one.id, one.client)]):
+            return OperatorResult(
+                refused=(f"{name} names no replayed message: see `yakujo node retry --list`",)
+            )
+        result = await self._retry_and_report(items)
+        await self._store.write(clear_replayed_alarms)
+        return result
+
+    async def _retry_and_report(self, items: Sequence[WorkItem]) -> OperatorResult:
         await self._retry(items)
         failing = {one.item.id: one.error for one in await self._store.write(list_failed)}
         return OperatorResult(
@@ -184,4 +204,5 @@ def _dismiss(connection: sqlite3.Connection, name: str) -> OperatorResult:
         )
     dismiss(connection, item)
     record_dismissal(connection, item)
+    clear_replayed_alarms(connection)
     return OperatorResult(done=(f"{name}: dismissed {item.subject}",))

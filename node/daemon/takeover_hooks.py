@@ -12,7 +12,7 @@ from node.core.store.store import Store
 from node.pipeline.publishing.host_records import RecordHandler
 from node.pipeline.publishing.outbox import remove_public_rows
 from node.pipeline.publishing.replicated_files import FileGroup
-from node.pipeline.publishing.standby_updates import TOPIC, StandbyUpdates, prepare_takeover
+from node.pipeline.publishing.standby_updates import PEOPLE, TOPIC, StandbyUpdates, prepare_takeover
 from node.web.uploads import saved_layouts, storage
 from node.web.users import files
 from node.web.users.roster import SIGN_INS
@@ -57,4 +57,4 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
     for lei in leis[:1]:  # operators have no institution, so any key serves
         yield FileGroup(f"{_IN_DATA}/{SIGN_INS}/", lei, ReplicatedFiles(data / SIGN_INS, ("codes/*.json",)))
         if settings.file is not None:
-            yield FileGroup("people/", lei, ReplicatedFiles(settings.file.parent / files.FOLDER, ("*.toml",)))
+            yield FileGroup(PEOPLE, lei, ReplicatedFiles(settings.file.parent / files.FOLDER, ("*.toml",)))

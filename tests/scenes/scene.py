@@ -71,6 +71,7 @@ class Node:
     today: the business day, as it sees it. clock, monotonic: its clocks, which a test may replace while it
     runs. make_handlers: another contract, say. desk: takes what people do on its page, if it has one.
     With `today` None, the members' clocks decide the day. ring: one that outlasts restarts.
+    is_ledger_safe: it replicates its links' state, as with a mirror or three replicas.
     """
 
     sp: str
@@ -92,6 +93,7 @@ class Node:
     watching: sqlite3.Connection | None = None
     ring: KeyRing | None = None
     guests: object = field(default_factory=lambda: {"vote": True})
+    is_ledger_safe: bool = False
 
     @property
     def settings(self) -> NodeSettings:
@@ -150,6 +152,7 @@ class Node:
                 pace=self.pace,
                 desk=self.desk,
                 make_workers=self.make_workers,
+                **({"is_ledger_safe": lambda: True} if self.is_ledger_safe else {}),  # not in 0.6.0
             )
 
     @contextmanager

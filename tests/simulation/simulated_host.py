@@ -130,6 +130,7 @@ class SimulatedHost(Node):
             taken_over=self._apply_settings,
             pace=self.pace,
             lease=lease,
+            is_ledger_safe=lambda: True,
         )
         roles = HostRoles(lambda: self.settings, *parts, lease, self._apply_settings, self.pace)
         async with self.store:

@@ -2,15 +2,17 @@
 
 import re
 import shutil
+import subprocess
+import sys
 import time
 from collections import Counter
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import psutil
-from consortium import done
-from growing_network import FIRST_TRADE, INSTRUCTION, GrowingNetwork
-from running_node import CommandResult, as_data, yakujo
+from consortium import CONF, done
+from growing_network import INSTRUCTION, GrowingNetwork
+from running_node import CommandResult, as_data, free_ports, until, yakujo
 
 
 class Founder(GrowingNetwork):
@@ -28,9 +30,13 @@ class Founder(GrowingNetwork):
             (root / "mirror").mkdir()
             settings = self.node / "node.toml"
             settings.write_text('mirror_folder = "../mirror"\n' + settings.read_text())
+        self._connect_clients()
         self.resume("sp1")
         done("keys", "reader", root / "key", "--name", "backups")
         done("backup", "take", root / "backups", self.node, "--reader", root / "key/reader.toml")
+
+    def _connect_clients(self) -> None:
+        """Change the clients' files before the first start."""
 
     def resume(self, *members: str) -> None:
         """Start nodes, and wait until they serve."""
@@ -92,18 +98,6 @@ class Founder(GrowingNetwork):
             (self.node / "exchange").symlink_to(self.exchange)
         return result
 
-    def resend_unanswered(self) -> int:
-        """Resend only the messages without a receipt, so that a lost one with a receipt stays lost."""
-        answers = "".join(self.collect("broker-files")), "".join(self.collect("manager-cp932"))
-        reported = {int(one) for one in re.findall(r"B20261120-(\d+)", answers[0])}
-        allocated = {int(one) for one in re.findall(r"A20261120-(\d+)", answers[1])}
-        sent = set(range(FIRST_TRADE, self.next_trade))
-        for number in sorted(sent - reported):
-            self.report(number)
-        for number in sorted(sent - allocated):
-            self.allocate("sp1", number)
-        return len(sent - reported) + len(sent - allocated)
-
     def check_each_is_instructed_once(self) -> None:
         """Each fund has one reference, and every further copy is marked."""
         self.trade()
@@ -112,3 +106,42 @@ class Founder(GrowingNetwork):
     def findings(self) -> set[str]:
         """Return the codes of the founder's findings."""
         return {one["code"] for one in as_data("status", self.node)["coded_findings"]}
+
+
+class FixFounder(Founder):
+    """The broker uses a QuickFIX session, and the others' folders stay mounted. Nobody resends by hand."""
+
+    def _connect_clients(self) -> None:
+        for file in (self.node / "clients").glob("*.toml"):
+            file.write_text(file.read_text().replace("../exchange/", f"{self.exchange}/"))
+        port, file = free_ports(1), self.node / "clients/broker-files.toml"
+        link = f'kind = "fix"\nsender_comp_id = "YAKUJO"\ntarget_comp_id = "BROKER"\nport = {port}\n'
+        file.write_text(f"{file.read_text().partition('[link]')[0]}[link]\n{link}")
+        command = [sys.executable, Path(__file__).with_name("quickfix_initiator.py"), self.root, str(port)]
+        with (self.root / "heard").open("wb") as heard:
+            engine = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=heard, bufsize=0)
+        self._engine, self.rejected = self.stack.enter_context(engine), list[str]()
+
+    def _drop(self, sp: str, client: str, name: str, raw: bytes) -> None:
+        if client == "broker-files":
+            self._engine.stdin.write(raw.strip() + b"\n")
+        else:
+            super()._drop(sp, client, name, raw)
+
+    def report(self, number: int) -> None:
+        """Before every fifth trade, each side also sends one with an invalid security."""
+        if number % 5 == 0:
+            self.rejected.append(name := f"BAD{number}X")
+            for client, file in (("broker-files", "report.fix"), ("manager-cp932", "allocations.csv")):
+                raw = re.sub(rb"[AB]20261120-1", name.encode(), (CONF / "samples" / file).read_bytes())
+                self._drop(
+                    "sp1", client, file, re.sub(rb"JP3633400001|(?<=,)7203(?=,)", b"XX0000000000", raw)
+                )
+        super().report(number)
+
+    def check_each_is_rejected_once(self) -> None:
+        """Both clients have each rejection, and the node has read no rejected message a second time."""
+        for read in ((self.root / "heard").read_text, lambda: "".join(self.collect("manager-cp932"))):
+            until(lambda read=read: set(re.findall(r"BAD\d+X", read())) == set(self.rejected))
+        new = [one for one in (self.root / "heard").read_text().splitlines() if "|97=Y|" not in one]
+        assert all(sum(name in one for one in new) <= 1 for name in self.rejected)

@@ -1,6 +1,6 @@
 """A founder loses its host under traffic, and its operator types what `yakujo node recover` prints.
 
-YAKUJO_HOST_LOSSES sets how often the lone provider loses it.
+YAKUJO_HOST_LOSSES sets how often it does so, alone and as one of three.
 """
 
 import os
@@ -17,8 +17,10 @@ from random import Random
 import pytest
 from consortium import MANAGER, done, level
 from growing_network import FIRST_TRADE, MEMBERS
-from recoverable_founder import Founder
+from recoverable_founder import FixFounder, Founder
 from running_node import YAKUJO, CommandResult, as_data, until, yakujo
+
+from adapters.links.fix.handover import STORED_SECONDS_MAX, UNDER_WAY_MAX
 
 LOSSES = int(os.environ.get("YAKUJO_HOST_LOSSES", "2"))
 
@@ -32,7 +34,7 @@ def stack() -> Iterator[ExitStack]:
 
 
 def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: ExitStack):
-    network, random, resent = Founder(tmp_path, stack, has_mirror=True), Random(1), 0
+    network, random = FixFounder(tmp_path, stack, has_mirror=True), Random(1)
     rehearsal = yakujo("recover", tmp_path / "second", *network.recovery()[2:])
     assert (rehearsal.returncode, "the old node is still running" in rehearsal.stderr) == (2, True)
     for number in range(LOSSES):  # always from the first backup
@@ -49,16 +51,52 @@ def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: Exit
             interrupt_recovery(
                 network, ("network.toml", "data/from-backup.json", "generation.toml")[number % 3]
             )
-        result = network.recover()
-        assert result.returncode == 0, result
-        resent += network.resend_unanswered()
-        network.resume("sp1")
-        network.check_each_is_instructed_once()
+        take_over(network)
         removed = {one["name"] for one in as_data("page", "people", network.node) if one["is_removed"]}
         assert removed == {f"leaver{one}" for one in range(number + 1)}
-        assert "alarm_quarantine" not in network.findings()
+    print_counts(network)
+
+
+def test_one_of_three_loses_nothing(tmp_path: Path, stack: ExitStack):
+    network, random = FixFounder(tmp_path, stack, has_mirror=False), Random(1)
+    admit(network, "sp2", "sp1")
+    admit(network, "sp3", "sp1", "sp2")
+    for _ in range(LOSSES):
+        until(network.is_redundant, 180)
+        traffic = threading.Thread(target=network.send, args=(20, 0.15))
+        traffic.start()
+        time.sleep(random.uniform(1, 3))
+        network.lose_host()
+        traffic.join()
+        take_over(network)
+    print_counts(network)
+
+
+def test_clients_resume_by_themselves_after_the_mirror_was_away(tmp_path: Path, stack: ExitStack):
+    network = FixFounder(tmp_path, stack, has_mirror=True)
+    network.trade()
+    (tmp_path / "mirror").rename(tmp_path / "away")
+    until(lambda: "alarm_mirror" in network.findings())
+    network.send(count := UNDER_WAY_MAX)
+    time.sleep(STORED_SECONDS_MAX + 10)  # the node's FIX engine gives up, and disconnects
+    assert len(list((network.exchange / "manager-cp932/in").iterdir())) == count + len(network.rejected)
+    (tmp_path / "away").rename(tmp_path / "mirror")
+    network.check_each_is_instructed_once()
+    network.check_each_is_rejected_once()
+
+
+def take_over(network: FixFounder) -> None:
+    result = network.recover()
+    assert result.returncode == 0, result
+    network.resume("sp1")
+    network.check_each_is_instructed_once()
+    network.check_each_is_rejected_once()
+    assert not {"alarm_quarantine", "alarm_replayed", "finding_possible_loss"} & network.findings()
+
+
+def print_counts(network: FixFounder) -> None:
     every, distinct = len(network.list_instructions()), len(network.list_expected())
-    print(f"{LOSSES} losses, {distinct} instructions, {every - distinct} marked repeats, {resent} resent")
+    print(f"{LOSSES} losses, {distinct} instructions, {every - distinct} marked repeats")
 
 
 def interrupt_recovery(network: Founder, file: str) -> None:

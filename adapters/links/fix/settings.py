@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import date, time
+from datetime import UTC, date, datetime, time
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
@@ -13,9 +13,9 @@ from typing_extensions import override
 from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.link import ReplicatedFiles
 from adapters.links.fix.access_settings import FixAccessSettings
-from adapters.links.fix.field_scanner import DataFields
+from adapters.links.fix.field_scanner import DataFields, tag_value
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule, Weekday
-from adapters.links.fix.store import STORED, PowerCutRecovery, locate_store
+from adapters.links.fix.store import STORED, PowerCutRecovery, locate_store, restore_backup_epoch
 from adapters.links.fix.store_size import measure_overgrown_store
 from adapters.messages import CodedText
 from adapters.settings_text import HOST, is_loopback
@@ -161,6 +161,29 @@ class FixLinkSettings(FixAccessSettings):
         if not size or self.start_time is not None:
             return ()
         return (CodedText("finding_fix_store", client=client, megabytes=round(size / 1_000_000)),)
+
+    @override
+    def prepare_recovery(self, state: Path) -> None:
+        """Continue the session's epoch, beyond all outgoing numbers that the lost host may have used."""
+        folder = locate_store(state, self.sender_comp_id)
+        restore_backup_epoch(folder, self.name)
+        PowerCutRecovery(folder, self.name).record_recovery()
+
+    @property
+    @override
+    def repeats_unacknowledged(self) -> bool:
+        """False if the numbers restart with each connection, as nothing can be requested then."""
+        return not self.reset_on
+
+    @override
+    def find_first_sending(self, raw: bytes) -> datetime | None:
+        """Return OrigSendingTime (122) of a message with PossDupFlag (43); 1970 if it is unreadable."""
+        if b"\x0143=Y\x01" not in raw or tag_value(raw, 43) != "Y":
+            return None
+        try:
+            return datetime.strptime(tag_value(raw, 122)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
+        except ValueError:
+            return datetime.fromtimestamp(0, UTC)
 
     @property
     def hours(self) -> FixSchedule | None:

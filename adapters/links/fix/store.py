@@ -21,6 +21,7 @@ import psutil
 from adapters.durable_files import replace_durably, sync_file, sync_folder, write_atomically
 
 NUMBERS_SKIPPED_AFTER_POWER_CUT = 1000
+NUMBERS_SKIPPED_AFTER_RECOVERY = 100_000  # a month of heartbeats
 STORED = "stored"
 _CHUNK = 64 * 1024
 _SECOND = 10**9  # in nanoseconds
@@ -58,6 +59,19 @@ def restore_epoch(state_dir: Path, session: str) -> None:
         seconds, fraction = divmod(made.stat().st_mtime_ns, _SECOND)
         marked = int(mark.read_text("ascii").partition(" ")[0], 16)
         if not fraction and marked // _SECOND == seconds:
+            os.utime(made, ns=(marked, marked))
+
+
+def restore_backup_epoch(state_dir: Path, session: str) -> None:
+    """Restore the epoch id of a store from a backup, which keeps no file times.
+
+    The mark has the id, unless the numbers were reset after the last message. The session file's text tells.
+    """
+    made, mark = state_dir / f"{session}.session", state_dir / f"{session}.{STORED}"
+    with suppress(FileNotFoundError, ValueError):
+        text = datetime.strptime(made.read_text("ascii")[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
+        began, marked = int(text.timestamp()) * _SECOND, int(mark.read_text("ascii").partition(" ")[0], 16)
+        if abs(marked - began) < 2 * _SECOND <= abs(made.stat().st_mtime_ns - began):
             os.utime(made, ns=(marked, marked))
 
 
@@ -138,6 +152,15 @@ class PowerCutRecovery:
         """Have numbers skipped at the next start, because the store is a copy from a host that is lost."""
         if self._state_dir.is_dir():
             write_atomically(self._state_dir, self._note.name, b"another host")
+
+    def record_recovery(self) -> None:
+        """Skip numbers now: the lost host may have kept the session up long after this copy was made."""
+        if read_epoch(self._state_dir, self._session):
+            sending, receiving = read_next_numbers(self._state_dir, self._session)
+            _write_numbers(
+                self._state_dir, self._session, sending + NUMBERS_SKIPPED_AFTER_RECOVERY, receiving
+            )
+            self.record_clean_shutdown()
 
     def record_clean_shutdown(self) -> None:
         """Sync the store and record a clean shutdown, so that no numbers are skipped after a reboot."""

@@ -41,16 +41,18 @@ class SelfCipher:
     def open_entries(self, block: Block, kind: EntryKind) -> Iterator[bytes]:
         """Yield the content of each readable box in a block's entries of one kind."""
         for raw in block.entries:
-            if raw[1:2] != bytes([kind]):
-                continue
-            try:
-                entry = decode_entry(raw)
-            except EntryInvalidError:
-                continue
-            if isinstance(entry, OriginEntry) and entry.suite == SUITE:
-                for box in entry.boxes:
-                    if (content := self.opened(entry.day, box)) is not None:
-                        yield content
+            if raw[1:2] == bytes([kind]):
+                yield from self.open_entry(raw)
+
+    def open_entry(self, raw: bytes) -> list[bytes]:
+        """Return the content of each readable box in one entry."""
+        try:
+            entry = decode_entry(raw)
+        except EntryInvalidError:
+            return []
+        if not isinstance(entry, OriginEntry) or entry.suite != SUITE:
+            return []
+        return [content for box in entry.boxes if (content := self.opened(entry.day, box)) is not None]
 
     def opened(self, day: datetime.date, box: bytes) -> bytes | None:
         """Decrypt a box of a day; None if its key is destroyed or was never this node's."""

@@ -49,3 +49,14 @@ def counted_block(connection: sqlite3.Connection, sp: str, seq: int) -> tuple[in
     """Return sequence and digest of an SP's valid block number `seq`; None if there is none."""
     query = "SELECT sequence, digest FROM archive WHERE sp = ? AND seq = ? AND fault IS NULL"
     return next(iter(fetch_all(connection, query, sp, seq)), None)
+
+
+def read_last_sequence(connection: sqlite3.Connection) -> int:
+    """Return the sequence of the last archived block, which may be the one being applied."""
+    return int(connection.execute("SELECT IFNULL(MAX(sequence), 0) FROM archive").fetchone()[0])
+
+
+def read_applied_time(connection: sqlite3.Connection) -> int:
+    """Return the ledger time before the block that is being applied, in microseconds since 1970."""
+    row = connection.execute("SELECT time FROM archive ORDER BY sequence DESC LIMIT 1 OFFSET 1").fetchone()
+    return int(row[0]) if row else 0

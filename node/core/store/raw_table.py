@@ -145,6 +145,13 @@ def _take_batch(cursor: sqlite3.Cursor) -> list[StoredArrival]:
     return found
 
 
+def list_without_verdict(connection: sqlite3.Connection, since: int) -> list[StoredArrival]:
+    """List the arrivals since a time that were read, but of which no message was recorded."""
+    query = """SELECT id, client, digest, bytes FROM raw WHERE state = 'answered' AND received >= ?
+        AND origin NOT GLOB 'engine:*' AND NOT EXISTS (SELECT 1 FROM submission WHERE raw = raw.id)"""
+    return [StoredArrival(*row) for row in fetch_all(connection, declare(query, "raw submission"), since)]
+
+
 def last_raw(connection: sqlite3.Connection) -> int:
     """Return the number of the latest arrival; 0 if there is none."""
     return int(connection.execute(declare("SELECT COALESCE(MAX(id), 0) FROM raw", "raw")).fetchone()[0])

@@ -183,6 +183,18 @@ def apply_change(connection: sqlite3.Connection, change: RowChange) -> None:
         _move_up(connection, change.client, after)
 
 
+def is_about_replayed_delivery(connection: sqlite3.Connection, change: RowChange) -> bool:
+    """Return whether a change concerns the sending of a message that a replay makes from the ledger."""
+    if change.kind == "delivery":
+        return change.values is not None and (
+            change.values["kind"] == "copy" or change.values["outcome"] != ""
+        )
+    if change.kind not in ("sent", "attempt"):
+        return False
+    statement = declare(f"SELECT 1 FROM delivery WHERE id = ? AND {_LOCAL}", "delivery", text=1)  # noqa: S608 - a constant
+    return not fetch_all(connection, statement, change.key["id"])
+
+
 def _number_keys(row: dict[str, Any]) -> tuple[int, ...]:
     """Return the numbers of the columns that may tie a new row to an archived trade."""
     return tuple(number for number, name in enumerate(row, 1) if name in ("origin", "id", "source"))

@@ -14,7 +14,8 @@ from typing import Any, Final, NamedTuple
 import structlog
 
 from adapters.clock import epoch_microseconds
-from node.core.store.alarms import active_alarms, clear_alarm
+from adapters.messages import CodedText
+from node.core.store.alarms import active_alarms, clear_alarm, raise_alarm
 from node.core.store.internal_errors import (
     ALARM_PREFIX,
     UNREADABLE_DAY,
@@ -26,6 +27,8 @@ from node.core.store.store import fetch_all
 
 ALARMS_MAX: Final = 20  # further items share one alarm for each line of code that fails
 REASON_CHARACTERS_MAX: Final = 500
+REPLAYED: Final = "replayed"
+"""The detail, and the kind of alarm, of a message that only an operator may release."""
 
 _COLUMNS: Final = "kind, key, subject, institution, trade, client, source, position, detail"
 _INSERT: Final = (
@@ -110,6 +113,23 @@ def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) 
         raise_error_alarm(connection, f"{item.subject}, and others", consequence, error)
     else:
         raise_error_alarm(connection, item.subject, consequence, error, key=item.id)
+
+
+def hold_replayed(connection: sqlite3.Connection, item: WorkItem, question: str) -> None:
+    """Record a replayed message that waits for an operator, and raise its client's alarm."""
+    if connection.execute(
+        _INSERT, (item.id, *item, "verdict lost", str(question), epoch_microseconds())
+    ).rowcount:
+        raise_alarm(connection, f"{REPLAYED}/{item.client}", CodedText("alarm_replayed", client=item.client))
+
+
+def clear_replayed_alarms(connection: sqlite3.Connection) -> None:
+    """Clear the alarm of each client of which no replayed message waits any more."""
+    query = "SELECT DISTINCT client FROM set_aside WHERE state = 'waiting' AND detail = ?"
+    kept = {f"{REPLAYED}/{client}" for (client,) in fetch_all(connection, query, REPLAYED)}
+    for alarm in active_alarms(connection, f"{REPLAYED}/"):
+        if alarm.key not in kept:
+            clear_alarm(connection, alarm.key)
 
 
 @contextmanager

@@ -38,7 +38,7 @@ from node.pipeline.settlement.quarantine import QUARANTINE_FILE
 from node.reporting.inspection.mirror_status import record_backup
 
 COPY, LOCK = "backup-copy.db", "backup-lock"
-SNAPSHOT_MARK = "backup-snapshot"  # touched after each snapshot, for the replication to a standby
+SNAPSHOT_MARK = "backup-snapshot"  # touched after each snapshot, for the replication
 FOLDERS = ("clients", "keys", "mappings", "people")
 _SECURITIES_COPY = "backup-securities.db"
 _STORE = PurePosixPath("data", STORE_FILE)
@@ -115,9 +115,8 @@ def _take(
     copy, securities = settings.data_folder / COPY, settings.data_folder / _SECURITIES_COPY
     try:
         at = _copied(settings, copy)
-        if settings.standby is not None:
-            (settings.data_folder / SNAPSHOT_MARK).touch(mode=0o600)
-            chown_to_folder_owner(settings.data_folder / SNAPSHOT_MARK)
+        (settings.data_folder / SNAPSHOT_MARK).touch(mode=0o600)
+        chown_to_folder_owner(settings.data_folder / SNAPSHOT_MARK)
         with closing(connect(copy, "ro")) as snapshot:
             days = copy_days_to_vault(snapshot, vault, settings.data_folder)
             locator, grown = back_up_locator(snapshot, vault, settings.data_folder)

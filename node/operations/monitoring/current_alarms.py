@@ -30,6 +30,7 @@ KINDS = (
     "publishing",
     "mirror",
     "quarantine",
+    "replayed",
     "diverged",
     "disputed",
     "day secret",

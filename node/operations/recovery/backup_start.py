@@ -6,6 +6,7 @@ network and release. Otherwise it falls back on salvage and a replay from block 
 (node.operations.recovery.restore), and reports why.
 """
 
+import os
 import sqlite3
 from collections.abc import Collection
 from contextlib import closing
@@ -15,6 +16,8 @@ from typing import NamedTuple
 
 from pydantic import ValidationError
 
+from adapters.clock import epoch_microseconds
+from adapters.link import LinkSettings
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.setup.data_folder import lock_data_folder, save_archive_folder
@@ -30,8 +33,11 @@ from node.core.store.store import STORE_FILE, close_store, open_store, read_sett
 from node.core.store.write_lock import WriteLock
 from node.operations.recovery.restore import StoreRestoreReport, restore_store
 from node.operations.recovery.salvage import ArchivedDayFiles
+from node.pipeline.clients.links import list_state_files
 from node.pipeline.history.after_restore import mark_delivered_so_far, mark_repeated_so_far
 from node.pipeline.publishing.publisher import RESTORING
+from node.pipeline.publishing.recovery_state import Recovery, begin_recovery
+from node.pipeline.publishing.standby_updates import forget_queued_answers
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.possible_loss import record_possible_loss
 
@@ -72,6 +78,7 @@ def restore_node_store(
     network: by default that of the settings. full: replay from block 1 in any case. lost_days: archived
     days whose files are gone for good. Raises as restore_store.
     """
+    recovery = _plan_full_replay(settings)
     marker, start = settings.data_folder / MARKER_FILE, _Start()
     if marker.exists() and not full:
         with lock_data_folder(settings.data_folder), WriteLock(settings.data_folder):
@@ -82,11 +89,40 @@ def restore_node_store(
             aside=None, salvaged=None, backup_sequence=start.sequence, possible_loss=loss
         )
     folder = settings.old_days.folder if settings.old_days is not None else None
-    report = restore_store(settings.data_folder, ArchivedDayFiles(folder, lost_days))
+    report = restore_store(settings.data_folder, ArchivedDayFiles(folder, lost_days), recovery)
     is_whole = report.salvaged is not None and report.salvaged.is_whole
     loss = None if is_whole and not marker.exists() else record_possible_loss(settings, is_backup=is_whole)
     marker.unlink(missing_ok=True)
     return report.model_copy(update={"backup_not_used": start.obstacle, "possible_loss": loss})
+
+
+def _plan_full_replay(settings: NodeSettings) -> Recovery | None:
+    """Plan the recovery of a missing or backed-up store. One that was in use is newer than any record."""
+    path = settings.data_folder / STORE_FILE
+    if not path.exists():
+        return _plan_recovery(settings, 0, needs_files=not any(list_state_files(settings)))
+    try:
+        marker = BackupMarker.model_validate_json((settings.data_folder / MARKER_FILE).read_bytes())
+    except (FileNotFoundError, ValidationError):
+        return None
+    seal = read_seal(path)
+    if marker.sha256 != (seal.sha256 if seal is not None else ""):
+        return None
+    return _plan_recovery(settings, marker.sequence or 0, needs_files=True)
+
+
+def _plan_recovery(settings: NodeSettings, after: int, *, needs_files: bool) -> Recovery:
+    home = settings.file.parent if settings.file is not None and needs_files else None
+    lost = [client.name for client in settings.clients if _was_on_host(client.link, home)]
+    return Recovery(epoch_microseconds(), after, needs_files, lost)
+
+
+def _was_on_host(link: LinkSettings, home: Path | None) -> bool:
+    """Return whether a link kept messages that are gone. home: the node's folder, if that was lost."""
+    return bool(link.standby_obstacle) or any(
+        not os.path.isdir(folder) or (home is not None and folder.resolve().is_relative_to(home.resolve()))  # noqa: PTH112 - it never raises
+        for folder in link.shared_folders
+    )
 
 
 def open_backup_store(settings: NodeSettings) -> int:
@@ -162,16 +198,19 @@ def _begin_tail(
     with closing(ArchivedDayReader(connection)) as days:
         if fault := next(filter(None, map(days.quick_fault, days.all())), None):
             return _Start(obstacle=fault)
-    mark_as_old_copy(connection)
+    mark_as_old_copy(connection, settings)
     return _Start(sequence=read_ledger_head(connection).sequence)
 
 
-def mark_as_old_copy(connection: sqlite3.Connection) -> None:
+def mark_as_old_copy(connection: sqlite3.Connection, settings: NodeSettings) -> None:
     """Have a store adopt its node's later blocks, unless it is being restored already."""
     if read_setting(connection, RESTORING) is None:
         connection.execute("BEGIN")
         mark_delivered_so_far(connection)  # the store records which of its deliveries were made
         save_setting(connection, RESTORING, FROM_BACKUP)
+        after = read_ledger_head(connection).sequence
+        begin_recovery(connection, _plan_recovery(settings, after, needs_files=True))
+        forget_queued_answers(connection)
         connection.execute("COMMIT")
 
 

@@ -220,7 +220,7 @@ def _quarantine_unless_proved(node: OfflineNode, statement: GenerationStatement)
     ):
         return  # the member's active host has signed
     if may_lack_own_blocks(node.connection, node.settings.data_folder):
-        mark_as_old_copy(node.connection)
+        mark_as_old_copy(node.connection, node.settings)
         members = load_network_state(node.connection, node.network).now.members
         has_waited = node.network.replicas == 1 and len(members) < GROWN_REPLICAS  # for its mirror
         if end.doubt is not None or end.sequence > node.archive.sequence or not has_waited:

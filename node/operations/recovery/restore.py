@@ -27,6 +27,7 @@ from node.core.store.store import (
 from node.core.store.write_lock import WriteLock
 from node.operations.recovery.salvage import ArchivedDayFiles, SalvageReport, salvage
 from node.pipeline.publishing.publisher import RESTORING
+from node.pipeline.publishing.recovery_state import Recovery, begin_recovery
 from node.reporting.inspection.possible_loss import PossibleLoss
 
 NEW_FILE = f"{STORE_FILE}.new"
@@ -48,9 +49,12 @@ class StoreRestoreReport(OutputModel):
     possible_loss: PossibleLoss | None = None
 
 
-def restore_store(data_folder: Path, days: ArchivedDayFiles | None = None) -> StoreRestoreReport:
+def restore_store(
+    data_folder: Path, days: ArchivedDayFiles | None = None, recovery: Recovery | None = None
+) -> StoreRestoreReport:
     """Replace the damaged or missing store in `data_folder` with a new one.
 
+    recovery: given if the ledger's records are newer than the old store.
     Raises SettingsError while the node runs, StoreVersionError for an intact store of a newer release, and
     StoreError or OSError if the new store cannot be written; the old one is then unchanged.
     """
@@ -60,7 +64,7 @@ def restore_store(data_folder: Path, days: ArchivedDayFiles | None = None) -> St
         report = None
         if old.exists() or not _is_complete(new):
             _refuse_other_release(old)
-            report = _make(new, old if old.exists() else None, days)
+            report = _make(new, old if old.exists() else None, days, recovery)
             if read_seal(new) is None:
                 raise StoreError(f"{new} cannot be completed: free disk space, and try again")
         aside = move_store_aside(data_folder)
@@ -90,7 +94,9 @@ def _refuse_other_release(path: Path) -> None:
         return
 
 
-def _make(new: Path, old: Path | None, days: ArchivedDayFiles | None) -> SalvageReport | None:
+def _make(
+    new: Path, old: Path | None, days: ArchivedDayFiles | None, recovery: Recovery | None
+) -> SalvageReport | None:
     """Create and seal the new store, discarding what an interrupted run left."""
     for file in _files(new):
         file.unlink(missing_ok=True)
@@ -98,6 +104,8 @@ def _make(new: Path, old: Path | None, days: ArchivedDayFiles | None) -> Salvage
         with closing(open_store(new)) as connection:
             report = salvage(old, connection, days) if old is not None else None
             save_setting(connection, RESTORING, "1")
+            if recovery is not None:
+                begin_recovery(connection, recovery)
             close_store(connection, new)
     except sqlite3.Error as error:
         raise as_store_error(new, "written", error) from error

@@ -6,6 +6,7 @@ parse_worker     parses in a separate process; parse_worker_proxy calls it; see 
 large_files      files with very many rows, a section at a time
 decisions        what a new message, resend, replacement or cancellation does in each state
 resends          recognises and answers resent messages, before all other steps
+replayed_messages  holds what a link replays after a recovery, if its first verdict is lost
 part_assembly    assembles trades that arrive as several messages; multipart tracks their parts
 single_funds     parts that replace or add one fund; part_records and part_replies serve the assembly
 unknown_codes    messages that wait for an unknown fund or security

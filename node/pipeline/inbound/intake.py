@@ -67,7 +67,7 @@ class MessageIntake:
 
     parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
     that senders can fail over. own: caches what goes into the outbox. beside: the parser process, if any.
-    replication: with a standby, a link's call returns only once its input would survive this host.
+    replication: where it is enabled, a link's call returns only once its input would survive this host.
     """
 
     def __init__(
@@ -97,7 +97,12 @@ class MessageIntake:
         self._large = LargeFileLoader(store, accepts, self._arrived.set)
 
     async def receive(self, arrival: Arrival) -> None:
-        """Store a received message durably before returning. A repeated origin is stored once."""
+        """Store a link's message, and return once the link may acknowledge it."""
+        await self.store_arrival(arrival)
+        await self.replication.wait(arrival.client)
+
+    async def store_arrival(self, arrival: Arrival) -> None:
+        """Store a received message durably on this host. A repeated origin is stored once."""
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = epoch_microseconds()
         origin = arrival.origin or f"{now}:{digest}"
@@ -107,7 +112,6 @@ class MessageIntake:
         if arrival.is_named or not self.replication.is_repeated(arrival.client, digest):
             await self._store.write(raw_table.receive_job(arrival.client, origin, now, digest, arrival.raw))
             self._arrived.set()
-        await self.replication.wait(arrival.client)
 
     async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Store a message that a link's engine rejected, and the reject: a later one may correct it."""

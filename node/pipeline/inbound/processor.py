@@ -52,6 +52,7 @@ from node.pipeline.inbound.multipart import ANSWERED, HELD
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
 from node.pipeline.inbound.part_replies import reject_part
+from node.pipeline.inbound.replayed_messages import hold_for_operator, is_verdict_lost
 from node.pipeline.inbound.resends import ResendDetector, SentItem
 from node.pipeline.inbound.steps.correction import cancel_recorded, list_cancelled_rejections
 from node.pipeline.inbound.steps.counterparty import (
@@ -137,11 +138,14 @@ class MessageProcessor:
             self._known, self._retried = {}, {}
 
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
-        """Process a new message, unless it is a resend or has to wait for a code."""
+        """Process a new message, unless it is a resend or has to wait for a code or a person."""
         client = self._clients[raw.client]
         if isinstance(item, SentItem) and raw.id not in self._retried:
             if (outcomes := self._resends.answer(connection, client, raw.id, number, item)) is not None:
                 return self._keep_taken(connection, raw, outcomes)
+            if raw.id not in self._known and is_verdict_lost(connection, client.settings.link, raw.raw):
+                hold_for_operator(connection, client, raw, item.source)
+                return ANSWERED
         if self.gate.is_concerned(connection, client, item) and self._accepts():
             item = item.parse() if isinstance(item, UnchangedSubmission) else item
             if isinstance(item, TradeItem):

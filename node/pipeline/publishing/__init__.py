@@ -6,7 +6,8 @@ unconfirmed_blocks   stores the unconfirmed blocks
 publisher            publishes blocks until the ledger has them
 capabilities         what each member's release supports
 origins              records in each block, for this node only, which clients sent its messages
-replication          on the active host: copies arrivals, deliveries' state and files to the standby
-standby_updates      on the standby: applies those copies
+replication          on the active host: copies arrivals, deliveries' state and files to the ledger
+standby_updates      on the standby, and in a recovery: applies those copies
+recovery_state       whether a recovery is in progress, and whether its records are complete
 replicated_files     finds and writes the changes of files
 """

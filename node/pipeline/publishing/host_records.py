@@ -1,4 +1,4 @@
-"""Small records that a member's active host passes to its standby through the ledger, encrypted."""
+"""Small records that a member's active host passes to its successor through the ledger, encrypted."""
 
 import datetime
 import sqlite3
@@ -10,7 +10,10 @@ import structlog
 from node.consortium.encryption.self_encryption import SUITE, SelfCipher
 from node.core.ledger.block import Block
 from node.core.ledger.entry import EntryKind, OriginEntry
-from node.pipeline.publishing.outbox import queue_record
+from node.core.store.archive_table import read_last_sequence
+from node.pipeline.publishing.host_state import is_following
+from node.pipeline.publishing.outbox import queue_record, remove_record
+from node.pipeline.publishing.recovery_state import mark_records, read_recovery
 
 RECORD_BYTES_MAX = 64 * 1024
 
@@ -34,7 +37,7 @@ class HostRecords:
     ) -> int | None:
         """Queue a record under an institution's day key; return its outbox row, or None without that key.
 
-        Only for a member that `has_standby`. Destroying the day destroys the record.
+        Destroying the day destroys the record.
         """
         assert len(content) <= RECORD_BYTES_MAX, "the caller splits larger contents"
         box = self._boxes.closed(lei, day, topic.encode() + b"\n" + content)
@@ -44,8 +47,16 @@ class HostRecords:
 
     def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
         """Pass the records in a block of this member's other host to their handlers."""
-        for record in self._boxes.open_entries(block, EntryKind.HOST_RECORD):
-            self._handle(connection, record)
+        recovery = read_recovery(connection)
+        if recovery is not None and read_last_sequence(connection) <= recovery.after:
+            return
+        for entry in (one for one in block.entries if one[1:2] == bytes([EntryKind.HOST_RECORD])):
+            if not is_following(connection) and remove_record(connection, entry):
+                continue  # this store has made the change itself, and perhaps later ones
+            if not (records := self._boxes.open_entry(entry)):
+                mark_records(connection, are_complete=False)
+            for record in records:
+                self._handle(connection, record)
 
     def _handle(self, connection: sqlite3.Connection, record: bytes) -> None:
         topic, _, content = record.partition(b"\n")

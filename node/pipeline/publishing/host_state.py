@@ -8,6 +8,7 @@ from adapters.errors import YakujoError
 from node.core.base.exit_codes import STOPPED
 from node.core.ledger.host_epoch import epoch_of
 from node.core.store.store import drop_setting, read_setting, save_setting
+from node.pipeline.publishing.recovery_state import end_recovery
 
 RESTORING = "restoring"  # the setting that `yakujo node replace-store` leaves
 _FOLLOWING = "following"
@@ -89,6 +90,7 @@ def read_standby_origin(connection: sqlite3.Connection) -> StandbyOrigin | None:
 
 def begin_following(connection: sqlite3.Connection, origin: StandbyOrigin) -> None:
     """Make this store a standby's. Like a restored store, it adopts the blocks of the active host."""
+    end_recovery(connection)
     save_setting(connection, _FOLLOWING, origin.value)
     save_setting(connection, RESTORING, read_setting(connection, RESTORING) or "1")
 

@@ -35,13 +35,13 @@ class HostLease:
 
     def __init__(self, *, is_needed: bool, timing: LeaseTiming = DEFAULT_TIMING) -> None:
         self.timing = timing
-        self._is_needed = is_needed
+        self.is_needed = is_needed
         self._until = float("-inf")
 
     @property
     def is_held(self) -> bool:
         """Whether this host may start a delivery now. Each call reads the clock."""
-        return not self._is_needed or self.timing.clock() < self._until
+        return not self.is_needed or self.timing.clock() < self._until
 
     def extend(self, began: float) -> None:
         """Extend the lease from `began`: a time before the block that proves it was built."""
@@ -58,7 +58,7 @@ class HostLease:
 
     async def run_while_held(self, serve: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Run a task whenever the lease is held, and cancel it when the lease lapses."""
-        if not self._is_needed:
+        if not self.is_needed:
             await serve()
             return
         while True:

@@ -247,6 +247,13 @@ def remove_records(connection: sqlite3.Connection) -> None:
     connection.execute("DELETE FROM outbox WHERE kind = 'record'")
 
 
+def remove_record(connection: sqlite3.Connection, entry: bytes) -> bool:
+    """Remove a record that the ledger has; return whether it was still queued here."""
+    return bool(
+        connection.execute("DELETE FROM outbox WHERE kind = 'record' AND body = ?", (entry,)).rowcount
+    )
+
+
 def is_queued(connection: sqlite3.Connection, entry: Entry) -> bool:
     """Return whether a public entry is already in the outbox."""
     body = encode_entry(entry)

@@ -104,6 +104,7 @@ class OwnBlockTracker:
         self.before_takeover = 0
         self._readers: tuple[Callable[[sqlite3.Connection, Block], None], ...] = ()
         self._is_restoring = False
+        self.after_replay: Callable[[sqlite3.Connection], None] = lambda _: None
         self.after_restore: Callable[[sqlite3.Connection, str], None] = lambda _, __: None
         self._landed: int | None = None
         self._next: MakeFlight | None = None
@@ -142,6 +143,7 @@ class OwnBlockTracker:
         """
         self._check_active(read_active_host(connection, self._sp).name)
         if self._is_restoring:
+            self.after_replay(connection)
             remove_published_by(connection, self._sp)
             requeue_lost_messages(connection)
             release_unconfirmed_deliveries(connection)

@@ -1,4 +1,4 @@
-"""Keep a member's standby able to serve its clients: the active host's side.
+"""Keep a host's successor, a standby or a recovered node, able to serve its clients.
 
 Each transaction that changes a replicated row also queues the change as a host record, behind the messages
 that it has queued. Changed files follow within a second. A client is acknowledged or answered only once the
@@ -23,11 +23,12 @@ from adapters.file_errors import describe_os_error
 from adapters.messages import CodedText
 from node.core.store.alarms import sync_alarms
 from node.core.store.replicated_rows import ChangeRecorder, RowChange, stop_recording
-from node.core.store.store import Store, StoreError, fetch_all, read_setting, save_setting
+from node.core.store.store import Store, StoreError, drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.publishing.host_records import HostRecords
 from node.pipeline.publishing.host_state import RESTORING, is_following, read_active_host
 from node.pipeline.publishing.lease import HostLease
 from node.pipeline.publishing.outbox import name_arrivals, remove_records
+from node.pipeline.publishing.recovery_state import mark_records, read_verdicts_lost
 from node.pipeline.publishing.replicated_files import (
     PIECE_BYTES,
     FileGroup,
@@ -37,9 +38,11 @@ from node.pipeline.publishing.replicated_files import (
     read_stamps,
     save_stamp,
 )
-from node.pipeline.publishing.standby_updates import CLIENTS, TOPIC, UNCERTAIN, UpdateKind, split_update
+from node.pipeline.publishing.standby_updates import CLIENTS, TOPIC, UpdateKind, load_uncertain, split_update
 
 FILES_SECONDS: Final = 0.5
+SECONDS_PER_GROUP: Final = 0.02  # at least, so that many idle sessions cost little
+ACTION_SECONDS: Final = 2.0
 REPEATS_SECONDS: Final = 120
 """How long after a takeover a client's repetition of an unacknowledged message is recognised."""
 _COPIED_EPOCH: Final = "replicated epoch"
@@ -52,7 +55,12 @@ log = structlog.get_logger(__name__)
 
 
 class Replication:
-    """The replication of a node without a standby: nothing is copied, and nobody waits."""
+    """The replication that copies nothing, so that nobody waits.
+
+    action_seconds: how long a user's action waits for the ledger; None: for as long as it takes.
+    """
+
+    action_seconds: float | None = None
 
     async def run(self) -> None:
         """Do the background work, if any, until cancelled."""
@@ -76,13 +84,13 @@ class Replication:
         return False
 
 
-class StandbyReplication(Replication):
-    """The replication of a host with [standby]. It begins once the members have enabled takeover.
+class LedgerReplication(Replication):
+    """The replication through the ledger. It begins with takeover enabled, or once `is_ledger_safe`.
 
     institutions: gives each sender's LEI, by client name. groups: gives the files to copy. changed: wakes the
     publisher. applied: set when blocks were read back. last_backup: gives a mark that each backup changes. A
     standby begins with a backup, which lacks some files and all file times, so they are copied again.
-    staging: the clients of a StagingLink.
+    staging: the clients of a StagingLink. is_ledger_safe: whether the ledger would survive this host.
     """
 
     def __init__(
@@ -97,9 +105,12 @@ class StandbyReplication(Replication):
         groups: Callable[[], Mapping[str, FileGroup]],
         last_backup: Callable[[], str],
         staging: Collection[str],
+        is_ledger_safe: Callable[[], bool],
         changed: asyncio.Event,
         applied: asyncio.Event,
     ) -> None:
+        self.action_seconds = None if lease.is_needed else ACTION_SECONDS  # only a lease closes the page
+        self._is_ledger_safe = is_ledger_safe
         self._sp = sp
         self._store = store
         self._records = records
@@ -123,9 +134,9 @@ class StandbyReplication(Replication):
     async def start(self) -> None:
         """Begin to record changes. Call before anything else writes."""
         await self._store.write(self._begin)
-        if (text := self._store.read(partial(read_setting, name=UNCERTAIN))) is not None:
-            since, arrivals = json.loads(text)
-            self._uncertain, self._repeats_until = set(map(tuple, arrivals)), since + REPEATS_SECONDS
+        since, arrivals = await self._store.write(load_uncertain)
+        self._uncertain = {(client, digest) for client, digest in arrivals}
+        self._repeats_until = since + REPEATS_SECONDS
 
     async def run(self) -> None:
         """Copy files and release waiting callers, until cancelled."""
@@ -179,19 +190,29 @@ class StandbyReplication(Replication):
         return self._institutions.get(client, client)
 
     async def _begin_if_enabled(self) -> None:
-        if self._recorder is None and self._store.read(partial(read_active_host, sp=self._sp)).epoch:
+        may_begin = self._lease.is_needed or self._is_ledger_safe()
+        if self._recorder is None and may_begin and self._store.read(self._is_enabled):
             await self._store.write(self._begin)
 
+    def _is_enabled(self, connection: sqlite3.Connection) -> bool:
+        if read_active_host(connection, self._sp).epoch:
+            return True
+        return self._is_ledger_safe() and read_setting(connection, RESTORING) is None
+
     def _begin(self, connection: sqlite3.Connection) -> None:
-        """Record changes from now on if takeover is enabled; in a new epoch, copy all unfinished work."""
-        epoch = read_active_host(connection, self._sp).epoch
-        if not epoch or self._recorder is not None:
+        """Record changes from now on if enabled; after a gap or in a new epoch, copy all unfinished work."""
+        if self._recorder is not None:
             return
+        if not self._is_enabled(connection):
+            reset_replication(connection)
+            return
+        epoch, is_old = read_active_host(connection, self._sp).epoch, read_setting(connection, RESTORING)
         self._recorder = ChangeRecorder(connection)
         self._store.before_commit = self.queue_changes
-        if read_setting(connection, _COPIED_EPOCH) != str(epoch) or read_setting(connection, RESTORING):
+        if read_setting(connection, _COPIED_EPOCH) != str(epoch) or is_old:
             self._recorder.note_open_rows(connection)
-            remove_records(connection)
+            if is_old:
+                remove_records(connection)
             save_setting(connection, _COPIED_EPOCH, str(epoch))
             self._queue_rows(connection, self._recorder, restarted=sorted(set(self._institutions.values())))
 
@@ -225,7 +246,7 @@ class StandbyReplication(Replication):
             raise
         except Exception as error:
             raise StoreError(
-                f"changes cannot be queued for the standby: {type(error).__name__}."
+                f"changes cannot be queued for replication: {type(error).__name__}."
                 " Report this with the node's log"
             ) from error
 
@@ -243,26 +264,29 @@ class StandbyReplication(Replication):
         return row
 
     async def _copy_forever(self) -> None:
-        announced: list[str] = []
+        announced: tuple[list[str], str] | None = None
+        completed = announced
         reported: dict[str, CodedText] | None = None
         while True:
             await self._begin_if_enabled()
             if self._recorder is not None:
                 current, self._groups = self._read_institutions(), self._read_groups()
                 self._institutions = {**self._institutions, **current}
-                if current and announced != sorted(current):
-                    announced = sorted(current)
-                    await self._store.write(
-                        partial(self._announce, lei=min(current.values()), names=announced)
-                    )
-                await self._copy_all()
+                names, backup = sorted(current), self._last_backup()
+                if current and announced != (names, backup):
+                    announced = (names, backup)
+                    await self._store.write(partial(self._announce, lei=min(current.values()), names=names))
+                await self._copy_all(backup)
+                if current and completed != announced and not self._faults:
+                    completed = announced
+                    await self._store.write(partial(self._mark_complete, lei=min(current.values())))
                 if reported != self._faults:
                     reported = dict(self._faults)
                     await self._store.write(partial(sync_alarms, about=_ALARM, found=reported))
-            await asyncio.sleep(FILES_SECONDS)
+            await asyncio.sleep(max(FILES_SECONDS, SECONDS_PER_GROUP * len(self._groups)))
 
-    async def _copy_all(self) -> None:
-        if (backup := self._last_backup()) != self._store.read(partial(read_setting, name=_COPIED_BACKUP)):
+    async def _copy_all(self, backup: str) -> None:
+        if backup != self._store.read(partial(read_setting, name=_COPIED_BACKUP)):
             await self._store.write(expire_stamps)
             await self._store.write(partial(save_setting, name=_COPIED_BACKUP, value=backup))
         for group in self._groups.values():
@@ -273,6 +297,10 @@ class StandbyReplication(Replication):
     def _announce(self, connection: sqlite3.Connection, lei: str, names: list[str]) -> None:
         save_setting(connection, CLIENTS, json.dumps(names))  # for a standby that starts from a backup
         self._queue(connection, lei, UpdateKind.CLIENTS, names)
+
+    def _mark_complete(self, connection: sqlite3.Connection, lei: str) -> None:
+        mark_records(connection, are_complete=True)
+        self._queue(connection, lei, UpdateKind.COMPLETE, read_verdicts_lost(connection))
 
     async def copy_files(self, client: str) -> None:
         """See Replication. Raises OSError if a file cannot be read."""
@@ -305,6 +333,12 @@ class StandbyReplication(Replication):
         self._queue(connection, group.institution, UpdateKind.FILES, group.name, pieces)
         for piece in pieces:
             save_stamp(connection, group.name, piece)
+
+
+def reset_replication(connection: sqlite3.Connection) -> None:
+    """Note that changes go unrecorded, so that the next replication begins with all unfinished work."""
+    drop_setting(connection, _COPIED_EPOCH)
+    mark_records(connection, are_complete=False)
 
 
 def _next_batch(pieces: Iterator[FilePiece]) -> list[FilePiece]:

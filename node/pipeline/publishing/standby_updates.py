@@ -1,4 +1,4 @@
-"""Apply the active host's updates on its standby, and prepare them for a takeover.
+"""Apply the active host's updates on its standby or in a recovery, and prepare them for a takeover.
 
 See node.pipeline.publishing.replication for the other side. The standby makes answers from the ledger as the
 active host does. They wait in its queue until an update says that they were delivered.
@@ -22,11 +22,13 @@ from adapters.errors import YakujoError
 from adapters.file_errors import describe_os_error
 from node.core.ledger.host_epoch import EPOCH_SPAN
 from node.core.store import delivery_table
+from node.core.store.archive_table import read_applied_time
 from node.core.store.awaited_days import defer_if_unreadable, wait_behind
 from node.core.store.replicated_rows import (
     RowChange,
     apply_change,
     discard_open_rows,
+    is_about_replayed_delivery,
     list_last_arrivals,
     queue_replayed,
 )
@@ -38,7 +40,8 @@ from node.pipeline.history.after_restore import (
     rewind_last_delivered,
 )
 from node.pipeline.publishing.host_records import RECORD_BYTES_MAX
-from node.pipeline.publishing.host_state import is_following, read_active_host
+from node.pipeline.publishing.host_state import is_following, read_active_host, read_last_number
+from node.pipeline.publishing.recovery_state import Recovery, mark_records, mark_verdicts_lost, read_recovery
 from node.pipeline.publishing.replicated_files import FilePiece, FileStamp, save_stamp, write_piece
 
 TOPIC: Final = "replication"
@@ -53,6 +56,9 @@ CLIENTS: Final = "replicated clients"
 _RESTART: Final = "replication restart"
 """A restart takes effect with the next update, which has the rows: its host may die between the two."""
 _RELEASED: Final = "replication released"  # the last delivery that `_queue_new_answers` has seen
+PEOPLE: Final = "people/"
+"""The group of users' files. In a recovery they are settings, which the operator may have edited."""
+_DAY_MICROSECONDS: Final = 86_400 * 1_000_000
 
 
 class UpdateKind(StrEnum):
@@ -62,6 +68,7 @@ class UpdateKind(StrEnum):
     FILES = "files"  # the group's name, pieces
     CLIENTS = "clients"  # the names of all clients that the active host serves
     RESTART = "restart"  # an institution and its clients: all of their unfinished work follows
+    COMPLETE = "complete"  # all is copied; the time before which an earlier host's verdicts are lost
 
 
 class StandbyFileError(YakujoError):
@@ -76,37 +83,44 @@ class StandbyUpdates:
 
     def __call__(self, connection: sqlite3.Connection, record: bytes) -> None:
         """Keep a record, and apply its update if that is complete. Raises StandbyFileError."""
-        if not is_following(connection) or (update := join_records(connection, record)) is None:
+        recovery = read_recovery(connection)
+        if not (recovery or is_following(connection)) or (update := join_records(connection, record)) is None:
             return
-        _queue_new_answers(connection)
+        _queue_new_answers(connection, recovery)
         if (restart := read_setting(connection, _RESTART)) is not None:
             discard_open_rows(connection, *json.loads(restart))
             drop_setting(connection, _RESTART)
         kind, *arguments = cbor2.loads(update)
         if kind == UpdateKind.ROWS:
             for change in arguments[0]:
-                _apply_or_defer(connection, RowChange(*change))
+                _apply_or_defer(connection, RowChange(*change), recovery.lost_clients if recovery else ())
         elif kind == UpdateKind.FILES:
-            self._write(connection, *arguments)
+            self._write(connection, recovery, *arguments)
         elif kind == UpdateKind.CLIENTS:
             save_setting(connection, CLIENTS, json.dumps(arguments[0]))
         elif kind == UpdateKind.RESTART:
             save_setting(connection, _RESTART, json.dumps(arguments))
+        elif kind == UpdateKind.COMPLETE:
+            mark_records(connection, are_complete=True)
+            mark_verdicts_lost(connection, arguments[0])
 
-    def _write(self, connection: sqlite3.Connection, group: str, pieces: list[Any]) -> None:
+    def _write(
+        self, connection: sqlite3.Connection, recovery: Recovery | None, group: str, pieces: list[Any]
+    ) -> None:
         if (folder := self._folder_of(group)) is None:
             return  # the alarm about differing settings names the client
         for name, stamp, *rest in pieces:
             piece = FilePiece(name, stamp and FileStamp(*stamp), *rest)
             try:
-                write_piece(folder, piece)
+                if recovery is None or (recovery.needs_files and group != PEOPLE):
+                    write_piece(folder, piece)
             except OSError as error:
                 reason = describe_os_error(error)
-                raise StandbyFileError(f"the standby cannot copy a file into {folder}: {reason}") from error
+                raise StandbyFileError(f"the node cannot copy a file into {folder}: {reason}") from error
             save_stamp(connection, group, piece)
 
 
-def _apply_or_defer(connection: sqlite3.Connection, change: RowChange) -> None:
+def _apply_or_defer(connection: sqlite3.Connection, change: RowChange, lost_clients: Collection[str]) -> None:
     """Apply a change, unless it or an earlier one of the same row needs an unreadable archived day."""
     row = hashlib.sha256(cbor2.dumps(change.key)).hexdigest()
 
@@ -119,6 +133,8 @@ def _apply_or_defer(connection: sqlite3.Connection, change: RowChange) -> None:
 
     with defer_if_unreadable(connection, describe):
         wait_behind(connection, WorkKind.UPDATE, prefix=row)
+        if change.client in lost_clients and is_about_replayed_delivery(connection, change):
+            return  # the client may never have collected it
         if change.kind == "sent" and not delivery_table.exists(connection, change.key["id"]):
             wait_behind(connection, WorkKind.MATCHING, WorkKind.ENTRY)  # which may yet make this delivery
         apply_change(connection, change)
@@ -156,15 +172,34 @@ def _take_records(connection: sqlite3.Connection, prefix: str) -> list[bytes]:
     return [base64.b64decode(text) for text in stored.values()]
 
 
-def _queue_new_answers(connection: sqlite3.Connection) -> None:
+def _queue_new_answers(connection: sqlite3.Connection, recovery: Recovery | None) -> None:
     """Queue what the replay has made since the last update, for the clients that the active host serves."""
     last, released = delivery_table.last_number(connection), read_setting(connection, _RELEASED)
     if released != str(last):
         after = int(released) if released is not None else read_last_delivered(connection)
-        clients = read_setting(connection, CLIENTS)
-        queue_replayed(connection, after, json.loads(clients) if clients else None)
+        queue_replayed(connection, after, _list_tracked(connection, recovery))
         save_setting(connection, _RELEASED, str(last))
-    mark_delivered_so_far(connection)
+    if recovery is None:
+        mark_delivered_so_far(connection)
+
+
+def _list_tracked(connection: sqlite3.Connection, recovery: Recovery | None) -> list[str] | None:
+    """List the clients whose answers wait until an update says that they were delivered; None for all.
+
+    A recovery leaves the others to node.pipeline.history.after_restore. Without a backup it does so for
+    earlier days too: a firm may have destroyed one, and with it the records of its deliveries.
+    """
+    clients: list[str] | None = json.loads(read_setting(connection, CLIENTS) or "null")
+    if recovery is None:
+        return clients
+    if not recovery.after and read_applied_time(connection) < recovery.began - _DAY_MICROSECONDS:
+        return []
+    return [name for name in clients or () if name not in recovery.lost_clients]
+
+
+def forget_queued_answers(connection: sqlite3.Connection) -> None:
+    """Forget how far an earlier replay has come, since the store has served clients meanwhile."""
+    drop_setting(connection, _RELEASED)
 
 
 def discard_replayed(connection: sqlite3.Connection, reference: str) -> None:
@@ -180,12 +215,22 @@ def prepare_takeover(connection: sqlite3.Connection, sp: str, repeating: Collect
 
     repeating: the clients whose repetitions have a new origin.
     """
+    recovery = read_recovery(connection)
     if read_setting(connection, _RELEASED) is not None:
-        _queue_new_answers(connection)
+        _queue_new_answers(connection, recovery)
     _take_records(connection, _RECORDS)
     drop_setting(connection, _RESTART)
-    takeover = read_active_host(connection, sp).epoch * EPOCH_SPAN
+    epoch = read_active_host(connection, sp).epoch
+    takeover = read_last_number(connection, sp) + 1 if recovery else epoch * EPOCH_SPAN
     arrivals = [
         one for one in list_last_arrivals(connection, sp, takeover, UNCERTAIN_SECONDS) if one[0] in repeating
     ]
-    save_setting(connection, UNCERTAIN, json.dumps([epoch_seconds(), arrivals]))
+    save_setting(connection, UNCERTAIN, json.dumps([None if recovery else epoch_seconds(), arrivals]))
+
+
+def load_uncertain(connection: sqlite3.Connection) -> tuple[float, list[list[str]]]:
+    """Return the time of the takeover, and its uncertain arrivals. A recovery's is the node's first start."""
+    since, arrivals = json.loads(read_setting(connection, UNCERTAIN) or "[0, []]")
+    if since is None:
+        save_setting(connection, UNCERTAIN, json.dumps([since := epoch_seconds(), arrivals]))
+    return since, arrivals

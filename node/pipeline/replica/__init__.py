@@ -10,6 +10,7 @@ destroyed_days                          members' judgements of entries that depe
 invalid_blocks, skipped_entries         invalid blocks; entries that could not be matched on arrival
 failed_entries                          entries that are set aside after an exception
 lookahead                               selects entries for match workers before a batch is stored
+recovery_end                            ends a recovery as a takeover
 assembly                                wires these together, for a node and for audits
 divergence                              finds where another node's ledger begins to differ
 reminders                               submits reminders when a deadline has passed

@@ -51,6 +51,7 @@ from node.pipeline.replica.day_shredder import DayShredder
 from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.own_documents import OwnDocumentHandler
+from node.pipeline.replica.recovery_end import finish_recovery
 from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher, read_ledger_head
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.instructor import SettlementInstructor
@@ -110,6 +111,7 @@ async def build_replica(
     replica.own.read_origins(OriginRecorder(boxes), to_microseconds(midnight))
     waiting = partial(restore_waiting, SelfCipher(register.id, settings.sp, ring, PURPOSE))
     replica.own.read_records(waiting, HostRecords(boxes, records).restore_from)
+    replica.own.after_replay = partial(finish_recovery, settings)
     replica.own.after_restore = DispatchRecovery(deliveries, handlers.instructing).finish
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)

@@ -1,7 +1,7 @@
 """Record which messages may have been lost with a store, for `yakujo node replace-store` and `yakujo status`.
 
-A message is safe once it is on the ledger, and only then gets its receipt. Nothing lists those that a lost
-host had merely accepted, so the operator must ask the clients.
+A message is safe once it is on the ledger, and only then gets its receipt. Without replication records,
+nothing lists those that a lost host had merely accepted, so the operator must ask the clients.
 """
 
 import sqlite3
@@ -23,6 +23,7 @@ from node.core.base.private_file import write_private
 from node.core.ledger.block import parse_archived_block
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all, read_store
+from node.pipeline.publishing.recovery_state import list_lost_clients
 from node.pipeline.settlement.quarantine import is_quarantined
 
 LOSS_FILE = "possible-loss.json"  # in the data folder
@@ -58,6 +59,20 @@ def record_possible_loss(settings: NodeSettings, *, is_backup: bool) -> Possible
     has_page, now = settings.page is not None, current_time()
     loss = PossibleLoss(restored=now, clients=tuple(sorted(senders)), page=has_page, complete_until=until)
     return _write(settings.data_folder, loss)
+
+
+def narrow_possible_loss(settings: NodeSettings) -> PossibleLoss | None:
+    """Remove from the record the clients that a recovery has taken over. Call it after the replay."""
+    if (loss := read_possible_loss(settings.data_folder)) is None or is_quarantined(settings.data_folder):
+        return loss
+    with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
+        if (lost := list_lost_clients(connection)) is None:
+            return loss
+    lost += [client.name for client in settings.clients if not client.link.repeats_unacknowledged]
+    if clients := tuple(name for name in loss.clients if name in lost):
+        return _write(settings.data_folder, loss.model_copy(update={"clients": clients, "page": False}))
+    (settings.data_folder / LOSS_FILE).unlink()
+    return None
 
 
 def add_last_block(settings: NodeSettings, loss: PossibleLoss) -> PossibleLoss:

@@ -133,15 +133,19 @@ class ActionDispatcher:
     async def handle_as(self, person: User, about: str, what: Mapping[str, Any]) -> ActionResponse:
         """Run the handler named `about` for a given user, who may stand for an API client.
 
-        With a standby, the response waits until the action would survive the loss of this host.
+        The response waits until the action would survive the loss of this host. Without a standby it waits
+        only briefly, so that the page stays usable while the ledger is away.
         """
         if is_at_guest(person) and about not in GUEST_HANDLERS:
             return ActionResponse(ActionStatus.FORBIDDEN)
         institution = person.rights.institution
-        with suppress(OSError):  # the replication raises an alarm
-            await self.replication.copy_files(institution)  # an upload must be there before its proposal
+        with suppress(OSError, TimeoutError):  # the replication raises an alarm
+            async with asyncio.timeout(self.replication.action_seconds):
+                await self.replication.copy_files(institution)  # an upload must precede its proposal
         response = await self._handle(person, about, what)
-        await self.replication.wait(institution)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(self.replication.action_seconds):
+                await self.replication.wait(institution)
         return response
 
     async def _handle(self, person: User, about: str, what: Mapping[str, Any]) -> ActionResponse:

@@ -51,7 +51,7 @@ def test_the_end_of_the_ledger(tmp_path: Path, mirrored, heartbeat, is_restored,
         writer.write_heartbeat(len(blocks) + heartbeat)
     if is_restored:
         connection = open_store(node.store)
-        mark_as_old_copy(connection)
+        mark_as_old_copy(connection, settings)
         close_store(connection, node.store)
     propose_generation(settings, file := tmp_path / "statement.toml")
     if is_quarantined is None:

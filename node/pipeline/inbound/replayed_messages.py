@@ -1,0 +1,59 @@
+"""Hold a message that a link replays after a recovery, if its first verdict is lost.
+
+The lost host may have rejected it, and its sender may then have sent the trade again under a new reference.
+If the cause of the rejection is gone by now, reading the message again would instruct that trade twice. The
+lost host may equally never have seen it. Only the sender knows, so the operator asks, and then releases or
+dismisses the message. A replay whose verdict is known never comes here: its origin is stored already.
+"""
+
+import sqlite3
+from collections.abc import Iterable
+from typing import Final
+
+from adapters.link import LinkSettings
+from adapters.messages import CodedText
+from node.consortium.network_state.ledger_time import to_microseconds
+from node.consortium.setup.settings import ClientSettings
+from node.core.store import raw_table
+from node.core.store.raw_table import StoredArrival
+from node.core.store.set_aside import REPLAYED, WorkItem, WorkKind, hold_replayed
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.message_parser import decode_with_sources
+from node.pipeline.inbound.failed_messages import read_references
+from node.pipeline.publishing.recovery_state import read_verdicts_lost
+
+_REFERENCE_CHARACTERS_MAX: Final = 100
+
+
+def is_verdict_lost(connection: sqlite3.Connection, link: LinkSettings, raw: bytes) -> bool:
+    """Return whether a link replays these bytes from a time of which the node lacks the verdicts."""
+    sent = link.find_first_sending(raw)
+    return sent is not None and max(to_microseconds(sent), 0) < read_verdicts_lost(connection)
+
+
+def hold_for_operator(
+    connection: sqlite3.Connection, client: Client, raw: StoredArrival, source: str
+) -> None:
+    """Set a replayed message aside, unanswered, under the reference by which its sender knows it."""
+    messages = decode_with_sources(client, raw.digest, raw.raw)
+    names = (name for one in messages for name in read_references(client, *one, ("reference",)) if name)
+    reference = str(next(names, f"raw:{raw.id}"))[:_REFERENCE_CHARACTERS_MAX]
+    item = WorkItem(
+        WorkKind.MESSAGE,
+        key=f"{raw.id}/{source}",
+        subject=f"the replayed message raw:{raw.id} of client {client.name}",
+        institution=client.institution.lei,
+        client=client.name,
+        source=source,
+        detail=REPLAYED,
+    )
+    hold_replayed(connection, item, CodedText("replayed_question", reference=reference))
+
+
+def requeue_held(connection: sqlite3.Connection, clients: Iterable[ClientSettings]) -> None:
+    """Have the replays that a lost host was holding read again, so that this host holds them too."""
+    if since := read_verdicts_lost(connection):
+        links = {client.name: client.link for client in clients}
+        for raw in raw_table.list_without_verdict(connection, since):
+            if raw.client in links and is_verdict_lost(connection, links[raw.client], raw.raw):
+                raw_table.read_again(connection, raw.id)
