@@ -114,21 +114,21 @@ async def _measure_bursts(
     The page's process updates the index only every few seconds, so its time is taken over all rounds.
     """
     trades, rounds = options.round_messages // 2, defaultdict[str, list[tuple[float, float]]](list)
-    before = {name: await _read_totals(network) for name, network in networks.items()}
+    before = {name: await read_totals(network) for name, network in networks.items()}
     for name, network in take_turns(networks.items(), options.rounds, progress):
-        began = _read_processor_time(network, of_page=False)
+        began = read_processor_time(network, of_page=False)
         seconds = await network.trade(trades, funds)
-        rounds[name].append((seconds, _read_processor_time(network, of_page=False) - began))
+        rounds[name].append((seconds, read_processor_time(network, of_page=False) - began))
     costs: dict[str, dict[str, float]] = {}
     for name, network in networks.items():
-        after = await _read_totals(network)
+        after = await read_totals(network)
         costs[name] = {key: (after[key] - before[name][key]) / trades / options.rounds for key in after}
         costs[name]["messages_per_second"] = 2 * trades / median(elapsed for elapsed, _ in rounds[name])
         costs[name]["processor_milliseconds"] += median(used for _, used in rounds[name]) / trades
     return costs
 
 
-def _read_processor_time(network: WholePathNetwork, *, of_page: bool) -> float:
+def read_processor_time(network: WholePathNetwork, *, of_page: bool) -> float:
     """Return the milliseconds that all members have used: in the page's process, or in all others."""
     seconds = 0.0
     for provider in network.providers.values():
@@ -141,7 +141,7 @@ def _read_processor_time(network: WholePathNetwork, *, of_page: bool) -> float:
     return 1e3 * seconds
 
 
-async def _read_totals(network: WholePathNetwork) -> dict[str, float]:
+async def read_totals(network: WholePathNetwork) -> dict[str, float]:
     """Wait for the index. Return the page's processor time, and the disk space without reused logs."""
     await network.wait_for_index()
     provider, disk = network.providers[BROKER.sp], dict[str, float]()
@@ -152,5 +152,5 @@ async def _read_totals(network: WholePathNetwork) -> dict[str, float]:
         disk[f"{name}_kilobytes"] = sum(file.stat().st_size for file in provider.data.glob(files)) / 1e3
     return disk | {
         "disk_kilobytes": sum(disk.values()),
-        "processor_milliseconds": _read_processor_time(network, of_page=True),
+        "processor_milliseconds": read_processor_time(network, of_page=True),
     }

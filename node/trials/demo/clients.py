@@ -137,10 +137,6 @@ class DemoFixClient(DemoLinkClient):
         """Whether the session is logged on."""
         return self._engine.connected(self.firm.client)
 
-    async def reset_sequence_numbers(self) -> str:
-        """Log on again from sequence number 1 after the provider lost the session; return the outcome."""
-        return await self._engine.order(self.firm.client, "reset")
-
     async def _receive(self, arrival: Arrival) -> None:
         if self._record(arrival.origin, arrival.raw):
             for number, reply in enumerate(self._replies(arrival.raw)):

@@ -10,7 +10,6 @@ from typing import Final
 
 from node.consortium.setup.cards import CARD_FILE
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
-from node.trials.demo.clients import DemoFixClient
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import PROVIDERS
 from node.trials.demo.providers import DemoProvider
@@ -66,7 +65,6 @@ async def restore_older_backup(scene: IncidentContext) -> None:
         (made / name).rename(provider.folder / name)
     _remove(made)
     await scene.stage.restore(provider.sp)
-    await _restart_numbers(scene, provider)
 
 
 async def replace_host(scene: IncidentContext) -> None:
@@ -147,10 +145,3 @@ def _remove(path: Path) -> None:
         shutil.rmtree(path)
     else:
         path.unlink(missing_ok=True)
-
-
-async def _restart_numbers(scene: IncidentContext, provider: DemoProvider) -> None:
-    """Reset the FIX sessions to sequence number 1, since the restored node's are behind its clients'."""
-    for client in scene.stage.clients.values():
-        if isinstance(client, DemoFixClient) and client.firm.sp == provider.sp:
-            scene.stage.account.tell(f"{client.firm.client}: {await client.reset_sequence_numbers()}")

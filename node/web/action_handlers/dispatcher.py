@@ -125,26 +125,28 @@ class ActionDispatcher:
         if person is None and self._tools is not None:
             return ActionResponse(ActionStatus.FORBIDDEN)
         return (
-            await self.handle_as(person, asked.about, asked.what)
+            await self.handle_as(person, asked.about, asked.what, self.replication.action_seconds)
             if person
             else ActionResponse(ActionStatus.LATER)
         )
 
-    async def handle_as(self, person: User, about: str, what: Mapping[str, Any]) -> ActionResponse:
+    async def handle_as(
+        self, person: User, about: str, what: Mapping[str, Any], seconds: float | None = None
+    ) -> ActionResponse:
         """Run the handler named `about` for a given user, who may stand for an API client.
 
-        The response waits until the action would survive the loss of this host. Without a standby it waits
-        only briefly, so that the page stays usable while the ledger is away.
+        The response waits until the action would survive the loss of this host. seconds: limits that
+        wait, so that the page stays usable while the ledger is away.
         """
         if is_at_guest(person) and about not in GUEST_HANDLERS:
             return ActionResponse(ActionStatus.FORBIDDEN)
         institution = person.rights.institution
         with suppress(OSError, TimeoutError):  # the replication raises an alarm
-            async with asyncio.timeout(self.replication.action_seconds):
+            async with asyncio.timeout(seconds):
                 await self.replication.copy_files(institution)  # an upload must precede its proposal
         response = await self._handle(person, about, what)
         with suppress(TimeoutError):
-            async with asyncio.timeout(self.replication.action_seconds):
+            async with asyncio.timeout(seconds):
                 await self.replication.wait(institution)
         return response
 
