@@ -33,7 +33,8 @@ class Arrival:
     it repeats them (FIX: session and sequence number; folder: file name and digest). Empty if there is none.
     problem: why the link could not unwrap the bytes. The node then keeps them, and rejects them unread.
     name: of the file, for display; empty if the bytes are not a file. is_named: the client chose the origin,
-    so the same bytes under another origin are never a repetition by the transport.
+    so the same bytes under another origin are never a repetition by the transport. is_grouped: see
+    GroupingLink.
     """
 
     client: str
@@ -42,6 +43,7 @@ class Arrival:
     problem: Problem | None = None
     name: str = ""
     is_named: bool = False
+    is_grouped: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -333,6 +335,15 @@ class StagingLink(Link, Protocol):
 
     def replicate_with(self, replicate: Callable[[str], Awaitable[None]]) -> None:
         """Set the call that returns once a client's `replicated_files` would survive this host."""
+        ...
+
+
+@runtime_checkable
+class GroupingLink(Link, Protocol):
+    """A link that has several arrivals stored in turn, and then waits once before it acknowledges them."""
+
+    def acknowledge_after(self, wait: Callable[[str], Awaitable[None]]) -> None:
+        """Set the call that returns once a client's arrivals with `is_grouped` would survive this host."""
         ...
 
 

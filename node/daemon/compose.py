@@ -42,7 +42,8 @@ from node.daemon.port_alarms import watch_ports
 from node.daemon.ports import check_ports
 from node.daemon.readiness import HostReadiness
 from node.daemon.replica_alarms import watch_replicas
-from node.daemon.replication_setup import build_replication, start_serving
+from node.daemon.replication_setup import build_replication
+from node.daemon.serving_tasks import list_action_tasks, list_link_tasks, list_pipeline_tasks, start_serving
 from node.daemon.startup import (
     IntakeGate,
     LedgerAttachment,
@@ -79,7 +80,6 @@ from node.pipeline.inbound.steps.unapproved_details import save_choices
 from node.pipeline.inbound.unknown_codes.journal import PURPOSE, WaitingJournal
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.sender import DeliverySender
-from node.pipeline.preview.previewer import Previewer
 from node.pipeline.publishing.block_builder import make_block_builder
 from node.pipeline.publishing.lease import NO_LEASE, HostLease
 from node.pipeline.publishing.publisher import Publisher
@@ -237,35 +237,26 @@ async def serve(
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
-    api = build_api(
-        settings,
-        state,
-        clients,
-        parser,
-        store,
-        accepts,
-        first.now,
-        changed.add(),
-        speak,
-        desk,
-        export=partial(export_for_api, settings),
-    )
+    make_api = partial(build_api, settings, state, clients, parser, store, accepts, first.now)
+    api = make_api(changed.add(), speak, desk, export=partial(export_for_api, settings))
     publisher = Publisher(blocks, replica, store, ledger, to_publish)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
     replicate = partial(build_replication, settings, state, ring, serving, (api, desk), lease, today)
-    for_clients = await start_serving(
-        *(settings, store, replicate(is_ledger_safe, to_publish, changed.add()), replica.caught_up),
-        *(_both_ways(serving, api, replica.caught_up, lease), _acts(desk, serving, changed, state, today)),
-        _links(serving, decrypting, _copies(settings, network, serving, store), first),
+    replication = replicate(is_ledger_safe, to_publish, changed.add())
+    for_clients = (
+        list_pipeline_tasks(serving, api, replica.caught_up, lease),
+        list_action_tasks(desk, serving, changed, state, today),
+        list_link_tasks(serving, decrypting, _copies(settings, network, serving, store), first),
     )
+    started = await start_serving(settings, store, replication, replica.caught_up, *for_clients)
     tasks: tuple[NamedTask, ...] = (
         ("publisher", publisher.run()),
         *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
-        *for_clients,
+        *started,
         *_operators(settings, links, api, guarded, operating, first),
     )
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
@@ -338,20 +329,6 @@ def _senders(
     return ClientsWithStaff(clients, lambda: handlers.register.now, settings.sp)
 
 
-def _acts(
-    desk: ActionDispatcher | None,
-    serving: ClientServices,
-    queued: asyncio.Event,
-    register: NetworkState,
-    today: Callable[[], date],
-) -> Iterator[NamedTask]:
-    """Yield the task that handles users' actions."""
-    if desk is not None:
-        rules = partial(register.agreed.known, but=frozenset())
-        previewer = Previewer(serving.store, register, serving.deliveries, today)
-        yield "acts", desk.run(serving.inbound.store_arrival, serving.store, queued, rules, previewer)
-
-
 def _duties(  # noqa: PLR0917 - the parts built by `serve`
     settings: NodeSettings,
     handlers: EntryHandlers,
@@ -384,40 +361,6 @@ def _doors(
 ) -> dict[str, Reconfigurable]:
     """Return the parts that a reload changes, with links keyed by their kind."""
     return {**others, **links, **({api.kind: api} if api else {})}
-
-
-def _both_ways(
-    serving: ClientServices, api: ApiService | None, caught_up: asyncio.Event, lease: HostLease
-) -> Iterator[NamedTask]:
-    """Yield the inbound and outbound tasks, and the API's."""
-    yield "inbound", serving.inbound.run()
-    yield "lost messages", _read_lost_again(serving, caught_up)
-    yield "parts", serving.inbound.watch_parts()
-    yield "waiting messages", serving.inbound.watch_waiting(caught_up)
-    serving.outbound.caught_up = caught_up
-    yield "outbound", serving.outbound.run()
-    if api is not None:
-        yield "api", lease.run_while_held(partial(api.run, serving.inbound.receive))
-
-
-def _links(
-    serving: ClientServices, decrypting: DecryptingIntake, copies: ShadowIntake | None, first: StartupReplay
-) -> Iterator[NamedTask]:
-    """Yield the tasks of the links and of their OpenPGP keyrings. copies: only in a shadow node."""
-    yield "keyrings", decrypting.keyrings.run()
-    for kind, link in serving.links.items():
-        yield f"{kind} link", first.run_while_serving(partial(link.run, decrypting.receive))
-    if copies is not None:
-        yield (
-            "copies",
-            first.run_while_serving(partial(copies.run, decrypting.receive, decrypting.ingest_in_sections)),
-        )
-
-
-async def _read_lost_again(serving: ClientServices, caught_up: asyncio.Event) -> None:
-    """Once the ledger is read, reprocess the messages that a restored store never published."""
-    await caught_up.wait()
-    serving.inbound.wake()
 
 
 def _copies(

@@ -1,30 +1,25 @@
 """Connect the replication with the parts of a node that acknowledge and answer."""
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from datetime import date
 from functools import partial
-from itertools import chain
 from pathlib import Path
 
-from adapters.link import StagingLink
+from adapters.link import GroupingLink, StagingLink
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
-from node.core.base.named_tasks import NamedTask, run_together
 from node.core.keys.keyring import KeyRing
-from node.core.store.store import Store
 from node.daemon.takeover_hooks import list_file_groups
 from node.operations.backup.create import SNAPSHOT_MARK
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.publishing.host_records import HostRecords
 from node.pipeline.publishing.lease import HostLease
-from node.pipeline.publishing.recovery_state import read_recovery
 from node.pipeline.publishing.replicated_files import FileGroup
 from node.pipeline.publishing.replication import LedgerReplication
 from node.pipeline.publishing.standby_updates import PEOPLE
-from node.reporting.inspection.possible_loss import narrow_possible_loss
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.service import ApiService
 
@@ -75,32 +70,10 @@ def build_replication(  # noqa: PLR0917 - the parts built by `serve`
             part.replication = replication
     for link in staging.values():
         link.replicate_with(replication.wait_with_files)
+    for other in serving.links.values():
+        if isinstance(other, GroupingLink):
+            other.acknowledge_after(replication.wait)
     return replication
-
-
-async def start_serving(
-    settings: NodeSettings,
-    store: Store,
-    replication: LedgerReplication,
-    caught_up: asyncio.Event,
-    *tasks: Iterator[NamedTask],
-) -> Iterable[NamedTask]:
-    """Start the replication, and return its task with those that read or answer clients' messages.
-
-    In a recovery they all wait for the end of the replay: until then the store passes through states that
-    the lost host has long left, such as a rejected message that is still unread.
-    """
-
-    async def start() -> Iterable[NamedTask]:
-        await replication.start()
-        return chain([("replication", replication.run())], *tasks)
-
-    async def run_after_replay() -> None:
-        await caught_up.wait()
-        await asyncio.to_thread(narrow_possible_loss, settings)
-        await run_together(await start())
-
-    return [("clients", run_after_replay())] if store.read(read_recovery) else await start()
 
 
 def _read_backup_mark(data_folder: Path) -> str:

@@ -130,7 +130,7 @@ class SimulatedHost(Node):
             taken_over=self._apply_settings,
             pace=self.pace,
             lease=lease,
-            is_ledger_safe=lambda: True,
+            is_ledger_safe=lambda: self.is_ledger_safe,
         )
         roles = HostRoles(lambda: self.settings, *parts, lease, self._apply_settings, self.pace)
         async with self.store:

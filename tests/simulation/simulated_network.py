@@ -115,6 +115,7 @@ class SimulatedNetwork:
         host.link, host.ledger = SimulatedLink(host, self._transmit), CheckedConnection(self.ledger, host)
         workers = 0 if plan.has_only_desks else chance.choice([0, 0, 1, 3])
         host.make_workers = judged_by(workers, takes=partial(chance.choice, [0.0, 0.0, 0.1]))
+        host.is_ledger_safe = plan.has_link_records
         host.skew = chance.uniform(0, 3)
         host.clock = lambda: epoch_microseconds() + round((self._skipped.total_seconds() + host.skew) * 1e6)
         standby = StandbySettings(host=name, primary=name == sp, takeover_after_seconds=plan.takeover_after)

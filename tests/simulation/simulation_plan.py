@@ -46,6 +46,7 @@ class SimulationPlan:
     desks: conversations that play in the last round. has_only_desks: there is no other traffic, each round is
     a step of the desks, and no outcome of theirs is a finding. loses_host: in the end, a lone provider goes
     back to a backup. has_guests: the broker, whose only provider is sp1, sponsors guests.
+    has_link_records: all members replicate their links' state, as with a mirror or three replicas.
     """
 
     seed: int
@@ -64,6 +65,7 @@ class SimulationPlan:
     desks: tuple[Habits, ...] = ()
     has_only_desks: bool = False
     loses_host: bool = False
+    has_link_records: bool = False
 
     @property
     def served(self) -> Mapping[str, tuple[str, ...]]:
@@ -114,7 +116,7 @@ def draw_plan(seed: int, faults: Sequence[str], matching: str = NEWEST) -> Simul
     topology = plan.chance("members").choice([None, None, LONE, LONE, 3, 4])
     needs_three = plan.standby is not None or "clock-step" in plan.faults
     if topology is None or needs_three or "grow" not in faults:
-        return plan
+        return replace(plan, has_link_records=seed % 3 > 0)
     loses_host = topology == LONE and len(rounds) == 2 and "grow" not in plan.faults
     return replace(plan, topology=topology, loses_host=loses_host)
 

@@ -33,7 +33,8 @@ EVERY_FAULT = (
 
 
 def test_every_fault_in_one_run():
-    story = simulate(SimulationPlan(2, EVERY_FAULT, NEWEST, topology=1, standby="sp2", unmarked="agent"))
+    plan = SimulationPlan(2, EVERY_FAULT, NEWEST, topology=1, standby="sp2", unmarked="agent")
+    story = simulate(replace(plan, has_link_records=True))
     assert story.finding is None, story.format()
     assert set(story.faults) == set(FAULTS)
     assert story.traffic["instructions"] >= 10

@@ -22,7 +22,7 @@ from adapters.file_links.names import is_unfinished
 from adapters.link import Arrival, LargeFile, Receive
 from adapters.links.copies.settings import CopiesLinkSettings
 from adapters.links.folder.files import FileChangingError, FileIdentity, check_unchanged, open_complete
-from adapters.links.folder.link import TakeInSections
+from adapters.links.folder.inbox import TakeInSections
 from node.core.store import delivery_table
 from node.core.store.store import Store
 from node.onboarding.fix_tools.clients import uses_fix

@@ -99,7 +99,8 @@ class MessageIntake:
     async def receive(self, arrival: Arrival) -> None:
         """Store a link's message, and return once the link may acknowledge it."""
         await self.store_arrival(arrival)
-        await self.replication.wait(arrival.client)
+        if not arrival.is_grouped:  # else the link waits by itself
+            await self.replication.wait(arrival.client)
 
     async def store_arrival(self, arrival: Arrival) -> None:
         """Store a received message durably on this host. A repeated origin is stored once."""

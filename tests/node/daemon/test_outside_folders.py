@@ -13,7 +13,7 @@ from scene import until
 from adapters import folder_record, folder_threads
 from adapters.folder_record import RECORD_FILE, FolderRecord
 from adapters.link import ClientUnreachableError, Delivery
-from adapters.links.folder import link as folder_link
+from adapters.links.folder import inbox
 from node.consortium.setup.settings import NodeSettings, load_settings
 from node.daemon import outside_folders
 from node.daemon.outside_folders import check_client_folders, check_mirror, prepare_folders
@@ -99,14 +99,14 @@ def test_a_folder_that_is_its_own_mount_point_is_absent_without_the_mount(tmp_pa
 async def test_hanging_folders_are_named_and_stop_no_other_client(tmp_path: Path, monkeypatch):
     desks = {f"desk{number}": "share" for number in range(min(32, (os.cpu_count() or 1) + 4))}
     link = start(configure(tmp_path, bank="local", **desks), has_run=False)
-    is_back, list_names = threading.Event(), folder_link.list_names
+    is_back, list_names = threading.Event(), inbox.list_names
 
     def hang(folder: Path, *more):
         if "share" in folder.parts:
             is_back.wait()
         return list_names(folder, *more)
 
-    monkeypatch.setattr(folder_link, "list_names", hang)
+    monkeypatch.setattr(inbox, "list_names", hang)
     monkeypatch.setattr(folder_threads, "HANG_SECONDS", 0.2)
     task = asyncio.create_task(link.run(lambda _: None))
     try:

@@ -185,7 +185,7 @@ async def test_large_plaintext_is_read_in_sections_and_recognised_again(
     monkeypatch.setattr(sections, "SECTION_BYTES", len(plain) // 4)
     monkeypatch.setattr(decrypting_intake, "LARGE_BYTES", len(plain) // 2)
     if is_large_outside:
-        monkeypatch.setattr("adapters.links.folder.link.LARGE_BYTES", 100)
+        monkeypatch.setattr("adapters.links.folder.inbox.LARGE_BYTES", 100)
     async with node.running():
         node.drop("a.csv.pgp", peer.protect(plain)[:-10])
         await until(lambda: node.files("error"))
