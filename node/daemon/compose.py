@@ -222,41 +222,32 @@ async def serve(
     lease: HostLease = NO_LEASE,
     is_ledger_safe: Callable[[], bool] = lambda: False,
 ) -> None:
-    """Build the inbound and outbound pipelines and the links, and run all their tasks.
-
-    Only tests replace make_*, today and pace. others, taken_over: get reloaded settings. desk: for actions.
-    """
-    changed = EventFanout(to_publish := asyncio.Event())
-    workers, records = make_workers(settings, network), record_handlers(settings)
-    apply = partial(build_replica, settings, network, ring, store, ledger, changed=changed, records=records)
-    clients, deliveries, handlers, replica = await apply(make_handlers=make_handlers, judges=workers.judges)
+    """Build the pipelines and links, and run all their tasks. others, taken_over: get reloaded settings."""
+    changed, workers = EventFanout(to_publish := asyncio.Event()), make_workers(settings, network)
+    apply = partial(build_replica, settings, network, ring, store, ledger, records=record_handlers(settings))
+    built = await apply(changed=changed, make_handlers=make_handlers, judges=workers.judges)
+    clients, deliveries, handlers, replica = built
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.register
     first = _startup_replay(store, replica, ledger, pace, lease)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
-    speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
-    make_api = partial(build_api, settings, state, clients, parser, store, accepts, first.now)
-    api = make_api(changed.add(), speak, desk, export=partial(export_for_api, settings))
-    publisher = Publisher(blocks, replica, store, ledger, to_publish)
+    api = _api(settings, clients, handlers, inbound, store, changed, accepts, parser, first, desk)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
     replicate = partial(build_replication, settings, state, ring, serving, (api, desk), lease, today)
-    replication = replicate(is_ledger_safe, to_publish, changed.add())
-    for_clients = (
-        list_pipeline_tasks(serving, api, replica.caught_up, lease),
-        list_action_tasks(desk, serving, changed, state, today),
-        list_link_tasks(serving, decrypting, _copies(settings, network, serving, store), first),
-    )
-    started = await start_serving(settings, store, replication, replica.caught_up, *for_clients)
+    start = partial(start_serving, settings, store, replicate(is_ledger_safe, to_publish, changed.add()))
+    pipeline = list_pipeline_tasks(serving, api, replica.caught_up, lease)
+    actions = list_action_tasks(desk, serving, changed, state, today)
+    linked = list_link_tasks(serving, decrypting, _copies(settings, network, serving, store), first)
     tasks: tuple[NamedTask, ...] = (
-        ("publisher", publisher.run()),
+        *await start(replica.caught_up, pipeline, actions, linked),
+        ("publisher", Publisher(blocks, replica, store, ledger, to_publish).run()),
         *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
-        *started,
         *_operators(settings, links, api, guarded, operating, first),
     )
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
@@ -297,6 +288,27 @@ def _inbound(  # noqa: PLR0917 - the parts built by `serve`
         accepts=accepts,
         own=handlers.submissions.deciding.own,
         beside=ParseWorkerProxy(workers.reader, parser, deliveries),
+    )
+
+
+def _api(  # noqa: PLR0917 - the parts built by `serve`
+    settings: NodeSettings,
+    clients: Mapping[str, Client],
+    handlers: EntryHandlers,
+    inbound: MessageIntake,
+    store: Store,
+    changed: EventFanout,
+    accepts: Callable[[], bool],
+    parser: Callable[[], MessageParser],
+    first: StartupReplay,
+    desk: ActionDispatcher | None,
+) -> ApiService | None:
+    state, export = handlers.register, partial(export_for_api, settings)
+    speak = partial(
+        notes.submit_note, HandlerContext(settings, state.genesis, inbound.receive, store, changed)
+    )
+    return build_api(
+        settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk, export=export
     )
 
 

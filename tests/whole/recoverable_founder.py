@@ -141,7 +141,13 @@ class FixFounder(Founder):
 
     def check_each_is_rejected_once(self) -> None:
         """Both clients have each rejection, and the node has read no rejected message a second time."""
-        for read in ((self.root / "heard").read_text, lambda: "".join(self.collect("manager-cp932"))):
-            until(lambda read=read: set(re.findall(r"BAD\d+X", read())) == set(self.rejected))
+
+        def count_files(pattern: str) -> Counter[str]:
+            texts = (file.read_text("latin-1") for file in self.root.glob(pattern))
+            return Counter(name for text in texts for name in set(re.findall(r"BAD\d+X", text)))
+
+        for files in ("heard", "exchange/manager-cp932/error/[!.]*"):
+            until(lambda files=files: len(count_files(files)) == len(self.rejected))
+            assert count_files(files) == Counter(self.rejected)
         new = [one for one in (self.root / "heard").read_text().splitlines() if "|97=Y|" not in one]
         assert all(sum(name in one for one in new) <= 1 for name in self.rejected)

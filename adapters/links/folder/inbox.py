@@ -98,7 +98,7 @@ class FolderInbox:
         return _FOLDER in self._trouble
 
     async def serve(self, receive: Receive, unbroken: asyncio.Lock, wait: WaitUntilSafe | None) -> None:
-        """Poll for files until cancelled. unbroken: held while files are processed. wait: see GroupingLink."""
+        """Poll until cancelled. unbroken: held while files are processed. wait: see GroupingLink."""
         size = FILES_PER_GROUP_MAX if wait is not None else 1
         self._is_grouping = wait is not None
         while True:

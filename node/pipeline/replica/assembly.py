@@ -92,10 +92,7 @@ async def build_replica(
     application = EntryApplier(handlers, looks_ahead=True)
     await store.write(clear_other_alarms)
     await store.write(application.load_stored)
-    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
-        pass
-    while await store.write(partial(application.apply_skipped, count=PASSED_OVER_MAX)):
-        pass
+    await _apply_postponed(store, application)
     replica = Replica(
         sp=settings.sp,
         register=register,
@@ -116,6 +113,13 @@ async def build_replica(
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica
+
+
+async def _apply_postponed(store: Store, application: EntryApplier) -> None:
+    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
+        pass
+    while await store.write(partial(application.apply_skipped, count=PASSED_OVER_MAX)):
+        pass
 
 
 async def _load_known_network(

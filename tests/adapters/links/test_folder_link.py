@@ -47,6 +47,21 @@ async def test_finished_files_are_received_in_order_of_names_and_archived(tmp_pa
         assert kept.read_bytes() == arrival.raw
 
 
+async def test_files_stay_until_they_would_survive_the_host(tmp_path: Path) -> None:
+    client, store, is_safe = client_in(tmp_path), FakeInbox(), asyncio.Event()
+    for name in ("a.csv", "b.csv"):
+        drop(client, name, name.encode())
+    link = FolderLink([client], never_too_large)
+    link.acknowledge_after(lambda _: is_safe.wait())
+    async with running(link, store.receive):
+        await until(lambda: len(store.arrivals) == 2)
+        await asyncio.sleep(0.05)
+        assert names(client.in_folder) == ["a.csv", "b.csv"]
+        is_safe.set()
+        await until(lambda: len(names(client.archive_folder)) == 2)
+    assert [one.is_grouped for one in store.arrivals] == [True, True]
+
+
 async def test_name_in_capitals_is_taken(tmp_path: Path) -> None:
     """A program on Windows writes ORDERS.CSV."""
     client, store = client_in(tmp_path), FakeInbox()
