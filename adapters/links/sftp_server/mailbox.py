@@ -249,6 +249,8 @@ class SftpMailbox:
         except OSError as error:
             if not upload.has_failed:
                 self._note_upload(upload.name, error)
+            if upload in self._inbox.uploads:  # the folder has gone, so the table never saw the request
+                self.abandon_upload(upload)
             raise
         self._faults.pop("upload", None)
 

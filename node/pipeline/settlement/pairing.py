@@ -36,6 +36,8 @@ from node.pipeline.settlement.records import find_instruction
 
 def publish_pairing(connection: sqlite3.Connection, held: str, known_as: str, custodian: Addressee) -> None:
     """Record a pairing once. The instruction cannot leave while the record is on its way."""
+    if instruction_table.find_cancelled(connection, cancellation_reference(held)) is None:
+        return  # it is renamed or archived: each start comes here, and must not need an archived day
     stored, hold = find_instruction(connection, held), InstructionHold(HoldReason.DISMISSED, (known_as,))
     if stored is not None and stored.hold != hold and not instruction_table.is_dispatched(connection, held):
         record = start_record(connection, stored.instruction)
