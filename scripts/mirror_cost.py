@@ -12,6 +12,7 @@ from statistics import median
 
 import psutil
 
+from node.core.base.logs import LogLevel, configure_logging
 from node.trials.bench.whole_network import WholePathNetwork
 from node.trials.bench.whole_path import read_processor_time, read_totals
 from node.trials.demo.program import current_program
@@ -87,5 +88,6 @@ def print_ratios(link: str, found: list[list[tuple[float, float]]]) -> None:
 
 if __name__ == "__main__":
     arguments = Path(sys.argv[1]).absolute(), int(sys.argv[2]) if sys.argv[2:] else 9
+    configure_logging(level=LogLevel.WARNING)
     compare_files(*arguments)
     asyncio.run(compare_sessions(*arguments))

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 
+from adapters.folder_record import FolderRecord, name_folder
 from adapters.link import ReplicatedFiles
 from canonical.guest_ids import derive_guest_prefix
 from node.consortium.setup.settings import NodeSettings
@@ -22,11 +23,17 @@ _IN_DATA = "data"  # a group of such a name lies in the data folder, whether or 
 
 def record_handlers(settings: NodeSettings) -> Mapping[str, RecordHandler]:
     """Return the handlers of the active host's records, by topic."""
-    known = {group.name: group.files.folder for group in list_file_groups(settings, ("",))}
+    known = {group.name: group for group in list_file_groups(settings, ("",))}
 
     def folder_of(group: str) -> Path | None:
         place, _, inner = group.rpartition("/")[0].partition("/")
-        return settings.data_folder / inner if place == _IN_DATA else known.get(group)
+        if place == _IN_DATA:
+            return settings.data_folder / inner
+        if (found := known.get(group)) is None:
+            return None
+        if found.check_share is not None and settings.standby is None:  # a standby makes its own folder
+            found.check_share()
+        return found.files.folder
 
     return {TOPIC: StandbyUpdates(folder_of)}
 
@@ -47,7 +54,8 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
         state = data / client.link.kind
         if (own := client.link.replicated_files(client.name, state)) is not None:
             place = f"{_IN_DATA}/{client.link.kind}" if own.folder == state else "link"
-            yield FileGroup(f"{place}/{client.name}", client.institution, own)
+            check = None if own.folder == state else partial(_check_folders, settings, client.link.folders)
+            yield FileGroup(f"{place}/{client.name}", client.institution, own, check)
     for lei in leis:
         owners = (lei, f"{derive_guest_prefix(lei)}*")
         patterns = tuple(
@@ -58,3 +66,11 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
         yield FileGroup(f"{_IN_DATA}/{SIGN_INS}/", lei, ReplicatedFiles(data / SIGN_INS, ("codes/*.json",)))
         if settings.file is not None:
             yield FileGroup(PEOPLE, lei, ReplicatedFiles(settings.file.parent / files.FOLDER, ("*.toml",)))
+
+
+def _check_folders(settings: NodeSettings, folders: Iterable[Path]) -> None:
+    """Raise OSError if a folder outside the node's own has existed, and is gone or not mounted."""
+    home = name_folder(settings.file.parent if settings.file is not None else settings.data_folder)
+    for folder in folders:
+        if not Path(name_folder(folder)).is_relative_to(home):
+            FolderRecord(settings.data_folder).check(folder)

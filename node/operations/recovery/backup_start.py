@@ -17,6 +17,7 @@ from typing import NamedTuple
 from pydantic import ValidationError
 
 from adapters.clock import epoch_microseconds
+from adapters.folder_threads import inspect_folders
 from adapters.link import LinkSettings
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
@@ -119,10 +120,13 @@ def _plan_recovery(settings: NodeSettings, after: int, *, needs_files: bool) -> 
 
 def _was_on_host(link: LinkSettings, home: Path | None) -> bool:
     """Return whether a link kept messages that are gone. home: the node's folder, if that was lost."""
-    return bool(link.standby_obstacle) or any(
-        not os.path.isdir(folder) or (home is not None and folder.resolve().is_relative_to(home.resolve()))  # noqa: PTH112 - it never raises
-        for folder in link.shared_folders
-    )
+
+    def has_survived(folder: Path) -> bool:
+        is_inside = home is not None and folder.resolve().is_relative_to(home.resolve())
+        return not is_inside and os.access(folder, os.F_OK)
+
+    found = inspect_folders(link.shared_folders, has_survived)
+    return bool(link.standby_obstacle) or not all(map(found.get, link.shared_folders))
 
 
 def open_backup_store(settings: NodeSettings) -> int:

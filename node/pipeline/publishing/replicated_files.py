@@ -8,7 +8,7 @@ import hashlib
 import json
 import os
 import sqlite3
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,11 +27,15 @@ _PART: Final = ".yakujo-standby.tmp"
 
 @dataclass(frozen=True, slots=True)
 class FileGroup:
-    """Files that are copied together, under the day key of `institution`. name: the same on both hosts."""
+    """Files that are copied together, under the day key of `institution`. name: the same on both hosts.
+
+    check_share: for a folder that may be on a share, and so hang; raises OSError if it is not mounted.
+    """
 
     name: str
     institution: str
     files: ReplicatedFiles
+    check_share: Callable[[], None] | None = None
 
 
 class FileStamp(NamedTuple):

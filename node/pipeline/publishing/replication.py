@@ -20,6 +20,7 @@ import structlog
 
 from adapters.clock import epoch_seconds
 from adapters.file_errors import describe_os_error
+from adapters.folder_threads import INSPECT_SECONDS, FolderThread
 from adapters.messages import CodedText
 from node.core.store.alarms import sync_alarms
 from node.core.store.replicated_rows import ChangeRecorder, RowChange, stop_recording
@@ -127,6 +128,7 @@ class LedgerReplication(Replication):
         self._waiting: list[tuple[str, int, asyncio.Future[None]]] = []
         self._asking: list[tuple[str, asyncio.Future[None]]] = []
         self._copying: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._threads = defaultdict[str, FolderThread](FolderThread)
         self._faults: dict[str, CodedText] = {}
         self._uncertain = set[tuple[str, str]]()
         self._repeats_until = 0.0
@@ -141,7 +143,7 @@ class LedgerReplication(Replication):
     async def run(self) -> None:
         """Copy files and release waiting callers, until cancelled."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._copy_forever(), name="replicated files")
+            group.create_task(self._copy_forever(group), name="replicated files")
             while True:
                 await self._applied.wait()
                 self._applied.clear()
@@ -263,7 +265,7 @@ class LedgerReplication(Replication):
             self._wake()
         return row
 
-    async def _copy_forever(self) -> None:
+    async def _copy_forever(self, tasks: asyncio.TaskGroup) -> None:
         announced: tuple[list[str], str] | None = None
         completed = announced
         reported: dict[str, CodedText] | None = None
@@ -276,7 +278,7 @@ class LedgerReplication(Replication):
                 if current and announced != (names, backup):
                     announced = (names, backup)
                     await self._store.write(partial(self._announce, lei=min(current.values()), names=names))
-                await self._copy_all(backup)
+                await self._copy_all(backup, tasks)
                 if current and completed != announced and not self._faults:
                     completed = announced
                     await self._store.write(partial(self._mark_complete, lei=min(current.values())))
@@ -285,14 +287,22 @@ class LedgerReplication(Replication):
                     await self._store.write(partial(sync_alarms, about=_ALARM, found=reported))
             await asyncio.sleep(max(FILES_SECONDS, SECONDS_PER_GROUP * len(self._groups)))
 
-    async def _copy_all(self, backup: str) -> None:
+    async def _copy_all(self, backup: str, tasks: asyncio.TaskGroup) -> None:
         if backup != self._store.read(partial(read_setting, name=_COPIED_BACKUP)):
             await self._store.write(expire_stamps)
             await self._store.write(partial(save_setting, name=_COPIED_BACKUP, value=backup))
         for group in self._groups.values():
-            if not self._copying[group.name].locked():  # a large upload holds up no other group
-                with suppress(OSError):  # it is noted for an alarm
-                    await self._copy(group)
+            if self._copying[group.name].locked():  # a large upload or hanging share holds up no other group
+                continue
+            if group.check_share is None:
+                await self._try_copying(group)
+            else:
+                copying = tasks.create_task(self._try_copying(group), name="replicated share")
+                await asyncio.wait([copying], timeout=INSPECT_SECONDS)
+
+    async def _try_copying(self, group: FileGroup) -> None:
+        with suppress(OSError):  # it is noted for an alarm
+            await self._copy(group)
 
     def _announce(self, connection: sqlite3.Connection, lei: str, names: list[str]) -> None:
         save_setting(connection, CLIENTS, json.dumps(names))  # for a standby that starts from a backup
@@ -316,7 +326,7 @@ class LedgerReplication(Replication):
         async with self._copying[group.name]:
             pieces = find_changes(group.files, self._store.read(partial(read_stamps, group=group.name)))
             try:
-                while batch := await asyncio.to_thread(_next_batch, pieces):
+                while batch := await self._read_batch(group, pieces):
                     await self._store.write(partial(self._queue_pieces, group=group, pieces=batch))
                     if sum(len(piece.content) for piece in batch) < PIECE_BYTES:
                         break
@@ -326,6 +336,13 @@ class LedgerReplication(Replication):
                 self._faults[f"{_ALARM}{group.name}"] = fault
                 raise
             self._faults.pop(f"{_ALARM}{group.name}", None)
+
+    async def _read_batch(self, group: FileGroup, pieces: Iterator[FilePiece]) -> list[FilePiece]:
+        if group.check_share is None:
+            return await asyncio.to_thread(_next_batch, pieces)
+        thread = self._threads[group.name]
+        await thread.run(group.files.folder, group.check_share)  # else all its files would seem deleted
+        return await thread.run(group.files.folder, _next_batch, pieces)
 
     def _queue_pieces(
         self, connection: sqlite3.Connection, group: FileGroup, pieces: list[FilePiece]

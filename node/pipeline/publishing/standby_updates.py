@@ -107,17 +107,19 @@ class StandbyUpdates:
     def _write(
         self, connection: sqlite3.Connection, recovery: Recovery | None, group: str, pieces: list[Any]
     ) -> None:
-        if (folder := self._folder_of(group)) is None:
-            return  # the alarm about differing settings names the client
-        for name, stamp, *rest in pieces:
-            piece = FilePiece(name, stamp and FileStamp(*stamp), *rest)
-            try:
+        try:
+            if (folder := self._folder_of(group)) is None:
+                return  # the alarm about differing settings names the client
+            for name, stamp, *rest in pieces:
+                piece = FilePiece(name, stamp and FileStamp(*stamp), *rest)
                 if recovery is None or (recovery.needs_files and group != PEOPLE):
                     write_piece(folder, piece)
-            except OSError as error:
-                reason = describe_os_error(error)
-                raise StandbyFileError(f"the node cannot copy a file into {folder}: {reason}") from error
-            save_stamp(connection, group, piece)
+                save_stamp(connection, group, piece)
+        except OSError as error:
+            raise StandbyFileError(
+                f"the node cannot copy a file of its other host: {describe_os_error(error)}. Mount or "
+                "create that folder, make it writable, and start again"
+            ) from error
 
 
 def _apply_or_defer(connection: sqlite3.Connection, change: RowChange, lost_clients: Collection[str]) -> None:
