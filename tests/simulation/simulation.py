@@ -55,7 +55,8 @@ TUNING = {
     "node.pipeline.publishing.replication.FILES_SECONDS": 3.0,
     "node.reporting.inspection.heartbeat.HEARTBEAT_SECONDS": 60.0,
     "node.daemon.reload.clear_mapping_cache": lambda: None,
-    # The simulated clients have no folders that a host could lose.
+    # The simulated clients have no folders that a host could create or lose.
+    "node.daemon.compose.prepare_folders": lambda *_, **__: None,
     "node.operations.recovery.backup_start._was_on_host": lambda *_: False,
 }
 

@@ -69,7 +69,8 @@ def has_complete_records(connection: sqlite3.Connection) -> bool:
     if read_setting(connection, _COMPLETE) is None:
         return False
     last = raw_table.last_raw(connection)
-    return not last or raw_table.read_column(connection, last, "digest") != raw_table.NOTHING
+    is_ordered = bool(last) and raw_table.read_column(connection, last, "state") == "ordered"
+    return not is_ordered or raw_table.read_column(connection, last, "digest") != raw_table.NOTHING
 
 
 def mark_verdicts_lost(connection: sqlite3.Connection, before: int) -> None:

@@ -163,7 +163,8 @@ async def test_a_replay_without_a_verdict_waits_for_the_operator(scene, tmp_path
 
 
 async def test_a_client_whose_folders_are_lost_gets_its_answers_again(scene, tmp_path):
-    scene.sp1.clients = (client("broker"),)
+    link = client("broker").link.model_copy(update={"out_folder": tmp_path / "missing"})
+    scene.sp1.clients = (client("broker").model_copy(update={"link": link}),)
     async with running(scene):
         await back_up(lost := scene.sp1, tmp_path)
         await lost.arrives("broker", report("B-1"))
