@@ -20,6 +20,7 @@ from typing import Any, BinaryIO, ClassVar, Literal, NamedTuple, Protocol, runti
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from adapters.messages import CodedText
 from adapters.openpgp.settings import OpenPgpSettings
 from canonical.problems import Problem
 
@@ -32,7 +33,8 @@ class Arrival:
     it repeats them (FIX: session and sequence number; folder: file name and digest). Empty if there is none.
     problem: why the link could not unwrap the bytes. The node then keeps them, and rejects them unread.
     name: of the file, for display; empty if the bytes are not a file. is_named: the client chose the origin,
-    so the same bytes under another origin are never a repetition by the transport.
+    so the same bytes under another origin are never a repetition by the transport. is_grouped: see
+    GroupingLink.
     """
 
     client: str
@@ -41,6 +43,7 @@ class Arrival:
     problem: Problem | None = None
     name: str = ""
     is_named: bool = False
+    is_grouped: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -335,6 +338,15 @@ class StagingLink(Link, Protocol):
         ...
 
 
+@runtime_checkable
+class GroupingLink(Link, Protocol):
+    """A link that has several arrivals stored in turn, and then waits once before it acknowledges them."""
+
+    def acknowledge_after(self, wait: Callable[[str], Awaitable[None]]) -> None:
+        """Set the call that returns once a client's arrivals with `is_grouped` would survive this host."""
+        ...
+
+
 class LinkSettings(BaseModel):
     """Base class for the [link] table of a client's file, and for the traits of that kind of link.
 
@@ -345,6 +357,7 @@ class LinkSettings(BaseModel):
     - has_stable_origins: a message that is repeated after a takeover has the origin that it had before.
     - waits_for_port: the node serves its other clients while another program holds this link's port.
     - hears_again: a resent message is answered with its current status, not as a duplicate.
+    - watched_certificates: the settings whose first certificate's expiry is among the link's own faults.
     - state_files: patterns, as for `Path.glob`, of the files in the link's state folder that a backup keeps.
     - processes: the name in `yakujo status` of each child process, by a substring of its command line.
     """
@@ -358,6 +371,7 @@ class LinkSettings(BaseModel):
     has_stable_origins: ClassVar[bool] = False
     waits_for_port: ClassVar[bool] = False
     hears_again: ClassVar[bool] = True
+    watched_certificates: ClassVar[tuple[str, ...]] = ()
     state_files: ClassVar[tuple[str, ...]] = ()
     processes: ClassVar[Mapping[str, str]] = {}
 
@@ -414,6 +428,22 @@ class LinkSettings(BaseModel):
 
     def prepare_takeover(self, state: Path) -> None:
         """Adapt the copies of `replicated_files`, which may lack the last moment, before the link starts."""
+
+    def list_state_findings(self, client: str, state: Path) -> Sequence[CodedText]:  # noqa: ARG002 - most have none
+        """Return the findings of `yakujo status` about the client's files in the link's state folder."""
+        return ()
+
+    def prepare_recovery(self, state: Path) -> None:
+        """Adapt the state of a backup or of the ledger, which may lack many hours, before the link starts."""
+
+    @property
+    def repeats_unacknowledged(self) -> bool:
+        """Whether the client's side sends again what a lost host has not acknowledged."""
+        return True
+
+    def find_first_sending(self, raw: bytes) -> datetime | None:  # noqa: ARG002 - most keep no history
+        """Return when a message was first sent, if the link is replaying it from its history."""
+        return None
 
     def takes(self, name: str) -> bool:  # noqa: ARG002 - most links have no file names
         """Return whether the link would pick up a file of this name."""

@@ -1,6 +1,7 @@
 """The composition root: builds a node's running tasks from its settings."""
 
 import asyncio
+import math
 from collections import deque
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import AsyncExitStack, suppress
@@ -34,13 +35,15 @@ from node.daemon.lease_renewal import LeaseRenewer
 from node.daemon.link_alarms import watch_links
 from node.daemon.mirrored_ledger import MirroredLedger
 from node.daemon.operator_commands import OperatorCommandHandler, build_command_handler
+from node.daemon.outside_folders import prepare_folders
 from node.daemon.own_membership import watch_membership
 from node.daemon.periodic_tasks import PeriodicTasks, TaskIntervals
 from node.daemon.port_alarms import watch_ports
 from node.daemon.ports import check_ports
 from node.daemon.readiness import HostReadiness
 from node.daemon.replica_alarms import watch_replicas
-from node.daemon.replication_setup import start_replication
+from node.daemon.replication_setup import build_replication
+from node.daemon.serving_tasks import list_action_tasks, list_link_tasks, list_pipeline_tasks, start_serving
 from node.daemon.startup import (
     IntakeGate,
     LedgerAttachment,
@@ -77,10 +80,10 @@ from node.pipeline.inbound.steps.unapproved_details import save_choices
 from node.pipeline.inbound.unknown_codes.journal import PURPOSE, WaitingJournal
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.sender import DeliverySender
-from node.pipeline.preview.previewer import Previewer
 from node.pipeline.publishing.block_builder import make_block_builder
 from node.pipeline.publishing.lease import NO_LEASE, HostLease
 from node.pipeline.publishing.publisher import Publisher
+from node.pipeline.publishing.recovery_state import read_recovery
 from node.pipeline.replica.assembly import MakeHandlers, build_replica
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -103,7 +106,6 @@ from node.web.page.child import PageSupervisor
 from node.web.users.publisher import publish_people
 
 log = structlog.get_logger(__name__)
-_build_api = partial(build_api, export=export_for_api)  # the API's package cannot import the page's
 
 
 async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: None) -> None:
@@ -148,7 +150,9 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
                 roles = HostRoles(lambda: in_effect[0], *parts, lease, taken_over, guarded=found)
                 while True:
                     with suppress_disk_full(settings.data_folder) as room:
-                        await roles.run(lambda: active(in_effect[0], *parts, lease=lease))
+                        await roles.run(
+                            lambda: active(in_effect[0], *parts, lease=lease, is_ledger_safe=ledger.is_safe)
+                        )
                     await room.wait()
 
 
@@ -216,38 +220,44 @@ async def serve(
     desk: ActionDispatcher | None = None,
     make_workers: MakeWorkers = build_workers,
     lease: HostLease = NO_LEASE,
+    is_ledger_safe: Callable[[], bool] = lambda: False,
 ) -> None:
-    """Build the inbound and outbound pipelines and the links, and run all their tasks.
-
-    Only tests replace make_*, today and pace. others, taken_over: get reloaded settings. desk: for actions.
-    """
-    changed = EventFanout(to_publish := asyncio.Event())
-    workers, records = make_workers(settings, network), record_handlers(settings)
-    apply = partial(build_replica, settings, network, ring, store, ledger, changed=changed, records=records)
-    clients, deliveries, handlers, replica = await apply(make_handlers=make_handlers, judges=workers.judges)
+    """Build the pipelines and links, and run all their tasks. others, taken_over: get reloaded settings."""
+    changed, workers = EventFanout(to_publish := asyncio.Event()), make_workers(settings, network)
+    apply = partial(build_replica, settings, network, ring, store, ledger, records=record_handlers(settings))
+    built = await apply(changed=changed, make_handlers=make_handlers, judges=workers.judges)
+    clients, deliveries, handlers, replica = built
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.register
-    first = StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, pace.away, lease)
+    first = _startup_replay(store, replica, ledger, pace, lease)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
-    speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
-    api = _build_api(settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk)
-    publisher = Publisher(blocks, replica, store, ledger, to_publish)
+    api = _api(settings, clients, handlers, inbound, store, changed, accepts, parser, first, desk)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
-    replicate = partial(start_replication, settings, state, ring, serving, (api, desk), lease, today)
+    replicate = partial(build_replication, settings, state, ring, serving, (api, desk), lease, today)
+    start = partial(start_serving, settings, store, replicate(is_ledger_safe, to_publish, changed.add()))
+    pipeline = list_pipeline_tasks(serving, api, replica.caught_up, lease)
+    actions = list_action_tasks(desk, serving, changed, state, today)
+    linked = list_link_tasks(serving, decrypting, _copies(settings, network, serving, store), first)
     tasks: tuple[NamedTask, ...] = (
-        *(await replicate(to_publish, changed.add()), ("publisher", publisher.run())),
+        *await start(replica.caught_up, pipeline, actions, linked),
+        ("publisher", Publisher(blocks, replica, store, ledger, to_publish).run()),
         *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
-        *(*_both_ways(serving, api, replica.caught_up, lease), *_acts(desk, serving, changed, state, today)),
-        *_links(serving, decrypting, _copies(settings, network, serving, store), first),
         *_operators(settings, links, api, guarded, operating, first),
     )
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
+
+
+def _startup_replay(
+    store: Store, replica: Replica, ledger: Ledger, pace: TaskIntervals, lease: HostLease
+) -> StartupReplay:
+    away = math.inf if store.read(read_recovery) else pace.away  # only the ledger has the links' state
+    return StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, away, lease)
 
 
 def _applying(replica: Replica, workers: NodeWorkers) -> Iterator[NamedTask]:
@@ -281,6 +291,27 @@ def _inbound(  # noqa: PLR0917 - the parts built by `serve`
     )
 
 
+def _api(  # noqa: PLR0917 - the parts built by `serve`
+    settings: NodeSettings,
+    clients: Mapping[str, Client],
+    handlers: EntryHandlers,
+    inbound: MessageIntake,
+    store: Store,
+    changed: EventFanout,
+    accepts: Callable[[], bool],
+    parser: Callable[[], MessageParser],
+    first: StartupReplay,
+    desk: ActionDispatcher | None,
+) -> ApiService | None:
+    state, export = handlers.register, export_for_api
+    speak = partial(
+        notes.submit_note, HandlerContext(settings, state.genesis, inbound.receive, store, changed)
+    )
+    return build_api(
+        settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk, export=export
+    )
+
+
 def _transport(  # noqa: PLR0917 - the parts built by `serve`
     settings: NodeSettings,
     clients: Mapping[str, Client],
@@ -293,6 +324,7 @@ def _transport(  # noqa: PLR0917 - the parts built by `serve`
     """Build the links, the step through which they reach the intake, and the sender that feeds them."""
     keyrings = ClientKeyrings(clients)
     decrypting = DecryptingIntake(inbound, clients, keyrings, settings.data_folder)
+    store.read(partial(prepare_folders, settings=settings))
     links = (make_links or build_links)(settings, decrypting)
     sender = DeliverySender(
         links_by_client(clients, links), clients, store, changed.add(), keyrings, lease=lease
@@ -307,20 +339,6 @@ def _senders(
     if settings.page is None and settings.api is None:
         return clients
     return ClientsWithStaff(clients, lambda: handlers.register.now, settings.sp)
-
-
-def _acts(
-    desk: ActionDispatcher | None,
-    serving: ClientServices,
-    queued: asyncio.Event,
-    register: NetworkState,
-    today: Callable[[], date],
-) -> Iterator[NamedTask]:
-    """Yield the task that handles users' actions."""
-    if desk is not None:
-        rules = partial(register.agreed.known, but=frozenset())
-        previewer = Previewer(serving.store, register, serving.deliveries, today)
-        yield "acts", desk.run(serving.inbound.receive, serving.store, queued, rules, previewer)
 
 
 def _duties(  # noqa: PLR0917 - the parts built by `serve`
@@ -355,40 +373,6 @@ def _doors(
 ) -> dict[str, Reconfigurable]:
     """Return the parts that a reload changes, with links keyed by their kind."""
     return {**others, **links, **({api.kind: api} if api else {})}
-
-
-def _both_ways(
-    serving: ClientServices, api: ApiService | None, caught_up: asyncio.Event, lease: HostLease
-) -> Iterator[NamedTask]:
-    """Yield the inbound and outbound tasks, and the API's."""
-    yield "inbound", serving.inbound.run()
-    yield "lost messages", _read_lost_again(serving, caught_up)
-    yield "parts", serving.inbound.watch_parts()
-    yield "waiting messages", serving.inbound.watch_waiting(caught_up)
-    serving.outbound.caught_up = caught_up
-    yield "outbound", serving.outbound.run()
-    if api is not None:
-        yield "api", lease.run_while_held(partial(api.run, serving.inbound.receive))
-
-
-def _links(
-    serving: ClientServices, decrypting: DecryptingIntake, copies: ShadowIntake | None, first: StartupReplay
-) -> Iterator[NamedTask]:
-    """Yield the tasks of the links and of their OpenPGP keyrings. copies: only in a shadow node."""
-    yield "keyrings", decrypting.keyrings.run()
-    for kind, link in serving.links.items():
-        yield f"{kind} link", first.run_while_serving(partial(link.run, decrypting.receive))
-    if copies is not None:
-        yield (
-            "copies",
-            first.run_while_serving(partial(copies.run, decrypting.receive, decrypting.ingest_in_sections)),
-        )
-
-
-async def _read_lost_again(serving: ClientServices, caught_up: asyncio.Event) -> None:
-    """Once the ledger is read, reprocess the messages that a restored store never published."""
-    await caught_up.wait()
-    serving.inbound.wake()
 
 
 def _copies(

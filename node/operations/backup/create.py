@@ -12,6 +12,7 @@ from pathlib import Path, PurePosixPath
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from adapters.clock import current_time, monotonic
+from adapters.folder_record import RECORD_FILE
 from node.consortium.securities.cross_reference import SECURITIES_FILE, copy_cross_reference
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.settings import NodeSettings
@@ -37,7 +38,7 @@ from node.pipeline.settlement.quarantine import QUARANTINE_FILE
 from node.reporting.inspection.mirror_status import record_backup
 
 COPY, LOCK = "backup-copy.db", "backup-lock"
-SNAPSHOT_MARK = "backup-snapshot"  # touched after each snapshot, for the replication to a standby
+SNAPSHOT_MARK = "backup-snapshot"  # touched after each snapshot, for the replication
 FOLDERS = ("clients", "keys", "mappings", "people")
 _SECURITIES_COPY = "backup-securities.db"
 _STORE = PurePosixPath("data", STORE_FILE)
@@ -114,9 +115,8 @@ def _take(
     copy, securities = settings.data_folder / COPY, settings.data_folder / _SECURITIES_COPY
     try:
         at = _copied(settings, copy)
-        if settings.standby is not None:
-            (settings.data_folder / SNAPSHOT_MARK).touch(mode=0o600)
-            chown_to_folder_owner(settings.data_folder / SNAPSHOT_MARK)
+        (settings.data_folder / SNAPSHOT_MARK).touch(mode=0o600)
+        chown_to_folder_owner(settings.data_folder / SNAPSHOT_MARK)
         with closing(connect(copy, "ro")) as snapshot:
             days = copy_days_to_vault(snapshot, vault, settings.data_folder)
             locator, grown = back_up_locator(snapshot, vault, settings.data_folder)
@@ -238,7 +238,8 @@ def list_settings_files(settings: NodeSettings, folder: Path) -> Iterator[tuple[
         yield PurePosixPath(path.name), path
     trees = {PurePosixPath(name): folder / name for name in FOLDERS}
     trees |= {PurePosixPath("keys"): settings.keys_folder}
-    trees |= {PurePosixPath("data", one): settings.data_folder / one for one in ("layouts", QUARANTINE_FILE)}
+    kept = ("layouts", QUARANTINE_FILE, RECORD_FILE)
+    trees |= {PurePosixPath("data", one): settings.data_folder / one for one in kept}
     for named in _named(settings):
         if named.is_relative_to(folder):
             trees.setdefault(PurePosixPath(named.relative_to(folder)), named)

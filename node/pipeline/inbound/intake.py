@@ -71,7 +71,7 @@ class MessageIntake:
 
     parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
     that senders can fail over. own: caches what goes into the outbox. beside: the parser process, if any.
-    replication: with a standby, a link's call returns only once its input would survive this host.
+    replication: where it is enabled, a link's call returns only once its input would survive this host.
     """
 
     def __init__(
@@ -101,7 +101,13 @@ class MessageIntake:
         self._large = LargeFileLoader(store, accepts, self._arrived.set)
 
     async def receive(self, arrival: Arrival) -> None:
-        """Store a received message durably before returning. A repeated origin is stored once."""
+        """Store a link's message, and return once the link may acknowledge it."""
+        await self.store_arrival(arrival)
+        if not arrival.is_grouped:  # else the link waits by itself
+            await self.replication.wait(arrival.client)
+
+    async def store_arrival(self, arrival: Arrival) -> None:
+        """Store a received message durably on this host. A repeated origin is stored once."""
         if isinstance(client := self._clients.get(arrival.client), TableClient) and arrival.problem is None:
             answers = extract_values(self._store.read(partial(load_answers, client=client)))
             arrival = replace(arrival, raw=attach_answers(FileAnswers(answers=answers), arrival.raw))
@@ -114,7 +120,6 @@ class MessageIntake:
         if arrival.is_named or not self.replication.is_repeated(arrival.client, digest):
             await self._store.write(raw_table.receive_job(arrival.client, origin, now, digest, arrival.raw))
             self._arrived.set()
-        await self.replication.wait(arrival.client)
 
     async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Store a message that a link's engine rejected, and the reject: a later one may correct it."""
