@@ -34,6 +34,7 @@ NOVEMBER = Case(
             "--answer=date_order=month",
             "--column=reference=BlockID",
             "--column=allocation_id=TradeID",
+            "--answer=action_code:A=amend",  # the contract declares it: elsewhere, A adds a trade
         ),
     },
     known_causes={

@@ -338,14 +338,6 @@ class MessageParser:
         problems = problems or check_counterparty(self._directory.state, messages, client.institution.role)
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
 
-    def resolve_messages(
-        self, client: Client, messages: tuple[Message, ...]
-    ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
-        """Give further messages from a table's rows their ledger form, as `check` does for the first."""
-        day = terms.trade_date if (terms := getattr(messages[0], "terms", None)) else None
-        messages, problems = self._resolved(MappingResult(messages, (), "", day, ()), client.institution.lei)
-        return (messages, problems) if problems else fit_to_version(messages, self._contract())
-
     def _is_firm(self, message: Message, role: Role, name: str) -> bool:
         firm = self._directory.network.by_lei.get(getattr(message, role.value).lei)
         real = self._directory.state.guests.reveal(firm.lei, firm.lei) if firm else ""

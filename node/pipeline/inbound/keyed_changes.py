@@ -64,7 +64,7 @@ def apply_keyed_rows(
         return process(reject_valid_message(client, ready, said))
     parties = {"broker": said.messages[0].broker, "investor": said.messages[0].investor}
     for number, part in group.parts.items():
-        messages, problems = parser.resolve_messages(client, part)
+        messages, problems = _resolve_part(parser, said.sender, part)
         if problems:
             return process(reject_valid_message(client, ready, problems[0]))
         group.parts[number] = tuple(one.model_copy(update=parties) for one in messages)
@@ -81,6 +81,14 @@ def apply_keyed_rows(
         state = own
     changes.note_taken()
     return state or process(changes.build_receipt())
+
+
+def _resolve_part(parser: MessageParser, sender: str, part: Messages) -> tuple[Messages, Sequence[Problem]]:
+    """Give a group's other messages their ledger form, as the parser has done for the submission."""
+    day = terms.trade_date if (terms := getattr(part[0], "terms", None)) else None
+    resolved = [parser.directory.for_firm(sender, day).resolve(one, None, sender) for one in part]
+    messages, unfit = fit_to_version(tuple(one for one, _ in resolved), parser.contract)
+    return messages, [problem for _, found in resolved for problem in found] or unfit
 
 
 class _KeyedChanges:
