@@ -19,7 +19,7 @@ PROBLEMS_MAX: Final = 500
 
 
 @dataclass(frozen=True, slots=True)
-class ProblemLine:
+class EditorProblem:
     """A problem in the reader's language. field: the name of its field in the editor, if it has one."""
 
     place: str
@@ -70,22 +70,22 @@ def _list_options(say: Translator) -> dict[str, dict[str, str]]:
     return options
 
 
-def _describe_cell(problem: Problem, say: Translator) -> ProblemLine:
+def _describe_cell(problem: Problem, say: Translator) -> EditorProblem:
     row = say("tariff_row", line=problem.line) if problem.line else ""
     cell = say("tariff_cell", cell=problem.path) if problem.path else row
     place = " / ".join(filter(None, (cell, say.texts.get(f"tariff_column_{problem.field}"))))
-    return ProblemLine(place, "", problem.value, _translate(problem, say))
+    return EditorProblem(place, "", problem.value, _translate(problem, say))
 
 
 def _describe_field(
     problem: Problem, say: Translator, rows: Mapping[int, str], labels: Mapping[str, str]
-) -> ProblemLine:
+) -> EditorProblem:
     if problem.line is None:
         place, field = labels.get(problem.field, ""), problem.field
     else:
         place = f"{rows[problem.line]} / {say(f'tariff_column_{problem.field}')}"
         field = f"{problem.line}.{problem.field}"
-    return ProblemLine(place, field, problem.value, _translate(problem, say))
+    return EditorProblem(place, field, problem.value, _translate(problem, say))
 
 
 def _translate(problem: Problem, say: Translator) -> str:

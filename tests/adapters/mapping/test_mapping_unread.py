@@ -35,6 +35,7 @@ ALIKE = [
     {"fix44/AU", "fix44/AT"},  # refusals
     {"fix44/J", "delimited/allocations"},
     {"fix44/J", "iso20022/setr.027"},  # splits without a reference of the block
+    {"fix44/J", "delimited/allocations", "iso20022/setr.027"},  # all three can state an order format
     {"fix44/J", "delimited/allocations", "iso20022/setr.029"},  # cancellations
     {"fix44/J", "delimited/allocations", "iso20022/setr.030"},  # requests
     {"mt/MT513", "mt/MT515"},  # cancellations
