@@ -51,6 +51,7 @@ from node.pipeline.settlement.notes import (
     RecordedResponse,
 )
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.routine_answers import is_routine, keeps_plan
 
 _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
 _UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
@@ -183,13 +184,17 @@ class CustodianResponseHandler:
                 self._take_answer(connection, lei, one)
 
     def _take_answer(self, connection: sqlite3.Connection, lei: str, one: RecordedResponse) -> None:
-        if _keep_answer(connection, lei, one):
+        if _keep_answer(connection, lei, one) and not is_routine(connection, lei, one.answer):
             self._follow(connection, lei, one.answer)
 
     def _follow(self, connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:
         record = find_instruction(connection, answer.about)
         if record is not None and record.institution == lei:
             own = record.instruction.reference
+            if answer.about == own and keeps_plan(connection, record):
+                if record.standing is not Standing.INSTRUCTED:
+                    instruction_table.set_standing(connection, own, record.standing.value)
+                return
             end_transit(
                 connection, own, is_needless=answer.about != own or record.standing is Standing.CANCELLED
             )
@@ -199,6 +204,7 @@ class CustodianResponseHandler:
                     clear_failed_attempt(connection, (lei, record.trade, reference))
                     clear_hold(connection, reference)
             instruction_table.set_standing(connection, own, record.standing.value)
+            instruction_table.touch_instructions(connection, (own,))
             self._instructing.advance(connection, lei, record.trade, record.fund_key)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:

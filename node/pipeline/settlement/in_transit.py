@@ -23,6 +23,8 @@ from node.pipeline.settlement.holds import BEHIND_INSTRUCTION, awaits_release, f
 from node.pipeline.settlement.records import find_instruction
 
 _IN_TRANSIT: Final = "in transit/"  # an alarm, and a setting whose value is the provider
+IS_IN_TRANSIT: Final = f"EXISTS (SELECT 1 FROM setting WHERE name = '{_IN_TRANSIT}' || instruction.reference)"  # noqa: S608 - a constant
+"""SQL condition on a row of `instruction`."""
 
 
 def start_transit(connection: sqlite3.Connection, reference: str, sp: str) -> None:

@@ -13,6 +13,7 @@ from node.core.store.history import iter_range
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.funds.table import read_revision
+from node.pipeline.settlement.routine_answers import HAS_NOTABLE_ANSWER
 from node.pipeline.trade_view.outcome_batch import Halves, OutcomeBatch, ResultKey
 
 StoreMarks = Mapping[str, Any]
@@ -29,12 +30,13 @@ _CUSTODIANS = """
     SELECT (SELECT COALESCE(MAX(rowid), 0) FROM instruction),
         (SELECT COALESCE(MAX(position), 0) FROM custodian_answer)
 """
-_TOLD_CUSTODIANS = """
+# The plus keeps SQLite from searching by institution, which would read all of a firm's instructions.
+_TOLD_CUSTODIANS = f"""
     SELECT trade FROM instruction WHERE rowid > ?1
-    UNION SELECT trade FROM custodian_answer AS said JOIN instruction AS told
-    ON told.institution = said.institution AND said.about IN (told.reference, told.taken_back)
-    WHERE said.position > ?2
-"""
+    UNION SELECT trade FROM custodian_answer AS said CROSS JOIN instruction
+    ON (instruction.reference = said.about OR instruction.taken_back = said.about)
+    WHERE said.position > ?2 AND +instruction.institution = said.institution AND {HAS_NOTABLE_ANSWER}
+"""  # noqa: S608 - a constant
 _TOLD_AT = "SELECT trade FROM outcome WHERE position IN (SELECT value FROM json_each(?)) AND kind = 'result'"
 _HEARD_AT = """
     SELECT position, kind, trade, outcome FROM outcome
@@ -74,13 +76,13 @@ class StoreSnapshot:
         return changed | {one for one in now.keys() - before.keys() if now[one] == "disputed"}
 
     def instructed_since(self, known: StoreMarks) -> dict[str, None]:
-        """Return the trades with an instruction or custodian status newer than the marks `known`."""
+        """Return the trades with an instruction or a notable answer newer than the marks `known`."""
         if known["custodians"] == self.known["custodians"]:
             return {}
         return dict.fromkeys(
             name
             for (name,) in fetch_all(
-                self.store, declare(_TOLD_CUSTODIANS, "instruction"), *known["custodians"]
+                self.store, declare(_TOLD_CUSTODIANS, "delivery instruction"), *known["custodians"]
             )
         )
 

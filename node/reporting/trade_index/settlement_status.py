@@ -22,15 +22,14 @@ from node.pipeline.settlement.fund_status import build_fund_status
 from node.pipeline.settlement.holds import HOLD
 from node.pipeline.settlement.inherited_instructions import IS_LISTED
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.routine_answers import HAS_NOTABLE_ANSWER
 from node.pipeline.trade_view.half_outline import HalfOutline
 from node.pipeline.trade_view.trade_summary import TradeSummary
 
 _IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR {IS_LISTED}
-    OR {IS_CONTRADICTED} OR instr(expand(instruction), '"hold":true') OR EXISTS (
-    SELECT 1 FROM custodian_answer AS answered
-    WHERE answered.institution = instruction.institution AND about = instruction.reference))
-"""  # noqa: S608 - constants
-"""SQL condition: something has happened to an instruction besides being sent."""
+    OR {IS_CONTRADICTED} OR instr(expand(instruction), '"hold":true') OR {HAS_NOTABLE_ANSWER})
+"""
+"""SQL condition: something has happened to an instruction besides being sent, accepted and matched."""
 _INSTRUCTED = f"""
     SELECT account, institution, {_IS_EVENTFUL}, {DELIVERED} IS 0,
         json_extract(expand(instruction),
@@ -82,7 +81,7 @@ def filter_instructed(
     if not fetch_all(store, declare(query, "instruction")):  # many nodes instruct no custodian
         return set()
     asked = json.dumps([(trade.id, trade.broker, trade.investor) for trade in trades])
-    statement = declare(_AMONG.format(_IS_EVENTFUL if eventful else "TRUE"), "instruction", texts=1)
+    statement = declare(_AMONG.format(_IS_EVENTFUL if eventful else "TRUE"), "delivery instruction", texts=1)
     return {name for (name,) in fetch_all(store, statement, asked)}
 
 
