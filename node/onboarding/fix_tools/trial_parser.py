@@ -12,7 +12,8 @@ from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage, text_at
+from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.clients.open_orders import OpenOrder
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.terms.code_lookup import MasterDataIndex

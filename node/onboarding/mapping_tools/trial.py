@@ -40,7 +40,7 @@ from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
-from node.pipeline.clients.message_parser import text_at
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.scale import is_scale_problem

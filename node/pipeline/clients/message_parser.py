@@ -9,7 +9,6 @@ from adapters.format import NativeMessage
 from adapters.mapping.capacities import read_capacities
 from adapters.mapping.custodian import read_custodian
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.paths import find, parse_path
 from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
 from adapters.mapping.rules import MappingFile
 from adapters.mapping.security_codes import OWN_CODE
@@ -465,12 +464,6 @@ def reject_valid_message(client: Client, ready: ParsedSubmission, problem: Probl
         problem = problem.model_copy(update={"field": field or problem.field})
     said = MappingResult((), (problem,), first.reference, None, (first.kind,), {"replaces": first.replaces})
     return build_rejection(client, ready.name, said, ready.source, ready.echo, (problem,))
-
-
-def text_at(decoded: NativeMessage, at: str) -> str:
-    """Return the text at a field path of a decoded native message; empty if there is none."""
-    found = next(find(decoded.fields, parse_path(at)), None)
-    return found[1] if found is not None and isinstance(found[1], str) else ""
 
 
 def decode_authenticated(

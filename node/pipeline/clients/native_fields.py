@@ -1,7 +1,9 @@
-"""Find the field of a client's native message that corresponds to a canonical field."""
+"""Find a field of a client's native message, by its path or by the canonical field that it maps to."""
 
 import re
 
+from adapters.format import NativeMessage
+from adapters.mapping.paths import find, parse_path
 from adapters.mapping.rules import FieldRule, MappingFile
 
 _CHOICE = re.compile(r"\[[^]]*\]")
@@ -24,3 +26,9 @@ def _is_in(rule: FieldRule, place: str) -> bool:
 def strip_selectors(place: str) -> str:
     """Return a field path without its bracketed selectors."""
     return _CHOICE.sub("", place)
+
+
+def text_at(decoded: NativeMessage, at: str) -> str:
+    """Return the text at a field path of a decoded native message; empty if there is none."""
+    found = next(find(decoded.fields, parse_path(at)), None)
+    return found[1] if found is not None and isinstance(found[1], str) else ""

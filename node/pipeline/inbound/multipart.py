@@ -11,7 +11,8 @@ from adapters.mapping.parts_rule import PartsRule
 from node.core.store import raw_table
 from node.core.store.part_table import PARTS_MAX, HeldPart, PartGroup, PartPosition, awaits_head, list_held
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.message_parser import UnresolvedMessage, decode_with_sources, text_at
+from node.pipeline.clients.message_parser import UnresolvedMessage, decode_with_sources
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.history.by_reference import has_block
 from node.pipeline.history.references import resolve
 

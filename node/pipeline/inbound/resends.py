@@ -27,8 +27,8 @@ from node.pipeline.clients.message_parser import (
     ParsedSubmission,
     UnresolvedMessage,
     get_reference,
-    text_at,
 )
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.history.message_state import WHOLE, is_processed, link_parts
 from node.pipeline.history.pending_submissions import has_pending_cancellation, list_fund_lines
 from node.pipeline.history.received_messages import (

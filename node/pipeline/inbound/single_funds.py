@@ -8,7 +8,8 @@ from canonical.message import Message
 from canonical.release.comparison import compare_terms
 from node.core.store.part_table import PartPosition, list_held
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.message_parser import Item, ParsedSubmission, UnresolvedMessage, text_at
+from node.pipeline.clients.message_parser import Item, ParsedSubmission, UnresolvedMessage
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.history.pending_submissions import list_fund_lines
 from node.pipeline.history.references import resolve, resolve_sent
 from node.pipeline.inbound.steps.block_names import adds_missing_funds

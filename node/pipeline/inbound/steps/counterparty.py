@@ -22,7 +22,7 @@ from node.consortium.network.network_file import Institution
 from node.core.store import decrypted_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.clients.message_parser import text_at
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.history.by_reference import find_pending_messages
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.short_references import resolve_alias

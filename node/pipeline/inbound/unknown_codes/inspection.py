@@ -18,7 +18,8 @@ from node.core.store.part_table import list_held
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
-from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage, text_at
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import find_sides_by_reference, load_side
 from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, list_named
