@@ -44,14 +44,13 @@ _CONVERTED: Final = re.compile(
     |TRUE|FALSE|\#.*|\s*[=+@＝＋－＠-].*|[\t\r].*""",
     re.VERBOSE | re.IGNORECASE | re.DOTALL,
 )
-_FORMATTED: Final = re.compile(
-    r"""[+-]?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]{1,14})?  # a plain number
-    |(?![0-9]+(?:\.[0-9]+)?$|[0-9]{1,2}[-/][0-9]{1,4}(?:[-/][0-9]{1,4})?$)  # unlike 0001 and 1-2:
-        [0-9][0-9 .,:/%+年月日-]*                       # a date, a time or a grouped number
-    |[0-9]{1,4}[-/ ]?[A-Za-z]{3,9}[-/ ]?[0-9]{2,4}|[A-Za-z]+  # a date with its month's name, or a word""",
-    re.VERBOSE,
+_NUMBER: Final = re.compile(r"[+-]?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]{1,14})?")
+_UNSAFE: Final = re.compile(
+    r"""[+-]?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?  # leading zeros, an exponent, more than 15 digits
+    |[0-9]{1,2}[-/][0-9]{1,4}(?:[-/][0-9]{1,4})?      # becomes a date
+    |[=+\-@\t\r].*                                    # is run as a formula""",
+    re.VERBOSE | re.DOTALL,
 )
-"""Values as a mapping writes them, and as a client's program expects them."""
 
 
 def normalize_cell(cell: str) -> str:
@@ -112,5 +111,10 @@ def escape_text(text: str) -> str:
 
 
 def escape_cell(cell: str) -> str:
-    """Escape a cell that a mapping has written, which may also be a number or a date."""
-    return cell if _FORMATTED.fullmatch(cell) and cell[-1] != " " else escape_text(cell)
+    """Escape a cell that a mapping has written, which may also be a number or a date.
+
+    Clients' programs read these cells, and rely on finding a reference such as MARKET01 as they sent it. So
+    fewer of them go through the guard than in a file for people.
+    """
+    is_safe = _NUMBER.fullmatch(cell) or (not _UNSAFE.fullmatch(cell) and normalize_cell(cell) == cell)
+    return cell if is_safe else escape_text(cell)
