@@ -72,6 +72,8 @@ def recover(
         raise typer.Exit(FOUND)
     if (loss := narrow_possible_loss(settings)) is not None:
         print_possible_loss(settings, loss)
+    elif is_quarantined(settings.data_folder):  # which replaces the record of a possible loss
+        print_prose("Messages may be lost, also those with a receipt. All clients must resend theirs.")
     elif restored is not None and restored.possible_loss is not None:
         print_prose("The ledger has all that the links had acknowledged. Clients need not resend or reset.")
     print_prose("Next, start the node, and take a backup:")

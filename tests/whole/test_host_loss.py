@@ -131,7 +131,9 @@ def test_an_old_image_of_a_lone_node_continues_in_quarantine(tmp_path: Path, sta
     network.lose_host()
     shutil.move(tmp_path / "image", network.node)
     assert "--statement generation-statement.toml" in done("recover", network.node)
-    assert "quarantine" in yakujo("recover", network.node, "--statement", tmp_path / "statement.toml").stdout
+    printed = yakujo("recover", network.node, "--statement", tmp_path / "statement.toml").stdout
+    assert "quarantine" in printed
+    assert "All clients must resend" in " ".join(printed.split())
     network.resume("sp1")
     network.report(FIRST_TRADE)
     network.allocate("sp1", FIRST_TRADE)
