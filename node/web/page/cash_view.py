@@ -293,5 +293,5 @@ def _row(of: DayCash, fund: FundCash) -> list[object]:
     counts = (whole.trades, still.trades, whole.unstated)
     carried_out = (fund.instructed.pays, fund.settled.pays, fund.instructed.receives, fund.settled.receives)
     cells = (of.day.isoformat(), text(fund.account), text(fund.investor), of.currency)
-    told = (f"{amount:f}" for amount in carried_out)
+    told = ("" if of.is_held else f"{amount:f}" for amount in carried_out)  # a third party may not know
     return [*cells, *amounts, *counts, *told]

@@ -195,6 +195,7 @@ async def test_a_trust_bank_sees_what_is_agreed_of_its_funds(seen: PageViewer):
     bank = person("ito", client=Client(held, network(), None))
     (row,) = await table(seen, "/cash.csv?day=2026-11-25", bank)
     assert (row["Fund"], row["To pay, agreed"], row["To pay, open"]) == ("F1", "56972601", "0")
+    assert (row["Of the agreed: to pay, instructed"], row["Paid"]) == ("", "")
     first, cash = await seen.text("/", bank), await seen.text("/cash", bank)
     assert "The only trade of 20 Nov 2026 is agreed." in first
     for html in (first, cash):
