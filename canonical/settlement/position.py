@@ -13,6 +13,7 @@ import hashlib
 from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
+from canonical.agreed.record import AgreedTrade
 from canonical.base import Term
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Kind, Role
@@ -57,13 +58,29 @@ def build_proof(sources: Collection[Source], links: Iterable[Link]) -> Proof:
     return Proof(exposure, " ".join(sorted(orders)))
 
 
-def assess(standing: Standing, trade: Proof, *, is_due: bool) -> Proof:
+def keeps_positions(old: AgreedTrade, new: AgreedTrade) -> bool:
+    """Return whether two revisions of a trade have the same quantities in the same positions."""
+    return _list_quantities(old) == _list_quantities(new)
+
+
+def _list_quantities(trade: AgreedTrade) -> set[tuple[object, ...]]:
+    found = set[tuple[object, ...]]()
+    for fund in trade.funds:
+        security = fund.terms.instrument.isin or fund.terms.instrument.japan_code
+        position = (fund.terms.side, security, fund.terms.trade_date, fund.account.scheme, fund.account.code)
+        found.add((*position, fund.quantity))
+    return found
+
+
+def assess(standing: Standing, trade: Proof, *, is_due: bool, is_same_quantity: bool = False) -> Proof:
     """Assess one instruction. is_due: it is the last of a fund that its trade still has.
 
     One that is incomplete or dead counts while it is due, because it may be instructed by hand.
+    is_same_quantity: the amendments since it was written are agreed, and `keeps_positions` holds. An outdated
+    one then stands for its replacement: only one of the two can settle, and both move the same securities.
     """
     if standing in (Standing.CANCELLING, Standing.KEPT):
-        return Proof(Exposure.CHANGING, trade.orders)
+        return trade if is_due and is_same_quantity else Proof(Exposure.CHANGING, trade.orders)
     if standing in (Standing.INSTRUCTED, Standing.SETTLED):
         return trade if is_due else Proof(Exposure.CHANGING, trade.orders)
     return trade if is_due and standing is not Standing.CANCELLED else Proof(Exposure.ENDED)

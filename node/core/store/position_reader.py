@@ -119,6 +119,13 @@ def list_uncancelled(
     return sorted((PositionRow(*row), Decimal(quantity)) for *row, quantity in rows)
 
 
+def list_outdated(connection: sqlite3.Connection, lei: str, trade: str) -> dict[str, int]:
+    """List by reference the ledger positions at which a side's uncancelled instructions were written."""
+    query = """SELECT reference, position FROM instruction
+        WHERE institution = ? AND trade = ? AND standing IN ('cancelling', 'kept')"""
+    return dict(fetch_all(connection, declare(query, "instruction", text=2), lei, trade))
+
+
 def find_cancelled_quantity(connection: sqlite3.Connection, lei: str, trade: str, account: str) -> Decimal:
     """Return the quantity of a fund's last instruction that was sent and then cancelled; 0 without one."""
     query = """SELECT expand(instruction) ->> '$.quantity', number FROM instruction

@@ -20,7 +20,7 @@ from canonical.contracts.facade import (
     link_in,
     links_of,
 )
-from canonical.message import Role
+from canonical.message import Kind, Role
 from canonical.release.finding import (
     CHANGING,
     DUPLICATE,
@@ -33,7 +33,14 @@ from canonical.release.finding import (
 from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
-from canonical.settlement.position import Exposure, Proof, assess, build_proof, find_unproved_side
+from canonical.settlement.position import (
+    Exposure,
+    Proof,
+    assess,
+    build_proof,
+    find_unproved_side,
+    keeps_positions,
+)
 from canonical.source import Source
 from canonical.trade_ids import plain_id
 from node.consortium.network_state.state import NetworkState
@@ -43,9 +50,10 @@ from node.core.store.position_reader import (
     PositionRow,
     find_cancelled_quantity,
     list_exposures,
+    list_outdated,
     list_uncancelled,
 )
-from node.pipeline.history.agreed_trades import load_agreed
+from node.pipeline.history.agreed_trades import load_agreed, load_last_revision
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.final_results import (
@@ -62,6 +70,13 @@ from node.pipeline.trade_notes.clearance import (
     list_unaware,
     request_clearance,
     start_request,
+)
+
+_STATEMENTS = (
+    Kind.ALLOCATION_INSTRUCTION,
+    Kind.INVESTOR_CALCULATION,
+    Kind.EXECUTION_NOTICE,
+    Kind.CONFIRMATION,
 )
 
 
@@ -171,9 +186,10 @@ class PositionCheck:
             proof = proof._replace(orders=_read_agreed_orders(connection, trade))
         rows, found = list_exposures(connection, lei, trade), dict[str, Exposure]()
         latest = {one.account: one.reference for one in rows}
+        same = _list_same_quantity(connection, lei, trade)
         for one in rows:
             is_due = latest[one.account] == one.reference and (funds is None or one.account in funds)
-            now = assess(Standing(one.standing), proof, is_due=is_due)
+            now = assess(Standing(one.standing), proof, is_due=is_due, is_same_quantity=one.reference in same)
             if now != (one.exposure, one.orders):
                 instruction_table.set_exposure(connection, one.reference, *now)
             found[one.reference] = now.exposure
@@ -219,7 +235,8 @@ class PositionCheck:
         own, theirs = (one and load_agreed(connection, one) for one in (result, earlier))
         ours, revision = (own or result).position, known.position if (known := theirs or earlier) else 0
         request = start_request(connection, result, new, role, DUPLICATE, str(ours))
-        request = replace(request, kept=other.reference if other.standing == Standing.KEPT else None)
+        is_kept = other.standing == Standing.KEPT and other.exposure == Exposure.CHANGING
+        request = replace(request, kept=other.reference if is_kept else None)
         reverse = replace(request, trade=plain_id(other.trade), subject=str(revision))
         if (
             find_cleared_position(connection, request) >= revision
@@ -231,14 +248,13 @@ class PositionCheck:
             request, earlier=plain_id(other.trade), earlier_position=position, upto=max(ours, revision)
         )
         request_clearance(connection, about)
-        name = next((one.reference for one in earlier.block.sources), other.trade) if earlier else other.trade
         return build_finding(
             DUPLICATE,
             Supplier(role.value),
             trade=other.trade,
             reference=other.reference,
             firm=role.value,
-            name=name,
+            name=_name_trade(connection, other.trade, new.role),
         )
 
     def _describe_wait(
@@ -255,6 +271,23 @@ class PositionCheck:
         return build_finding(
             CHANGING, Supplier.INVESTOR if change.by is Role.BROKER else Supplier.BROKER, **names
         )
+
+
+def _list_same_quantity(connection: sqlite3.Connection, lei: str, trade: str) -> set[str]:
+    """List a side's outdated instructions since which the agreed trade has kept positions and quantities."""
+    outdated = list_outdated(connection, lei, trade)
+    result = last_final_result(connection, trade) if outdated else None
+    if result is None or (agreed := load_agreed(connection, result)) is None:
+        return set()
+    revisions = {at: load_last_revision(connection, trade, at) for at in set(outdated.values())}
+    same = {at for at, old in revisions.items() if old is not None and keeps_positions(old, agreed)}
+    return {reference for reference, at in outdated.items() if at in same}
+
+
+def _name_trade(connection: sqlite3.Connection, trade: str, reader: Role) -> str:
+    """Return a trade's first agreed reference, the reader's own if any. A later one may be generated."""
+    stated = [one for one in _list_agreed_sources(connection, trade) if one.kind in _STATEMENTS]
+    return min(stated, key=lambda one: one.author is not reader).reference if stated else trade
 
 
 def _read_agreed_orders(connection: sqlite3.Connection, trade: str) -> str:

@@ -12,6 +12,7 @@ from instructed_custodians import status
 from instructing_node import FIRMS, CustodianBooks, build_scene, send
 from network_setup import INVESTOR
 from page_users import person
+from page_views import viewing
 from replanning import assert_plans_at_rest
 from scene import running, until
 
@@ -299,3 +300,41 @@ async def test_an_unconfirmed_cancellation_is_in_the_apis_queue_at_once(tmp_path
             )
     assert [one.waits_for for one in plain.items] == [one.waits_for for one in split.waiting] == ["custodian"]
     assert split.items == ()
+
+
+@pytest.mark.parametrize(
+    ("change", "order", "sent"),
+    [
+        ({}, "O2", "NNCCNN"),
+        ({}, "O1", "NNCC"),
+        ({"funds": ["A 400", "B 600"]}, "O2", "NNCC"),
+        ({"trade_date": "2026-11-19"}, "O2", "NNCC"),
+    ],
+    ids=["distinct", "unproved", "moved quantity", "another position"],
+)
+async def test_a_distinct_trade_passes_an_agreed_amendment_of_amounts(tmp_path, change, order, sent):
+    async with running(scene := build_scene(tmp_path, "AB")):
+        amended = [report("A2", price="2000", replaces="A", **change), answer("manager", "A2")]
+        await play(scene, affirmed("A") + amended + allocated("B", order, price="3000"))
+        assert [list_functions(scene, one) for one in FIRMS] == [sent, sent]
+        assert bool(scene.sp1.rows("SELECT 1 FROM hold")) is (sent == "NNCC")
+        await assert_plans_at_rest(scene)
+        if order == "O1":
+            async with viewing(scene.sp1) as seen:
+                page = re.sub("<[^>]+>", "", await seen.text("/trades/B"))
+            assert set(re.findall(r"possible duplicate of (\w+)", page)) == {"A"}
+
+
+async def test_a_replacement_waits_only_for_its_own_cancellation(tmp_path):
+    async with running(scene := build_scene(tmp_path, "A")):
+        terms = {
+            name: {"quantity": size, "funds": [f"A {size}"]} for name, size in (("A", "1100"), ("B", "3300"))
+        }
+        for name, one in terms.items():
+            await play(scene, allocated(name, name, **one))
+        for name, one in terms.items():
+            request = report(f"{name}2", price="2000", replaces=name, links={"client_order": name}, **one)
+            await play(scene, [request, answer("manager", f"{name}2")])
+        await scene.sp1.arrives("manager", status(list_sent(scene, "manager")[2][2], "CPRC//CAND"))
+        await until(lambda: list_functions(scene, "manager") == "NNCCN")
+        assert list_sent(scene, "manager")[-1][1] == 1100
