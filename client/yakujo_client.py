@@ -2105,6 +2105,7 @@ class RevisedFund(TypedDict):
     """A fund's net amount as agreed, and by corrected rules.
 
     owed: what the fund owes the broker if the agreed amount settles; negative if the broker owes it.
+    settled_net: set if an earlier instruction has settled at another amount. `owed` then starts from that.
     """
 
     account: str
@@ -2112,6 +2113,7 @@ class RevisedFund(TypedDict):
     revised_net: str
     owed: str
     currency: str
+    settled_net: NotRequired[str]
 
 
 class RuleFigures(TypedDict):

@@ -17,15 +17,21 @@ from canonical.trade import FundFigures, Side, Terms
 
 
 class FundChange(NamedTuple):
-    """A fund as it is agreed, and as it would be."""
+    """A fund as it is agreed, and as it would be. settled: its net amount, if another one has settled."""
 
     old: AgreedFund
     new: AgreedFund
+    settled: Decimal | None = None
+
+    @property
+    def paid(self) -> Decimal:
+        """The net amount that has settled, or else the agreed one."""
+        return self.old.net.amount if self.settled is None else self.settled
 
     @property
     def owed(self) -> Decimal:
-        """The amount that the fund owes the broker after settling the old one; negative if it is owed."""
-        rise = difference(self.new.net.amount, self.old.net.amount)
+        """The amount that the fund owes the broker after settlement; negative if it is owed."""
+        rise = difference(self.new.net.amount, self.paid)
         return rise if self.old.terms.side is Side.BUY else -rise
 
 
@@ -72,6 +78,8 @@ class Recalculation:
 
     def is_asked_by(self, messages: Iterable[Message]) -> bool:
         """Return whether a request to amend the trade states the new date and net amounts, or adopts them."""
+        if not self.differs:
+            return False
         due = {(one.figures.account.code, one.figures.net) for fund in self.funds for one in fund.new.parts}
         days = set[date]()
         for message in messages:

@@ -48,6 +48,23 @@ def list_remainders(
                 yield Remainder(settled, *rest, fund.terms.settlement_date)
 
 
+def find_settled_net(
+    records: Sequence[InstructionRecord], fund: AgreedFund, *, is_past: bool
+) -> Decimal | None:
+    """Return the net amount, in the trade's currency, of the one instruction that settles a whole fund.
+
+    is_past: the settlement date has passed, so one that the custodian has refused to cancel counts too.
+    """
+    moved = [one for one in records if one.progress.has_moved]
+    match moved or [one for one in records if is_past and one.standing is Standing.KEPT]:
+        case [only] if not only.progress.discrepancies:
+            settled = only.settled or only.instruction
+            net = settled.original_net or settled.net
+            is_whole = settled.quantity == fund.quantity and _is_comparable(fund, settled)
+            return net.amount if is_whole and net.currency == fund.net.currency else None
+    return None
+
+
 def _is_comparable(fund: AgreedFund, settled: SettlementInstruction) -> bool:
     return (
         fund.terms.side is settled.terms.side

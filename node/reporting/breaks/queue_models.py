@@ -81,6 +81,7 @@ class RevisedFund(OutputModel):
     """A fund's net amount as agreed, and by corrected rules.
 
     owed: what the fund owes the broker if the agreed amount settles; negative if the broker owes it.
+    settled_net: set if an earlier instruction has settled at another amount. `owed` then starts from that.
     """
 
     account: str
@@ -88,6 +89,7 @@ class RevisedFund(OutputModel):
     revised_net: str
     owed: str
     currency: str
+    settled_net: str | None = None
 
 
 class QueuedProposal(OutputModel):

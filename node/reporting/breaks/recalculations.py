@@ -30,8 +30,7 @@ def recalculate_trade(
     if state.agreed.missing(*which):
         return None
     first = state.at(trade.opened)  # the firms worked out the settlement date by its calendars
-    versions = {state.agreed.find_version(which, trade.trade_date, at) for at in (trade.opened, LATEST)}
-    if draft is None and len(versions) == 1 and state.calendar_history[-1][0] < trade.opened:
+    if draft is None and not has_revised_rules(state, trade) and state.calendar_history[-1][0] < trade.opened:
         return None
     if (record := find_agreed(view.connection, trade.id)) is None:
         return None
@@ -43,6 +42,12 @@ def recalculate_trade(
     if not (keeps_date or found.new_date) and last.calendars not in (first.calendars, state.public.calendars):
         return recalculate(record, _complete_rules(state, record, kept, last), new)  # a second correction
     return found
+
+
+def has_revised_rules(state: NetworkState, trade: TradeSummary) -> bool:
+    """Return whether other rules have been signed for a trade since its first message."""
+    which = (trade.broker, trade.investor)
+    return len({state.agreed.find_version(which, trade.trade_date, at) for at in (trade.opened, LATEST)}) > 1
 
 
 def _complete_rules(state: NetworkState, record: AgreedTrade, rules: Rules, network: Network) -> TradeRules:

@@ -1,7 +1,7 @@
 """The work queue's items for agreed trades that corrected rules or calendars would change.
 
 Each correction is looked up in the trade index once. A checkpoint there keeps the trades that still need
-somebody, so the cost of a later reading depends on those alone.
+somebody, so the cost of a later reading depends on those alone, and on the settlement exceptions.
 """
 
 from calendar import monthrange
@@ -27,6 +27,7 @@ from node.reporting.breaks.due_revisions import DueRevision, find_due_revision
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_item_builder import END_OF_DAY, NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, RevisedFund
+from node.reporting.breaks.recalculations import has_revised_rules
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
@@ -58,6 +59,7 @@ class RevisionItems:
     def __init__(self) -> None:
         self.is_complete = True
         self._known: dict[str, tuple[object, QueueItem | None]] = {}
+        self._failing: dict[str, object] = {}  # the settlement exceptions as they were last checked
         self._marks: StoreMarks | None = None
 
     def list_items(self, builder: QueueItemBuilder, index: TradeIndex, seconds_max: float) -> list[QueueItem]:
@@ -74,7 +76,9 @@ class RevisionItems:
             unchecked = tuple(dict.fromkeys((*found, *saved.watched, *saved.unchecked)))
             state = _Checkpoint(position=latest, unchecked=unchecked)
         self._forget_instructed(StoreSnapshot(view.connection))
-        watched, left = self._check(builder, state.watched, latest), deque(state.unchecked)
+        watched = self._check(builder, state.watched, latest)
+        failing = (one for one in self._list_newly_failing(builder, index, corrections) if one not in watched)
+        left = deque(dict.fromkeys((*failing, *state.unchecked)))
         end = monotonic() + seconds_max
         while left and len(watched) < LISTED_MAX:
             watched |= self._check(builder, (left.popleft(),), latest)
@@ -116,9 +120,27 @@ class RevisionItems:
         dismissed = filter_dismissed(view.connection, lei, keys.values())
         return {name: one for name, one in found.items() if keys.get(name) not in dismissed}
 
+    def _list_newly_failing(
+        self, builder: QueueItemBuilder, index: TradeIndex, corrections: list[_Correction]
+    ) -> list[str]:
+        """List the trades under revised rules with a new or changed settlement exception on either side.
+
+        A recalculated trade is no longer watched, but its old instruction may still settle.
+        """
+        lei, before = builder.institution, self._failing
+        others = {one.counterparty for one in corrections if one.counterparty}
+        self._failing = {
+            one.id: (one, f"{builder.at:%F %H}")
+            for firm in ((lei, *sorted(others)) if others else ())
+            for one in index.list_all_failing(firm)
+            if lei in (one.broker, one.investor) and has_revised_rules(builder.view.register, one)
+        }
+        return [name for name, stamp in self._failing.items() if before.get(name) != stamp]
+
     def _forget_instructed(self, snapshot: StoreSnapshot) -> None:
         for trade in snapshot.instructed_since(self._marks) if self._marks is not None else ():
             self._known.pop(trade, None)
+            self._failing.pop(trade, None)
         self._marks = snapshot.known
 
 
@@ -142,7 +164,7 @@ def build_revision_item(builder: QueueItemBuilder, trade: IndexedTrade) -> Queue
     if due is None or due.is_refused:
         return None
     found, kind = due.recalculation, _classify(due)
-    funds = tuple(map(_describe_fund, found.funds))
+    funds = tuple(map(_describe_fund, due.funds))
     key = build_item_key(
         "revision", trade.id, str(found.new_date), *(f"{one.account} {one.owed}" for one in funds)
     )
@@ -198,6 +220,7 @@ def _describe_fund(change: FundChange) -> RevisedFund:
         revised_net=plain(change.new.net.amount),
         owed=plain(change.owed),
         currency=change.old.net.currency,
+        settled_net=None if change.settled is None else plain(change.settled),
     )
 
 
@@ -214,3 +237,5 @@ def _iter_notes(due: DueRevision, funds: tuple[RevisedFund, ...]) -> Iterator[Wo
             yield words("revision_note_net", fund=one.account, old=grouped(one.agreed_net), new=new)
     if len(funds) > NAMED_FUNDS_MAX:
         yield words("revision_note_more", count=len(funds) - NAMED_FUNDS_MAX)
+    if any(one.settled_net for one in funds):
+        yield words("revision_note_earlier")
