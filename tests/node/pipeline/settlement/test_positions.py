@@ -315,7 +315,7 @@ async def test_an_unconfirmed_cancellation_is_in_the_apis_queue_at_once(tmp_path
 async def test_a_distinct_trade_passes_an_agreed_amendment_of_amounts(tmp_path, change, order, sent):
     async with running(scene := build_scene(tmp_path, "AB")):
         amended = [report("A2", price="2000", replaces="A", **change), answer("manager", "A2")]
-        await play(scene, affirmed("A") + amended + allocated("B", order, price="3000"))
+        await play(scene, affirmed("A") + amended + affirmed("B", order, price="3000"))
         assert [list_functions(scene, one) for one in FIRMS] == [sent, sent]
         assert bool(scene.sp1.rows("SELECT 1 FROM hold")) is (sent == "NNCC")
         await assert_plans_at_rest(scene)
