@@ -6,8 +6,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from adapters.formats.delimited.cell_values import is_blank, is_date, looks_numeric
-from adapters.formats.delimited.column_names import expand_words, is_identifier_name
+from adapters.formats.delimited.column_names import (
+    ROW_NUMBERS,
+    expand_words,
+    find_meaning,
+    is_identifier_name,
+    is_named,
+)
 from adapters.formats.delimited.table import TableColumn
+from node.pipeline.tables.action_codes import read_action_word
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.column_doubts import may_name_counterparty
 from node.pipeline.tables.column_guess import (
@@ -42,6 +49,7 @@ COLUMN_OF: Final = "column_of"
 """The topic of the question which column has a field. Its answer is a heading."""
 NO_COLUMN: Final = "none"
 PARTY_QUESTION: Final = f"{COLUMN_OF}:{COUNTERPARTY}"
+ACTION_QUESTION: Final = f"{COLUMN_OF}:{ACTION}"
 _NEEDED: Final[Mapping[str, Callable[[str], object]]] = {
     TRADE_DATE: is_date,
     SIDE: lambda text: FITS[SIDE](text) or text.isalpha(),
@@ -63,6 +71,17 @@ def list_contract_questions(file: LinkFile, given: Mapping[str, str]) -> Iterato
     parties = [one for one in unread if may_name_counterparty(one.name, one.values)]
     if parties and COUNTERPARTY not in layout.columns and PARTY_QUESTION not in given:
         yield _ask_for_column(file, COUNTERPARTY, parties, options_of(COLUMN_OF, NO_COLUMN))
+    coded = [
+        one
+        for one in free
+        if layout.meanings[one.index] == ACTION and not any(map(read_action_word, one.values))
+    ]
+    worded = [one for one in unread if any(len(text) > 1 and read_action_word(text) for text in one.values)]
+    if coded and worded:  # such as "Type: TR001" beside "Status: NEW"
+        yield _ask_for_column(file, ACTION, [*worded, *coded])
+    for column in unread if "key" not in given else ():
+        if _may_be_row_key(file, column):
+            yield _ask_for_field(file, column, "allocation_id", IGNORED)
     for column in free:
         if fields := _list_rival_fields(file, column):
             yield _ask_for_field(file, column, *fields)
@@ -120,6 +139,15 @@ def _list_rival_fields(file: LinkFile, column: TableColumn) -> tuple[str, ...]:
         if is_rejected and any(_all(one, layout.known.is_security) for one in others):
             return IGNORED, "security"
     return ()
+
+
+def _may_be_row_key(file: LinkFile, column: TableColumn) -> bool:
+    """Tell whether a second trade number tells apart the rows that share the first."""
+    block = file.layout.column(REFERENCE)
+    if block is None or ALLOCATION_ID in file.layout.columns:
+        return False
+    is_number = find_meaning(column.name) == REFERENCE and not is_named(column.name, ROW_NUMBERS)
+    return is_number and splits_blocks(file, column.index) and not splits_blocks(file, block)
 
 
 def splits_blocks(file: LinkFile, index: int) -> bool:

@@ -8,13 +8,17 @@ from node.onboarding.new_client.table_mapping import list_saved_answers
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
-from node.pipeline.tables.meanings import IGNORED, REFERENCE, SETTLEMENT_DATE
+from node.pipeline.tables.meanings import IGNORED, REFERENCE, SETTLEMENT_DATE, SIDE
 from node.pipeline.tables.questions import Option, Question
 from node.pipeline.tables.standing_answers import AS_PROPOSED
 
 _NO_SETTLEMENT_DATE: Final = (
     "no column has the settlement date. To have it derived, add each calendar and market of conf/markets "
     "with `yakujo propose master-data`"
+)
+_SIDES: Final = (
+    "Plain words, such as Buy, Sell, Short and Cover, need no answer. Any other code is rejected until it "
+    "has one, so give those that the sample lacks: `--answer side_code:CODE=buy` or `=sell`."
 )
 
 
@@ -32,17 +36,7 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
         ),
     )
     yield "Files", _describe_files(survey)
-    if ACTION in headings:
-        yield (
-            "Actions",
-            (
-                f"“{headings[ACTION]}” says what a row does. N and plain words, such as NEW, AMEND and "
-                "CANCEL, need no answer. Any other code is rejected until it has one, such as "
-                "`--answer action_code:X=cancel`."
-            ),
-        )
-    elif rule.key != "none":
-        yield "Actions", "No column has action codes. A plain status, such as Cancelled, changes its trade."
+    yield from _describe_codes(survey, headings)
     yield (
         "Counterparty",
         (
@@ -67,6 +61,22 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
     if layout.notes:
         yield "Titles", "They are read in every file, for dates, units, the counterparty and the fund."
     yield from _describe_answers(survey)
+
+
+def _describe_codes(survey: TableSurvey, headings: dict[str, str]) -> Iterator[tuple[str, str]]:
+    if ACTION in headings:
+        yield (
+            "Actions",
+            (
+                f"“{headings[ACTION]}” says what a row does. N and plain words, such as NEW, AMEND and "
+                "CANCEL, need no answer. Any other code is rejected until it has one, such as "
+                "`--answer action_code:X=cancel`."
+            ),
+        )
+    elif survey.rule.key != "none":
+        yield "Actions", "No column has action codes. A plain status, such as Cancelled, changes its trade."
+    if SIDE in survey.file.layout.columns:
+        yield "Sides", _SIDES
 
 
 def _describe_answers(survey: TableSurvey) -> Iterator[tuple[str, str]]:

@@ -4,6 +4,7 @@ One question can hide the next: no row is read while the price's column is unkno
 again with assumed answers until no new question appears. Nothing that was assumed is saved.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import date
@@ -19,6 +20,7 @@ from adapters.messages import TEXTS
 from node.onboarding.mapping_tools.draft import DraftOptions
 from node.onboarding.mapping_tools.new_mapping import SampleError
 from node.onboarding.new_client.contract_questions import (
+    ACTION_QUESTION,
     COLUMN_OF,
     NO_COLUMN,
     list_contract_questions,
@@ -37,12 +39,14 @@ from node.pipeline.tables.proposals import has_no_effect, is_copy
 from node.pipeline.tables.questions import Question, Scope
 from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
+from node.pipeline.tables.unread import SEND
 
 UNANSWERED: Final = "?"
 """The placeholder in a command line that is to be completed."""
 CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}
 _ROUNDS_MAX: Final = 6
 _OF_ANY_SECURITY: Final = ("action_code", "side_code", "status")
+_RECORD_TYPE: Final = re.compile(r"[A-Z]{2}\d{2,}")
 _SYNONYMS: Final = {
     **dict.fromkeys(("isin", "cusip", "sedol", "ticker"), "security"),
     **dict.fromkeys(("broker", "investor"), COUNTERPARTY),
@@ -112,6 +116,8 @@ class TableSample:
         questions, further = _list_questions(file, given), dict[str, Question]()
         for reads_all in (True, False) if questions else ():
             further |= self._explore(file, given, reads_all=reads_all)
+        if ACTION_QUESTION in questions:  # the codes matter only if their column is chosen
+            questions = {name: one for name, one in questions.items() if one.topic != "action_code"}
         dependent = {name: one for name, one in further.items() if name not in questions}
         return TableSurvey(file, rule, given, questions, dependent)
 
@@ -141,6 +147,7 @@ class TableSample:
         answers = {name: one for name, one in given.items() if name not in CONTRACT_CHOICES}
         stated = add_answers(TableRule(), self._defaults | answers)
         file = self._open(stated)
+        stated = add_answers(stated, dict(_list_ignored_constants(file, stated)))
         columns = dict(_list_columns(file)) | stated.columns
         chosen = {name: given[name] for name in CONTRACT_CHOICES if name in given}
         contract = {
@@ -167,6 +174,15 @@ def _list_columns(file: LinkFile) -> Iterator[tuple[str, str]]:
             meaning == IGNORED and (has_no_effect(one.name, one.values) or is_copy(one, columns))
         ):
             yield file.headings[one.index], name_field(meaning)
+
+
+def _list_ignored_constants(file: LinkFile, stated: TableRule) -> Iterator[tuple[str, str]]:
+    """Answer for a code such as TR001 that fills a column which the operator ignores. Others still ask."""
+    for column in (one for one in file.layout.table.columns if one.index in file.layout.status_columns):
+        heading, codes = file.headings[column.index], set(column.values)
+        if stated.columns.get(heading) == IGNORED and len(codes) == 1:
+            if _RECORD_TYPE.fullmatch(code := codes.pop()):
+                yield f"status:{heading}: {code}", SEND
 
 
 def _list_questions(file: LinkFile, given: Mapping[str, str]) -> dict[str, Question]:

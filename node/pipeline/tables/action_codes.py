@@ -40,6 +40,7 @@ _SHORT_SIDES = {
     **dict.fromkeys(("SS", "SELLSHORT", "SHORTSELL", "SHORTSALE", "SOLDSHORT", "SELLSHORTEXEMPT"), "sell"),
     **dict.fromkeys(("BC", "BUYCOVER", "BUYTOCOVER", "COVERSHORT"), "buy"),
 }
+_ONLY_AS_SIDE = {"SHORT": "sell", "COVER": "buy"}  # in another column, they may name a position or strategy
 _EXCHANGE = {"1": "sell", "3": "buy"}  # as Japan's exchanges number the sides
 _FIX = {"1": "buy", "2": "sell"}
 
@@ -86,9 +87,10 @@ def read_action_word(text: str) -> str:
     return _PLAIN_ACTIONS.get(text.upper(), "")
 
 
-def read_short_side(text: str) -> str:
+def read_short_side(text: str, *, is_side_column: bool = False) -> str:
     """Return "sell" for a short sale and "buy" for its cover; else empty."""
-    return _SHORT_SIDES.get(re.sub(r"[ _-]", "", text.upper()), "")
+    words = _SHORT_SIDES | _ONLY_AS_SIDE if is_side_column else _SHORT_SIDES
+    return words.get(re.sub(r"[ _-]", "", text.upper()), "")
 
 
 def is_action_word(text: str) -> bool:

@@ -313,7 +313,7 @@ class RowReader:
             side if side and self._known.own.role is Role.INVESTOR and not self._layout.reverses_side else ""
         )
         question = Question("side_code", shortened(text), options, proposed=proposed, evidence=text)
-        if (side := read_short_side(text)) and self._layout.takes_plain_word(question):
+        if (side := read_short_side(text, is_side_column=True)) and self._layout.takes_plain_word(question):
             return OPPOSITE[side] if self._layout.reverses_side else side
         answer = self._form.ask(question)
         return "" if answer == SKIP else answer

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 from running_node import yakujo
 from table_links import MANAGER, table
+from table_links import add as add_link
 
 from node.cli import table_interview
 from node.consortium.setup.settings import load_settings
@@ -112,6 +113,43 @@ def test_an_order_number_in_each_row_may_be_its_key():
         "trades agreed: 1" in add(sample, "--column=allocation_id=OrderNumber", "--answer=files=state").stdout
     )
     assert (load_saved()["key"], load_saved()["files"]) == ("allocation_id", "state")
+
+
+PRIME_BROKER = table(
+    "Transaction Type,Transaction Status,Buy/Sell,Client Ref,Block ID,Account,Quantity",
+    "TR001,NEW,B,7736001,55360,F1,1200",
+    "TR001,NEW,B,7736002,55360,F2,400",
+)
+
+
+def test_a_rival_action_column_and_a_row_key_are_asked_about_in_the_first_run():
+    answers = {
+        "column_of:action=?": "Transaction Status",
+        "?=Client Ref": "allocation_id",
+        "status:Transaction Type: TR001=?": "send",
+    }
+    _, *words = shlex.split(add(PRIME_BROKER).stderr.partition("and run:")[2].replace("\\\n", ""))
+    second = yakujo(*(one.replace("?", answers.get(one, "?")) for one in words))
+    assert "trades agreed: 1" in second.stdout, second.stderr
+    assert (load_saved()["key"], load_saved()["columns"]["Transaction Status"]) == ("allocation_id", "action")
+    assert "side_code:CODE=buy" in second.stdout
+
+
+def test_an_ignored_record_type_is_asked_about_only_when_it_changes(tmp_path):
+    columns = ("action=Transaction Status", "ignored=Transaction Type", "allocation_id=Client Ref")
+    with add_link(tmp_path, PRIME_BROKER, *(f"--column={one}" for one in columns)) as link:
+        assert link.read(PRIME_BROKER) == ["buy F1=1200 F2=400"]
+        assert "status:Transaction Type: TR002" in link.read(PRIME_BROKER.replace(b"TR001", b"TR002"))[0]
+
+
+def test_later_sides_are_read_if_they_are_plain_or_declared(tmp_path):
+    def file(side: str) -> bytes:
+        return table("Trade ID,Action,Portfolio,Quantity,Strategy", f"55451,{side},F1,700,Long/Short")
+
+    with add_link(tmp_path, file("Buy"), "--answer=side_code:SELLS=sell") as link:
+        for code, side in {"Short": "sell", "Cover": "buy", "SELLS": "sell"}.items():
+            assert link.read(file(code)) == [f"{side} F1=700"]
+        assert "side_code:BUYS=" in link.read(file("BUYS"))[0]
 
 
 def test_check_lists_the_codes_that_an_earlier_release_may_have_guessed():
