@@ -254,6 +254,12 @@ def iter_latest(
         yield raw, origin, received, read_column(connection, raw, "bytes")
 
 
+def list_arrivals_of(connection: sqlite3.Connection, source: str) -> list[int]:
+    """List the numbers of the arrivals that have brought a message, one for each client."""
+    query = declare("SELECT raw FROM submission WHERE source = ?", "submission", text=1)
+    return [raw for (raw,) in fetch_all(connection, query, source) if raw is not None]
+
+
 def has_arrived_after(connection: sqlite3.Connection, client: str, source: str, origin: str) -> bool:
     """Return whether a client's message first came later than its arrival with an origin."""
     query = declare(

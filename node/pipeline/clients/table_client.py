@@ -145,7 +145,7 @@ class TableClient(Client):
         }
         rows = rows.model_copy(update={"changes": trade.changes, "mentions": mentions})
         if trade.draft.group:
-            echo[KEYED_ROWS] = pack_rows(trade.parts, trade.draft, trade.file.identities)
+            echo[KEYED_ROWS] = pack_rows(trade.parts, trade.draft, trade.file.identities, trade.outdated)
         kind = {KIND: KindStatement.PERCENT_OF_FACE.value} if is_bond else {}
         return echo | kind | {IDENTITY: rows.model_dump_json(exclude_defaults=True)}
 
@@ -159,12 +159,13 @@ class TableClient(Client):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TableTrade(NativeMessage):
-    """The rows of one trade, which are already read."""
+    """The rows of one trade, which are already read. outdated: as in `FileAnswers`."""
 
     file: LinkFile
     draft: Draft
     result: MappingResult
     changes: tuple[FileChange, ...] = ()
+    outdated: frozenset[int] = frozenset()
 
     @property
     def parts(self) -> Sequence[Draft]:
@@ -184,8 +185,16 @@ def select_continued(
         return [(decoded[0], digest)]
     wanted, unsettled = set(head.references), {*head.references, *head.rejected}
     sources = {source for source, one in trades.items() if one.draft.reference in unsettled}
+    outdated = frozenset(head.outdated)
     return [
-        (replace(one, changes=tuple(change for change in one.changes if change.source in sources)), source)
+        (
+            replace(
+                one,
+                outdated=outdated,
+                changes=tuple(change for change in one.changes if change.source in sources),
+            ),
+            source,
+        )
         for source, one in trades.items()
         if one.draft.reference in wanted
     ]

@@ -28,7 +28,7 @@ from node.pipeline.history.message_state import (
     list_replaced_by_rejected,
     list_superseded,
 )
-from node.pipeline.history.pending_submissions import list_fund_lines
+from node.pipeline.history.pending_submissions import find_pending, list_fund_lines
 from node.pipeline.history.received_messages import MessageIdentity
 from node.pipeline.history.sides import find_message_records, load_side
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, list_named
@@ -146,6 +146,11 @@ class ResolvedReference:
         between = pair_key(like)
         role = Role.BROKER if self.lei == like.broker.lei else Role.INVESTOR
         return find_message_records(self.connection, between, role, self.reference)
+
+    def find_sources(self, like: Message) -> set[str]:
+        """Return the source digests of the accepted messages, or else of the queued ones."""
+        queued = (one.source for one in find_pending(self.connection, self.lei, self.reference))
+        return {one.source.raw for one in self.list_accepted(like)} or set(queued)
 
     def iter_sides(self, like: Message) -> Iterator[Half]:
         """Yield the trade sides that the accepted messages belong to."""

@@ -21,12 +21,14 @@ class FileAnswers(BaseModel, frozen=True):
 
     A file that is read again after an approval also has `original`, the origin of its first arrival;
     `references`, the only trades that are processed; and `rejected`, the others that remain rejected.
+    `outdated` has the lines of those trades' keyed rows that the firm has changed since. They are left out.
     """
 
     answers: dict[str, str] = {}
     original: str = ""
     references: tuple[str, ...] = ()
     rejected: tuple[str, ...] = ()
+    outdated: tuple[int, ...] = ()
 
 
 def attach_answers(head: FileAnswers, file: bytes) -> bytes:

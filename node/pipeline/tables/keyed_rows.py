@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from decimal import Decimal
 from hashlib import sha256
 from typing import Final
@@ -51,11 +51,13 @@ class KeyedRows(BaseModel):
     parts: dict[int, tuple[Message, ...]] = {}
 
 
-def pack_rows(parts: Sequence[Draft], main: Draft, identities: Mapping[int, RowIdentity]) -> str:
-    """Return a group's echo. main: the part whose messages are the submission."""
+def pack_rows(
+    parts: Sequence[Draft], main: Draft, identities: Mapping[int, RowIdentity], outdated: Collection[int]
+) -> str:
+    """Return a group's echo. main: the part whose messages are the submission. outdated: lines to omit."""
     by_key = defaultdict[str, list[KeyedRow]](list)
     rows = (row for at, part in enumerate(parts) for row in _iter_rows(at, part, identities[part.line]))
-    ordered = sorted(rows, key=lambda row: row.line)
+    ordered = sorted((row for row in rows if row.line not in outdated), key=lambda row: row.line)
     for row in ordered:
         by_key[row.key].append(row)
     for history in by_key.values():

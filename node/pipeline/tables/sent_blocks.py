@@ -1,13 +1,12 @@
 """Finds the blocks that keyed rows belong to, with the versions of each of their rows."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 
 from canonical.contracts.facade import account_key
-from canonical.message import Message
+from canonical.message import Cancellation, Message
 from node.pipeline.history.message_state import find_senders
-from node.pipeline.history.pending_submissions import find_pending
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import iter_fund_lines, load_side
 from node.pipeline.history.versions import Messages
@@ -31,9 +30,7 @@ class SentBlock:
 
     def _iter_echoes(self, first: Message) -> Iterator[Mapping[str, str]]:
         connection, lei = self._sent.connection, self._sent.own.lei
-        accepted = resolve_sent(connection, lei, first.reference).list_accepted(first)
-        queued = (one.source for one in find_pending(connection, lei, first.reference))
-        for source in {one.source.raw for one in accepted} or set(queued):
+        for source in resolve_sent(connection, lei, first.reference).find_sources(first):
             yield from (json.loads(echo) for _, echo in find_senders(connection, source).values())
 
     def is_as_sent(self) -> bool:
@@ -64,6 +61,31 @@ class SentBlock:
             if (stated := row and row.summary) != before:
                 found.append(row)
             before = stated
+        return found
+
+    def list_rows_before(self, is_later: Callable[[Message], bool]) -> dict[str, list[BlockRow]]:
+        """List each key's versions, oldest first, without those of later messages."""
+        found = dict[str, list[BlockRow]]()
+        for messages, rows in zip(self._versions, self._earlier_rows, strict=True):
+            for key, row in () if is_later(messages[0]) else rows.items():
+                if key not in found or found[key][-1].summary != row.summary:
+                    found.setdefault(key, []).append(row)
+        return found
+
+    def find_changed_keys(self, is_later: Callable[[Message], bool]) -> set[str]:
+        """Find the keys whose rows later messages have added, changed or removed, also on the page."""
+        found, versions = set[str](), [*self._versions, *([self.trade.messages] if self.trade else [])]
+        for messages in (one for one in versions if is_later(one[0])):  # grows
+            first = messages[0]
+            cited = first.cancels if isinstance(first, Cancellation) else first.replaces
+            replaced: Messages = next(iter(self._sent.find_versions(cited).sent), ()) if cited else ()
+            if replaced and replaced not in versions:
+                versions.append(replaced)
+            old, new = (
+                {one.key: one.summary for one in split_block(each, self._fills)}
+                for each in (replaced, messages)
+            )
+            found.update(key for key in old | new if old.get(key) != new.get(key))
         return found
 
     @cached_property

@@ -7,13 +7,15 @@ code, and Tuesday's corrects it to 12 under a known one. Monday's row must not g
 
 import hashlib
 import json
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from functools import partial
 from typing import Final, NamedTuple
 
 from adapters.clock import epoch_microseconds
 from adapters.link import Arrival
+from canonical.message import Message
 from node.core.store import raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.statements import declare
@@ -21,13 +23,12 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.history.message_state import filter_cancelled, format_origin
-from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers, split_answers
-from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
+from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE, TRADE_DATE
+from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE
 from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.questions import Question
 from node.pipeline.tables.sent_trades import SentTrades
@@ -37,6 +38,7 @@ from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.rejections import build_rejection_key
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.approval import DAYS_BACK
+from node.web.uploads.later_changes import LaterChanges, LaterRows, list_last_versions
 
 RECENT_BYTES_MAX: Final = 2_000_000
 """A file goes on only while it and the link's later files have no more bytes: all of them are read again."""
@@ -52,14 +54,18 @@ class Continuation(StrEnum):
 
     GOES_ON = "goes_on"
     OPEN = "open"  # it has a further question
-    OUTDATED = "outdated"  # a later file, a user or another link has sent this trade since
+    OUTDATED = "outdated"  # a later file, a user or another link has changed it since
 
 
 class StoppedTrade(NamedTuple):
-    """A trade that was rejected for an open question, as it is read now."""
+    """A trade that was rejected for an open question, as it is read now.
+
+    is_left_out: these keyed rows are outdated, and the others of their block go on without them.
+    """
 
     draft: Draft
     continuation: Continuation
+    is_left_out: bool = False
 
 
 @dataclass(slots=True)
@@ -109,15 +115,15 @@ class StoppedFiles:
     def __init__(self, view: StoreReader, client: TableClient) -> None:
         self._view, self._client = view, client
         self._contract = view.register.contracts.at(count_entries(view.connection)).contract
+        self._originals = dict[int, int]()  # the first arrival of each file that has gone on
         self._files = self._load()
 
     def read(self, answers: Mapping[str, str]) -> list[StoppedFile]:
         """Read the files with these answers, and return those with a stopped trade or a question in order.
 
-        A later row outdates a stopped one even if it was rejected: it may be a cancellation. Only if it goes
-        on too does it not, because both are then processed in their original order.
+        A later row that goes on too outdates nothing, because both are processed in their original order.
         """
-        found, later = list[StoppedFile](), set[object]()
+        found, later = list[StoppedFile](), LaterRows()
         for source in reversed(self._files):
             raw = attach_answers(FileAnswers(answers=dict(answers)), source.content)
             file = self._client.open_file(raw, self._view.register, self._contract)
@@ -125,7 +131,9 @@ class StoppedFiles:
                 continue
             trades = list(self._judge(source, file, later))
             going = _list_going(trades)
-            later.update(key for one in file.drafts if one.reference not in going for key in _list_keys(one))
+            for parts in _list_groups(file):
+                if parts[0].reference not in going:
+                    later.add(list_last_versions(file, parts))
             questions = list_open_questions(file) if source.stopped - source.ended else {}
             if trades or questions:
                 found.append(StoppedFile(source, file, trades, questions))
@@ -143,40 +151,40 @@ class StoppedFiles:
                     original=source.origin,
                     references=references,
                     rejected=tuple(sorted(rejected)),
+                    outdated=tuple(
+                        row.line for one in file.trades if one.is_left_out for row in one.draft.rows
+                    ),
                 )
                 origin = source.name_continuation(proposal)
                 yield Arrival(self._client.name, origin, attach_answers(head, source.content))
 
-    def _judge(self, source: RecentFile, file: LinkFile, later: set[object]) -> Iterator[StoppedTrade]:
-        """Judge each stopped trade. Keyed rows that change one block go on together or not at all."""
+    def _judge(self, source: RecentFile, file: LinkFile, later: LaterRows) -> Iterator[StoppedTrade]:
+        """Judge each stopped trade. Keyed rows that change one block go on together, except outdated ones."""
         asked = {line for line, questions in file.form.unanswered.items() if questions}
         is_whole = None in asked or any(
             REFERENCE not in one.terms and _has_line(one, asked) for one in file.drafts
         )
-        for parts in {one.group or one.line: file.list_parts(one) for one in file.drafts}.values():
+        for parts in _list_groups(file):
             if not source.is_stopped({one.reference for one in parts}):
                 continue
-            if any(
-                not later.isdisjoint(_list_keys(one)) or self._is_sent_since(source, one) for one in parts
-            ):
-                continuation = Continuation.OUTDATED
+            stated, party = list_last_versions(file, parts), parts[0].terms.get(COUNTERPARTY, "")
+            sent = SentTrades(
+                self._view.connection, self._client.institution, party, lambda _: (), is_upload=False
+            )
+            outdated = LaterChanges(sent, stated, partial(self._is_later, source)).find_outdated(later)
+            if len(outdated) == len(stated):
+                yield from (StoppedTrade(one, Continuation.OUTDATED) for one in parts)
             elif is_whole or any(_has_line(one, asked) for one in parts):
-                continuation = Continuation.OPEN
+                yield from (StoppedTrade(one, Continuation.OPEN) for one in parts)
             else:
-                continuation = Continuation.GOES_ON
-            yield from (StoppedTrade(one, continuation) for one in parts)
+                yield from (trade for one in parts for trade in _split_outdated(one, outdated))
 
-    def _is_sent_since(self, source: RecentFile, draft: Draft) -> bool:
-        """Tell whether the firm has sent or corrected a trade in any way after the file arrived."""
-        connection, own = self._view.connection, self._client.institution
-        sent = SentTrades(connection, own, draft.terms.get(COUNTERPARTY, ""), lambda _: (), is_upload=False)
-        names = _list_names(draft)
-        names |= {current.reference for name in names if (current := sent.find_current(name))}
-        return any(
-            resolve_sent(connection, own.lei, name).is_used_after(source.raw)
-            or any(find_pending_by_name(connection, own.lei, name))
-            for name in names
-        )
+    def _is_later(self, source: RecentFile, message: Message) -> bool:
+        """Tell whether one of the firm's messages first arrived after a file."""
+        connection, lei = self._view.connection, self._client.institution.lei
+        digests = resolve_sent(connection, lei, message.reference).find_sources(message)
+        arrivals = (raw for one in digests for raw in raw_table.list_arrivals_of(connection, one))
+        return min((self._originals.get(raw, raw) for raw in arrivals), default=0) > source.raw
 
     def _load(self) -> list[RecentFile]:
         connection, client = self._view.connection, self._client
@@ -203,7 +211,7 @@ class StoppedFiles:
 
         A restore may know of an arrival and lack its bytes. Any trade may be in it, so the list ends there.
         """
-        files, continued, size = dict[bytes, RecentFile](), list[FileAnswers](), 0
+        files, continued, size = dict[bytes, RecentFile](), dict[int, FileAnswers](), 0
         for raw, origin, received, stored in raw_table.iter_latest(
             self._view.connection, self._client.name, first
         ):
@@ -212,13 +220,15 @@ class StoppedFiles:
             if not stored or size > RECENT_BYTES_MAX:
                 break
             if head.original:
-                continued.append(head)
+                continued[raw] = head
             else:
                 files[stored] = RecentFile(raw, origin, received, content)
         for file in files.values():
             file.ended.update(
-                name for one in continued if one.original == file.origin for name in one.references
+                name for one in continued.values() if one.original == file.origin for name in one.references
             )
+        numbers = {one.origin: one.raw for one in files.values()}
+        self._originals = {raw: numbers.get(one.original, 0) for raw, one in continued.items()}
         return {one.raw: one for one in files.values()}
 
 
@@ -228,7 +238,11 @@ def _has_code(codes: str, *wanted: str) -> bool:
 
 def _list_going(trades: list[StoppedTrade]) -> set[str]:
     """Return the references of which every version in a file goes on."""
-    stopped = {one.draft.reference for one in trades if one.continuation is not Continuation.GOES_ON}
+    stopped = {
+        one.draft.reference
+        for one in trades
+        if one.continuation is not Continuation.GOES_ON and not one.is_left_out
+    }
     return {one.draft.reference for one in trades} - stopped
 
 
@@ -236,13 +250,15 @@ def _has_line(draft: Draft, lines: set[int | None]) -> bool:
     return any(row.line in lines for row in (*draft.sources, *draft.removed))
 
 
-def _list_names(draft: Draft) -> set[str]:
-    keys = (row.values.get(ALLOCATION_ID, "") for row in (*draft.rows, *draft.removed))
-    return {draft.reference, draft.target, *keys} - {""}
+def _list_groups(file: LinkFile) -> list[Sequence[Draft]]:
+    return list({one.group or one.line: file.list_parts(one) for one in file.drafts}.values())
 
 
-def _list_keys(draft: Draft) -> Iterator[object]:
-    """Yield what a trade's versions share. Rows without any key share only their security and day."""
-    yield from _list_names(draft)
-    if REFERENCE not in draft.terms and not draft.group:
-        yield draft.terms.get(SECURITY), draft.terms.get(TRADE_DATE)
+def _split_outdated(draft: Draft, keys: set[str]) -> Iterator[StoppedTrade]:
+    """Yield a draft's rows that go on, and then those with outdated keys."""
+    for continuation, is_left_out in ((Continuation.GOES_ON, False), (Continuation.OUTDATED, True)):
+        if rows := [row for row in draft.rows if (row.values.get(ALLOCATION_ID) in keys) == is_left_out]:
+            shares = [
+                one for one in draft.shares if (one[0].values.get(ALLOCATION_ID) in keys) == is_left_out
+            ]
+            yield StoppedTrade(replace(draft, rows=rows, shares=shares), continuation, is_left_out)

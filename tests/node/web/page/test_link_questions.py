@@ -88,6 +88,12 @@ class Firm:
         sent = (SUBMISSION.validate_json(text).messages[0] for (text,) in rows)
         return [int(one.block.price.value) if hasattr(one, "block") else "cancel" for one in sent]
 
+    def list_funds(self) -> list[str]:
+        """List the allocations of each message that the broker's node has got."""
+        rows = self.scene.sp1.rows("SELECT submission FROM said ORDER BY position")
+        sent = (getattr(SUBMISSION.validate_json(text).messages[0], "allocations", ()) for (text,) in rows)
+        return [" ".join(f"{one.account.code}={int(one.quantity)}" for one in funds) for funds in sent]
+
 
 @pytest.fixture(params=["reference", "allocation_id"])
 def key(request):
@@ -161,6 +167,49 @@ async def test_stopped_rows_go_on_in_order_unless_the_firm_has_dealt_with_their_
         assert (await firm.propose("amend")).count("Does not go on") == 3
         await firm.decide()
     assert firm.list_prices()[5:] == [1002, 5002, 2001, 2002]
+
+
+async def test_resent_files_do_not_stop_a_change_but_a_correction_back_does(firm):
+    booked, amended = table("T1,NEW,1000", "T2,NEW,2000"), table("T2,AMEND,2001")
+    stopped = table("T1,TradeCancel,1000"), table("T2,TradeCorrect,2002"), table("T3,TradeCorrect,3001")
+    for file in (booked, amended, table("T3,NEW,3000"), *stopped, booked, booked + b"\n", amended):
+        await firm.send(file)
+    await firm.send(table("T3,AMEND,3000"))
+    before = firm.list_prices()
+    async with firm.open_page():
+        for answer in ("cancel", "amend"):
+            assert (await firm.propose(answer)).count("Does not go on") == 1
+            await firm.decide()
+    assert firm.list_prices() == [*before, "cancel", 2002]
+
+
+BOOKED = "1,NEW,600 2,NEW,400"
+
+
+@pytest.mark.parametrize("key", ["allocation_id"])
+@pytest.mark.parametrize(
+    ("block", "stopped", "later", "answer", "expected"),
+    [
+        ("", "2,TradeCancel,400", BOOKED, "cancel", "F1=600"),
+        ("", "2,TradeCorrect,300", BOOKED, "amend", "F1=600 F2=300"),
+        ("B1,", "2,TradeCancel,400", "1,AMEND,500", "cancel", "F1=500"),
+        ("", f"{BOOKED} 2,TradeCancel,400", "1,AMEND,500", "cancel", "F1=500"),
+        ("B1,", "1,AMEND,700 2,TradeCancel,400", "1,AMEND,600", "cancel", "F1=600"),
+        ("B1,", "1,TradeCorrect,700 2,TradeCorrect,300", "1,AMEND,500", "amend", "F1=500 F2=300"),
+    ],
+)
+async def test_only_a_change_of_the_same_row_stops_a_row(firm, *, block, stopped, later, answer, expected):
+    for file in (BOOKED, stopped, later):
+        rows = (
+            f"{block}776170{fund},{action},2800,{TERMS.replace('F1,Buy,100', f'F{fund},Buy,{quantity}')}"
+            for fund, action, quantity in (one.split(",") for one in file.split())
+        )
+        lines = [HEADER, *rows] if not block else [f"Block ID,{HEADER}", *rows]
+        await firm.send("\n".join([*lines, ""]).encode())
+    async with firm.open_page():
+        assert "Goes on as" in await firm.propose(answer)
+        await firm.decide()
+    assert firm.list_funds()[-1] == expected
 
 
 async def test_a_file_that_arrives_during_the_approval_is_not_overwritten(firm, monkeypatch):
