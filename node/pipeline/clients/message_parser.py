@@ -32,14 +32,13 @@ from node.core.base.lockstep import Steps, run_in_lockstep
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.departed_firms import check_counterparty
 from node.pipeline.clients.direct_replies import DirectReply, build_recorded_receipt, build_rejection
-from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
 from node.pipeline.clients.open_orders import OpenOrder, read_open_order
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
 from node.pipeline.clients.stored_upload import digest_upload_source
-from node.pipeline.clients.table_client import TableClient, select_continued
+from node.pipeline.clients.table_client import TableClient, digest_source, select_continued
 from node.pipeline.clients.trust_bank import apply_sender_role
 from node.pipeline.compatibility.known_fields import (
     cancels_one_fund,
@@ -485,8 +484,7 @@ def decode_with_sources(
 ) -> list[tuple[NativeMessage, str]]:
     """Decode `raw` into native messages, each with its source digest. digest: the SHA-256 of `raw`.
 
-    Messages of a section get the digests that they would have in the whole file. So do the trades that go on
-    after an answer on the page; the file's other trades are left out.
+    A section's messages get their digests in the whole file. After an answer, only stopped trades go on.
     """
     section, _ = unpack_section(raw)
     digest = digest_upload_source(raw) or digest
@@ -499,4 +497,4 @@ def decode_with_sources(
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]
     file, first = (section.file, section.first) if section is not None else (digest, 0)
-    return [(one, digest_item(file, number)) for number, one in enumerate(decoded, start=first)]
+    return [(one, digest_source(file, number, one)) for number, one in enumerate(decoded, start=first)]

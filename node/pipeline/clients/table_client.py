@@ -32,7 +32,6 @@ from node.pipeline.tables.keyed_rows import KEYED_ROWS, pack_rows
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
 from node.pipeline.tables.master_data import build_lookup
-from node.pipeline.tables.meanings import REFERENCE
 from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.sheets import locate_line
 from node.pipeline.tables.units import PERCENT
@@ -74,7 +73,7 @@ class TableClient(Client):
     def read_file(
         self, raw: bytes, state: NetworkState | Network, contract: str | None, digest: str = ""
     ) -> tuple[NativeMessage, ...]:
-        """Read a file's trades. Rows without a number may belong to any trade, so one error rejects all.
+        """Read a file's trades. A faulty row without number or key may belong to any, and rejects all.
 
         digest: the file's, by which a rebooking finds the answer to its cancellation.
         """
@@ -98,8 +97,11 @@ class TableClient(Client):
                 file.iter_last_versions(), key=lambda last: last[0].group or last[0].line
             )
         )
-        if any(one.result.problems and REFERENCE not in one.draft.terms for one in trades):
-            return self._reject([problem for one in trades for problem in one.result.problems])
+        if any(one.result.problems and file.stops_file(one.draft) for one in trades):
+            problems = list(dict.fromkeys(problem for one in trades for problem in one.result.problems))
+            if len(trades) > 1 or file.may_change(trades[0].draft):
+                problems[PROBLEMS_PER_MESSAGE_MAX - 1 :] = [build_finding_problem(Finding("file_rejected"))]
+            return self._reject(problems)
         return tuple(_order_changes_first(file, trades, digest))
 
     def _reject(self, problems: Sequence[Problem]) -> tuple[NativeMessage]:
@@ -173,6 +175,18 @@ class TableTrade(NativeMessage):
         return self.file.list_parts(self.draft)
 
 
+def digest_source(digest: str, number: int, message: NativeMessage) -> str:
+    """Return the source of a file's message. Keyed rows without a block number are named by their lines.
+
+    Their position would not do: once its code is known, a rejected row joins its block, and the later blocks
+    of the same file would take each other's sources.
+    """
+    if isinstance(message, TableTrade) and message.draft.row_keys:
+        lines = sorted(row.line for part in message.parts for row in part.rows)
+        return sha256(f"{digest} {lines}".encode()).hexdigest()
+    return digest_item(digest, number)
+
+
 def select_continued(
     decoded: Sequence[NativeMessage], digest: str, head: FileAnswers
 ) -> list[tuple[NativeMessage, str]]:
@@ -180,11 +194,13 @@ def select_continued(
 
     A rebooking still depends on the file's rejected cancellations, but not on those that were accepted.
     """
-    trades = {digest_item(digest, at): one for at, one in enumerate(decoded) if isinstance(one, TableTrade)}
+    trades = {
+        digest_source(digest, at, one): one for at, one in enumerate(decoded) if isinstance(one, TableTrade)
+    }
     if not trades:
         return [(decoded[0], digest)]
     wanted, unsettled = set(head.references), {*head.references, *head.rejected}
-    sources = {source for source, one in trades.items() if one.draft.reference in unsettled}
+    sources = {source for source, one in trades.items() if one.draft.names & unsettled}
     outdated = frozenset(head.outdated)
     return [
         (
@@ -222,7 +238,7 @@ def _order_changes_first(file: LinkFile, trades: Sequence[TableTrade], digest: s
             above[key].append(
                 FileChange(
                     trade.line or 0,
-                    digest_item(digest, number),
+                    digest_source(digest, number, trade),
                     draft.target,
                     file.identities[draft.line].start,
                 )

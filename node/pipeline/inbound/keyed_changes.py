@@ -70,7 +70,7 @@ def apply_keyed_rows(
         group.parts[number] = tuple(one.model_copy(update=parties) for one in messages)
     changes = _KeyedChanges(connection, client, replace(ready, submission=said), group, record)
     try:
-        blocks = changes.rebuild(parser.contract)
+        blocks = changes.rebuild(parser)
     except BlockError as error:
         changes.note_early_cancellations()
         return process(changes.reject(error))
@@ -87,7 +87,9 @@ def _resolve_part(parser: MessageParser, sender: str, part: Messages) -> tuple[M
     """Give a group's other messages their ledger form, as the parser has done for the submission."""
     day = terms.trade_date if (terms := getattr(part[0], "terms", None)) else None
     resolved = [parser.directory.for_firm(sender, day).resolve(one, None, sender) for one in part]
-    messages, unfit = fit_to_version(tuple(one for one, _ in resolved), parser.contract)
+    messages, unfit = fit_to_version(
+        tuple(one for one, _ in resolved), parser.contract, parser.find_priced_formats
+    )
     return messages, [problem for _, found in resolved for problem in found] or unfit
 
 
@@ -117,8 +119,8 @@ class _KeyedChanges:
         self._histories = dict[str, RowHistory]()
         self._moves = list[tuple[str, str]]()  # keys with their new blocks
 
-    def rebuild(self, contract: str | None) -> list[ParsedSubmission]:
-        """Return the blocks that change, old ones first. contract: matching version. Raises BlockError."""
+    def rebuild(self, parser: MessageParser) -> list[ParsedSubmission]:
+        """Return the blocks that change, old ones first. Raises BlockError."""
         if not all(one.has_keys for one in self._blocks):
             return [self._state_whole_trade()]
         holders = Counter(key for block in self._blocks for key in block.rows)
@@ -128,7 +130,7 @@ class _KeyedChanges:
             self._histories[key] = self._open_history(key)
         for key, history in self._histories.items():
             history.apply(self._rows[key])
-        found = [self._build(*one, contract) for one in self._iter_changed_blocks()]
+        found = [self._build(*one, parser) for one in self._iter_changed_blocks()]
         if not found and any(self._is_unordered(key) for key in self._rows):
             raise BlockError("cancels_unclear")
         # The last block has the group's own source: if a crash loses any, the group is applied again.
@@ -237,7 +239,7 @@ class _KeyedChanges:
             raise BlockError("funds_differ", last.line, stated=last.block_quantity, sum=quantity)
 
     def _build(
-        self, block: SentBlock | None, rows: Sequence[BlockRow], contract: str | None
+        self, block: SentBlock | None, rows: Sequence[BlockRow], parser: MessageParser
     ) -> ParsedSubmission:
         """Return a block as the statement or the cancellation of a whole trade."""
         first, echo = self._first, dict(self._echo)
@@ -247,8 +249,8 @@ class _KeyedChanges:
         )
         if rows:
             messages, fills = build_block(rows, name)
-            messages, problems = fit_to_version(messages, contract)  # the rows may only fit one by one
-            if problems:
+            messages, problems = fit_to_version(messages, parser.contract, parser.find_priced_formats)
+            if problems:  # the rows may only fit one by one
                 raise BlockError("", problem=problems[0])
             echo |= {FILLS: FILLS_JSON.dump_json(fills, exclude_none=True).decode()} if fills else {}
         trade, action = self._sent.read(messages), NEW if block is None else AMEND if rows else CANCEL

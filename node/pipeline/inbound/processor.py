@@ -64,6 +64,7 @@ from node.pipeline.inbound.steps.counterparty import (
 from node.pipeline.inbound.steps.earlier_formats import record_open_order
 from node.pipeline.inbound.steps.reuploads import may_reuse_reference
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.inbound.stopped_rows import mention_stopped_rows
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, mention_wait
@@ -317,7 +318,7 @@ class MessageProcessor:
             case ParsedSubmission():
                 return self._submit(connection, raw, client, item)
             case DirectReply():
-                item = mention_wait(item) if raw.id in self._resumed else item
+                item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
                 record_item(connection, raw, item, item.fate, get_reference(item))
                 # The same bytes sent again are another arrival, and are answered again.
                 answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})

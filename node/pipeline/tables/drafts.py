@@ -100,6 +100,17 @@ class Draft:
         return str(self.terms.get(EARLIER, self.reference))
 
     @property
+    def row_keys(self) -> list[str]:
+        """The keys of rows without a block number. Unlike a generated reference, a faulty row has one too."""
+        is_keyed = self.group and REFERENCE not in self.terms
+        return [row.values[ALLOCATION_ID] for row in self.rows] if is_keyed else []
+
+    @property
+    def names(self) -> set[str]:
+        """The references under which the rows may have been answered."""
+        return {self.reference, *self.row_keys}
+
+    @property
     def cancels(self) -> bool:
         """Whether the rows cancel a trade."""
         return self.terms.get(ACTION) == CANCEL

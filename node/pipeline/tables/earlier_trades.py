@@ -177,13 +177,13 @@ def _classify_cancellation(
         return _classify_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
     is_expected = _is_expected(rows, current[0], earlier) or current[0].figures.is_part_of(rows.history)
+    fit = Fit.CURRENT if is_expected else Fit.CHANGED_IN_STATE
     if rows.holds_state and rows.figures.position == current[0].figures.position:
-        # The trade may have changed between two files, and then been cancelled.
         is_expected |= rows.figures.funds.keys() >= current[0].figures.funds.keys()
     if rows.has_errors or is_part or len(current) > 1 or not is_expected:
         return Verdict(Mark.CANCEL, Fit.CHANGED, current[:1])
     is_old = rows.is_numbered and is_outdated_cancellation(sent, rows, reference)
-    return Verdict(Mark.CANCEL, Fit.OUTDATED if is_old else Fit.CURRENT, current)
+    return Verdict(Mark.CANCEL, Fit.OUTDATED if is_old else fit, current)
 
 
 def _classify_cancellation_by_figures(

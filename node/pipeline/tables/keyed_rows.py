@@ -13,7 +13,7 @@ from canonical.amounts import plain
 from canonical.message import Message
 from node.pipeline.tables.column_guess import ACTION
 from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.identity import RowIdentity
+from node.pipeline.tables.identity import IDENTITY, RowIdentity
 from node.pipeline.tables.meanings import ALLOCATION_ID, BLOCK_QUANTITY, REMARKS
 from node.pipeline.tables.rows import NEW, Row
 from node.pipeline.tables.trade_figures import TradeFigures
@@ -103,6 +103,13 @@ def _count_occurrences(history: Sequence[KeyedRow]) -> None:
         row.occurrence, above = counts[row.digest], row.digest
         if row.mark is Mark.CANCEL and below and below.mark is not Mark.CANCEL:
             row.rebooking = below.digest
+
+
+def list_unnumbered_keys(echo: Mapping[str, str]) -> list[str]:
+    """List the keys of an echo's rows if their block has no number, so that only the keys name them."""
+    if KEYED_ROWS not in echo or RowIdentity.model_validate_json(echo[IDENTITY]).is_numbered:
+        return []
+    return list(dict.fromkeys(one.key for one in KeyedRows.model_validate_json(echo[KEYED_ROWS]).rows))
 
 
 def covers_rows(new: Mapping[str, str], old: Mapping[str, str]) -> bool:

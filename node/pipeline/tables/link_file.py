@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import date
+from functools import cached_property
 from typing import Final
 
 from stdnum import bic
@@ -21,6 +22,7 @@ from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
 from node.pipeline.tables.contract import load_contract
 from node.pipeline.tables.drafts import KINDS, Draft
+from node.pipeline.tables.faulty_rows import FaultyRows
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.master_data import MasterDataLookup
@@ -138,6 +140,11 @@ class LinkFile:
         problems = list(
             dict.fromkeys(one for part in self.list_parts(draft) for one in self._list_problems(part))
         )
+        if not problems and (line := self.find_stopping_line(draft)):
+            values = {"line": str(locate_line("", line)[1])}
+            problems.append(self.describe(Finding("block_rejected", draft.line, values=values)))
+        if problems and draft.row_keys:
+            document["reference"] = draft.row_keys[0]
         messages = list[Message | None]()
         if terms[ACTION] == NEW and draft.target != reference and ACTION in self.layout.columns:
             problems.append(self.describe(Finding("new_cites", draft.line, self.layout.column(EARLIER))))
@@ -156,6 +163,25 @@ class LinkFile:
             (Kind.CANCELLATION,) if draft.cancels else kinds,
             document,
         )
+
+    def stops_file(self, draft: Draft) -> bool:
+        """Tell whether a fault in some rows rejects the whole file, because nothing names their trade."""
+        is_keyed = draft.group and REFERENCE not in self.layout.columns and not self.problems
+        return REFERENCE not in draft.terms and not is_keyed
+
+    def find_stopping_line(self, draft: Draft) -> int | None:
+        """Return the line of a faulty row that may belong to a draft's block, if there is one."""
+        return self._faulty_rows.find_line([row for part in self.list_parts(draft) for row in part.rows])
+
+    @cached_property
+    def _faulty_rows(self) -> FaultyRows:
+        found = FaultyRows()
+        for draft in self.drafts:
+            if draft.row_keys and not self.stops_file(draft) and self._list_problems(draft):
+                may_change = self._may_change(draft)
+                for row in draft.rows:
+                    found.add(row, may_change=may_change)
+        return found
 
     def may_change(self, draft: Draft) -> bool:
         """Tell whether rows change an earlier trade, or are rejected because they may reverse one."""

@@ -84,8 +84,8 @@ class RowHistory:
             self.was_taken(row) or follows_old_row or is_outdated_row(row, None, self.sent)
         ):
             return Fit.OUTDATED
-        if self.holds_state and stated.position == current.position:  # it may have changed between two files
-            return Fit.CURRENT
+        if self.holds_state and stated.position == current.position:
+            return Fit.CURRENT if stated.describes(current) else Fit.CHANGED_IN_STATE
         # It may round the price or have charges of its own, unless it then fits an earlier version too.
         loose = stated.without_amounts()
         versions = (current, *(_read_figures(one) for one in self.sent if one))

@@ -26,6 +26,7 @@ class Fit(Enum):
     UNSENT = "nothing was sent under its key"
     CURRENT = "it has the figures in force"
     CHANGED = "it has other figures than those in force"
+    CHANGED_IN_STATE = "it has other figures in a state file, but the same security, side and trade date"
     OUTDATED = "it repeats a row that has been replaced since"
     ENDED = "its key is cancelled, and it repeats an earlier row"
     ENDED_CHANGED = "its key is cancelled, and it has other figures"
@@ -137,8 +138,10 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "The trade that the firm means may still stand under another key."),
         (Mark.CANCEL, Fit.CURRENT,        Relation.CANCELS,       "",
             "All that the row states is true of the version in force. The key alone is enough."),
+        (Mark.CANCEL, Fit.CHANGED_IN_STATE, Relation.CANCELS,     "",
+            "A state file may skip versions: the row was changed, and then cancelled as a whole."),
         (Mark.CANCEL, Fit.CHANGED,        Relation.INVALID,       "cancels_other_trade",
-            "It may mean another version, or only a part of the trade."),
+            "In any other case it may mean another version, or only a part of the trade."),
         (Mark.CANCEL, Fit.OUTDATED,       Relation.MAY_CANCEL,    "cancels_again",
             "An old cancellation must not end the trade that was booked after it."),
         (Mark.CANCEL, Fit.ENDED,          Relation.CANCELLED,     "",

@@ -27,8 +27,9 @@ from node.pipeline.history.references import resolve_sent
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers, split_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.keyed_rows import list_unnumbered_keys
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE
+from node.pipeline.tables.meanings import ALLOCATION_ID
 from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.questions import Question
 from node.pipeline.tables.sent_trades import SentTrades
@@ -42,9 +43,10 @@ from node.web.uploads.later_changes import LaterChanges, LaterRows, list_last_ve
 
 RECENT_BYTES_MAX: Final = 2_000_000
 """A file goes on only while it and the link's later files have no more bytes: all of them are read again."""
-_FOLLOWS_QUESTION: Final = "upload_change_rejected"  # a rebooking, whose cancellation was rejected
+_FOLLOWS_QUESTION: Final = ("upload_change_rejected", "upload_block_rejected")  # stopped by another row
 _REJECTIONS: Final = """
-    SELECT raw, refused.id, refused.reference, codes FROM refused CROSS JOIN submission USING (source, client)
+    SELECT raw, refused.id, refused.reference, codes, echo
+    FROM refused CROSS JOIN submission USING (source, client)
     WHERE at >= ? AND +refused.client = ? AND fate = 'answered'
 """
 
@@ -144,7 +146,7 @@ class StoppedFiles:
         for file in self.read(answers):
             source, references = file.source, tuple(sorted(_list_going(file.trades)))
             if references:
-                others = {one.reference for one in file.reading.drafts}.difference(references)
+                others = {name for one in file.reading.drafts for name in one.names}.difference(references)
                 rejected = others if NO_REFERENCE in source.rejected else others & source.rejected
                 head = FileAnswers(
                     answers=dict(answers),
@@ -161,11 +163,9 @@ class StoppedFiles:
     def _judge(self, source: RecentFile, file: LinkFile, later: LaterRows) -> Iterator[StoppedTrade]:
         """Judge each stopped trade. Keyed rows that change one block go on together, except outdated ones."""
         asked = {line for line, questions in file.form.unanswered.items() if questions}
-        is_whole = None in asked or any(
-            REFERENCE not in one.terms and _has_line(one, asked) for one in file.drafts
-        )
+        is_whole = None in asked or any(file.stops_file(one) and _has_line(one, asked) for one in file.drafts)
         for parts in _list_groups(file):
-            if not source.is_stopped({one.reference for one in parts}):
+            if not source.is_stopped({name for one in parts for name in one.names}):
                 continue
             stated, party = list_last_versions(file, parts), parts[0].terms.get(COUNTERPARTY, "")
             sent = SentTrades(
@@ -174,7 +174,11 @@ class StoppedFiles:
             outdated = LaterChanges(sent, stated, partial(self._is_later, source)).find_outdated(later)
             if len(outdated) == len(stated):
                 yield from (StoppedTrade(one, Continuation.OUTDATED) for one in parts)
-            elif is_whole or any(_has_line(one, asked) for one in parts):
+            elif (
+                is_whole
+                or any(_has_line(one, asked) for one in parts)
+                or file.find_stopping_line(parts[0]) in asked
+            ):
                 yield from (StoppedTrade(one, Continuation.OPEN) for one in parts)
             else:
                 yield from (trade for one in parts for trade in _split_outdated(one, outdated))
@@ -190,19 +194,22 @@ class StoppedFiles:
         connection, client = self._view.connection, self._client
         since = epoch_microseconds() - DAYS_BACK * 86_400 * 1_000_000
         rows = fetch_all(connection, declare(_REJECTIONS, "submission"), since, client.name)
-        asking = {raw for raw, _, _, codes in rows if _has_code(codes, *QUESTION_CODES)}
+        asking = {raw for raw, _, _, codes, _ in rows if _has_code(codes, *QUESTION_CODES)}
         files = self._load_from(min(asking)) if asking else {}
         rows = [one for one in rows if one[0] in asking and one[0] in files]
-        cancelled = filter_cancelled(connection, (name for _, name, _, _ in rows))
-        keys = (build_rejection_key(name) for _, name, _, _ in rows)
+        cancelled = filter_cancelled(connection, (name for _, name, *_ in rows))
+        keys = (build_rejection_key(name) for _, name, *_ in rows)
         dismissed = filter_dismissed(connection, client.institution.lei, keys)
-        handled = {one for _, name, one, _ in rows if build_rejection_key(name) in dismissed} - {NO_REFERENCE}
-        for raw, name, reference, codes in rows:
-            files[raw].rejected.add(reference)
-            if _has_code(codes, *QUESTION_CODES, _FOLLOWS_QUESTION):
-                files[raw].stopped.add(reference)
+        handled = {one for _, name, one, *_ in rows if build_rejection_key(name) in dismissed} - {
+            NO_REFERENCE
+        }
+        for raw, name, reference, codes, echo in rows:
+            names = {reference, *list_unnumbered_keys(json.loads(echo))}
+            files[raw].rejected |= names
+            if _has_code(codes, *QUESTION_CODES, *_FOLLOWS_QUESTION):
+                files[raw].stopped |= names
             if name in cancelled or build_rejection_key(name) in dismissed or reference in handled:
-                files[raw].ended.add(reference)
+                files[raw].ended |= names
         first = min((raw for raw, one in files.items() if one.stopped - one.ended), default=None)
         return [files[raw] for raw in sorted(files) if first is not None and raw >= first]
 
@@ -238,12 +245,12 @@ def _has_code(codes: str, *wanted: str) -> bool:
 
 def _list_going(trades: list[StoppedTrade]) -> set[str]:
     """Return the references of which every version in a file goes on."""
-    stopped = {
-        one.draft.reference
+    stopped = (
+        one.draft.names
         for one in trades
         if one.continuation is not Continuation.GOES_ON and not one.is_left_out
-    }
-    return {one.draft.reference for one in trades} - stopped
+    )
+    return {name for one in trades for name in one.draft.names}.difference(*stopped)
 
 
 def _has_line(draft: Draft, lines: set[int | None]) -> bool:

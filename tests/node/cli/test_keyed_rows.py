@@ -182,6 +182,8 @@ def send(link: Link, file: str, *, has_blocks: bool = True) -> list[str]:
         (CHANGES, "+a | +t", "600", "belongs to T1"),
         (CHANGES, "+k | +a +f", "600", "does not know the key"),
         (STATE, "=a =x | =y", "600 300", ""),
+        (STATE, "=a =x | =a -y", "600", ""),
+        (WHOLE_STATE, "=a | -b", "", ""),
         (STATE, "~a -x", "600", ""),
         (STATE, "=a | +b", "600", "received before with other figures"),
         (STATE, "=a =b", "", "received before with other figures"),

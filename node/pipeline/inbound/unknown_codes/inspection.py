@@ -25,6 +25,7 @@ from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, 
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
+from node.pipeline.tables.keyed_rows import list_unnumbered_keys
 from node.pipeline.terms.code_lookup import try_validate
 
 TradeItem = ParsedSubmission | DirectReply | UnresolvedMessage
@@ -201,6 +202,8 @@ class MessageInspector:
                 codes = (_name_party(party), *(one for one in codes if one.kind != "fund" or one.investor))
                 problems = [one for one in problems if not self._may_be_added(client, one)]
         is_sound = all(is_unknown_code(one) or (lacks_security and _needs_security(one)) for one in problems)
+        if isinstance(item, DirectReply) and list_unnumbered_keys(item.echo):
+            is_sound = False  # the rows cannot wait: they may form other blocks once the code is known
         return Inspection(item, outline, codes, is_sound and bool(said.reference and said.kinds))
 
 

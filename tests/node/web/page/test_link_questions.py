@@ -258,3 +258,22 @@ async def test_a_new_trade_goes_on_after_its_files_accepted_cancellation(firm):
         await firm.propose("new")
         await firm.decide()
     assert firm.list_prices() == [2800, "cancel", 2801]
+
+
+@pytest.mark.parametrize("key", ["allocation_id"])
+async def test_a_block_goes_on_with_the_row_that_stopped_it(firm):
+    await firm.send(table("T1,NEW,2801", "T2,NEW,2801", "T3,NEW,2803").replace(b"F1,Buy", b"F2,Q7", 1))
+    assert firm.list_prices() == [2803]
+    async with firm.open_page():
+        await firm.propose("buy")
+        await firm.decide()
+    assert firm.list_prices() == [2803, 2801]
+    async with firm.open_page():
+        assert "Rejected" not in (await firm.clerk.get("/")).text
+
+
+async def test_a_rejected_change_of_broker_is_in_the_work_queue(firm):
+    await firm.send(table("7762901,NEW,2801"))
+    await firm.send(table("7762901,AMEND,2801").replace(b"19999", b"MSCO"))
+    async with firm.open_page():
+        assert "not one of your counterparties" in (await firm.clerk.get("/")).text

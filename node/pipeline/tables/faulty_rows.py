@@ -1,0 +1,54 @@
+"""Finds the blocks that a faulty row may belong to, where rows have keys and no column names the block.
+
+Such a block is stopped, or it would be sent without one of its funds, or beside the trade that it rebooks.
+All other blocks go on: a cancellation that is held up lets a cancelled trade settle.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, SECURITY
+from node.pipeline.tables.meanings import ALLOCATION_ID, ORDER, PRICE, SETTLEMENT_DATE, SIDE, TRADE_DATE
+from node.pipeline.tables.rows import Row
+from node.pipeline.tables.unread import CANCEL
+
+_OF_CHANGE: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE)  # it may be correcting the other terms
+_OF_BOOKING: Final = (*_OF_CHANGE, SETTLEMENT_DATE, PRICE, ORDER)
+
+
+class FaultyRows:
+    """A file's faulty rows, by their keys and by the terms that they do state."""
+
+    def __init__(self) -> None:
+        self._by_key = dict[str, int]()
+        self._by_terms = defaultdict[tuple[str, ...], dict[tuple[object, ...], int]](dict)
+
+    def add(self, row: Row, *, may_change: bool) -> None:
+        """Note a row. An unreadable term may have any value, but an unknown counterparty is another firm."""
+        key = row.values[ALLOCATION_ID]
+        self._by_key[key] = max(row.line, self._by_key.get(key, 0))
+        if all(one.code != "unknown_counterparty" for one in row.errors):
+            names = tuple(one for one in (_OF_CHANGE if may_change else _OF_BOOKING) if one in row.values)
+            self._by_terms[names].setdefault(_read_terms(row, names), row.line)
+
+    def find_line(self, rows: Sequence[Row]) -> int | None:
+        """Return the line of a faulty row that stops a sound block. Its cancelled keys need no other row."""
+        ordered = sorted(rows, key=lambda one: one.line)
+        last = {row.values.get(ALLOCATION_ID, row.line): row for row in ordered}
+        standing = (row for row in last.values() if row.values[ACTION] != CANCEL)
+        return next((line for row in standing for line in self._iter_lines(row)), None)
+
+    def _iter_lines(self, row: Row) -> Iterator[int]:
+        if (later := self._by_key.get(row.values.get(ALLOCATION_ID, ""), 0)) > row.line:
+            yield later
+        for names, lines in self._by_terms.items():
+            if line := lines.get(_read_terms(row, names)):
+                yield line
+
+
+def _read_terms(row: Row, names: Sequence[str]) -> tuple[object, ...]:
+    """Return some terms, with the price as it is written: its unit may depend on an unknown security."""
+    price = row.values.get(PRICE)
+    written = price and (price / row.price_unit).scaleb(2 * row.in_minor_unit)
+    return tuple(written if one == PRICE else row.values.get(one) for one in names)
