@@ -99,7 +99,7 @@ class TableClient(Client):
         )
         if any(one.result.problems and file.stops_file(one.draft) for one in trades):
             problems = list(dict.fromkeys(problem for one in trades for problem in one.result.problems))
-            if len(trades) > 1 or file.may_change(trades[0].draft):
+            if len(trades) > 1 or any(file.may_change(one.draft) for one in trades):
                 problems[PROBLEMS_PER_MESSAGE_MAX - 1 :] = [build_finding_problem(Finding("file_rejected"))]
             return self._reject(problems)
         return tuple(_order_changes_first(file, trades, digest))
