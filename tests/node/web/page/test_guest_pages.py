@@ -426,11 +426,11 @@ async def test_a_failed_mail_raises_an_alarm_for_a_while(provider: Provider, mon
 
 async def test_a_deferred_link_is_sent_again(provider: Provider, monkeypatch):
     monkeypatch.setattr("node.web.page.guest_mail.LINK_PAUSES", (0.01,))
-    guest = new_guest(name="Yuzu", lei=None, bic="YUZUJPJT", addresses=("late@yuzu.example",))
+    guest = new_guest(name="Momo", lei=None, bic="MOMOJPJT", addresses=("late@momo.example",))
     await add_guests(provider.scene, provider.scene.sp1, guest)
     await provider.settle()
-    provider.mail.request_link("late@yuzu.example", "another peer")
-    await until(lambda: provider.mailbox("late@yuzu.example"))
+    provider.mail.request_link("late@momo.example", "another peer")
+    await until(lambda: provider.mailbox("late@momo.example"))
 
 
 async def test_a_spreadsheet_adds_all_its_guests_or_none(provider: Provider):
