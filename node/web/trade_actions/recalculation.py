@@ -1,7 +1,8 @@
 """Build "Recalculate": the request to amend an agreed trade to corrected rules or a corrected calendar.
 
-An ordinary replacement comes first. The counterparty's system can read it, and it keeps the figures that the
-correction does not touch. Adopting the calculation serves where the firm's messages cannot hold the figures.
+A firm that has left the amounts to the calculation adopts it, and so still states none. Otherwise an ordinary
+replacement comes first: the counterparty's system can read it, and it keeps the figures that the correction
+does not touch. An adoption also serves where the firm's messages cannot hold the figures.
 """
 
 from collections.abc import Iterator
@@ -10,7 +11,7 @@ from itertools import chain
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts.facade import account_key
-from canonical.message import CalculationRequest, ExecutionNotice
+from canonical.message import CalculationRequest, ExecutionNotice, Kind
 from canonical.release.recalculation import Recalculation
 from canonical.submission import MESSAGES_MAX
 from node.consortium.setup.page_settings import Act
@@ -36,14 +37,29 @@ def build_recalculations(state: PartyTradeState) -> Iterator[TradeAction]:
 
 def _iter_requests(state: PartyTradeState, found: Recalculation) -> Iterator[tuple[Group, ...]]:
     own, changed = state.superseded or state.said, {account_key(one.old.account) for one in found.funds}
-    if not changed:
+    is_calculated = _leaves_amounts(own, found.old)
+    if not changed or (is_calculated and found.new_date):
         yield _as_replacements(own, found.new)
+    elif is_calculated:
+        yield from _iter_adoption(state, found)
     revised = restate_as_agreed(replace(state, agreed=found.new)) or _confirm_notice(state, own, found.new)
     if found.new_date is None and not state.superseded:
         yield _as_replacements(
             tuple(one for one in revised if changed & figures_by_account(one).keys()), found.new
         )
     yield _as_replacements(revised, found.new)
+    yield from _iter_adoption(state, found)
+
+
+def _leaves_amounts(own: tuple[Group, ...], agreed: AgreedTrade) -> bool:
+    """Return whether a firm states no amounts, and the calculation confirms for the broker."""
+    kinds = {one.kind for one in chain(*own)}
+    return kinds == {Kind.EXECUTION_NOTICE} or (
+        kinds == {Kind.ALLOCATION_INSTRUCTION} and all(one.origin is None for one in agreed.parts)
+    )
+
+
+def _iter_adoption(state: PartyTradeState, found: Recalculation) -> Iterator[tuple[Group, ...]]:
     if (last := next(chain(*reversed(state.said)), None)) is not None:
         request = CalculationRequest(
             reference=UNNAMED,

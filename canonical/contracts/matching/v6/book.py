@@ -109,6 +109,10 @@ class Book:
             if self._has_rules_since(one.stored.opened):
                 self.state.put(rules_key(one.id), kept)
 
+    def has_later_rules(self, side: TradeSide) -> bool:
+        """Return whether rules were signed after a side was opened."""
+        return self._has_rules_since(side.stored.opened)
+
     def _has_rules_since(self, position: int) -> bool:
         return rules_before(self._rules, position) is not self._rules if self._rules else False
 

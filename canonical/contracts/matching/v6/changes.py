@@ -23,7 +23,7 @@ from canonical.contracts.matching.v6.attribution import (
 )
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
-from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, list_in_force
+from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, is_adoption, list_in_force
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.crossing import list_contradictions, states_block
 from canonical.contracts.matching.v6.figures import select_amounts
@@ -65,7 +65,7 @@ from canonical.contracts.matching.v6.storage import Change, Values, discard, sec
 from canonical.contracts.matching.v6.supersession import note_restatement
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
-from canonical.message import CalculationRequest, Cancellation, ChangeResponse, Role, TrustBankAffirmation
+from canonical.message import Cancellation, ChangeResponse, Role, TrustBankAffirmation
 from canonical.problems import Rule
 from canonical.result import ChangeState, TradeStatus
 from canonical.source import Source
@@ -445,7 +445,7 @@ class ChangeHandler:
                 account
                 for role, old in held.items()
                 for account, amounts in _read_amounts(after, role).items()
-                if amounts != old.get(account) or any(one.by is role and _is_adoption(one) for one in changes)
+                if amounts != old.get(account) or any(one.by is role and is_adoption(one) for one in changes)
             }
             return True
         book.advance(side, Event.EMPTY)
@@ -486,7 +486,3 @@ def _read_amounts(trade: Trade, role: Role) -> dict[str, list[Values]]:
         for account, parts in (trade.broker if role is Role.BROKER else trade.investor).parts.items()
         if any(one.has_amounts for one in parts)
     }
-
-
-def _is_adoption(change: Change) -> bool:
-    return any(isinstance(one, CalculationRequest) for one in change.messages)

@@ -11,6 +11,7 @@ from canonical.contracts.matching.v6.booking import read_booked_block, read_book
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
 from canonical.contracts.matching.v6.figures import ORDER_FORMAT, format_block, parse_conditions, parse_price
+from canonical.contracts.matching.v6.kept_rules import consent_by_calculation
 from canonical.contracts.matching.v6.links import ORDER_LINKS
 from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.pairing import name_securities
@@ -31,7 +32,7 @@ from canonical.contracts.matching.v6.trade import (
     read_trade,
 )
 from canonical.contracts.matching.v6.trust_bank import collect_affirmations
-from canonical.message import Role
+from canonical.message import CalculationRequest, Role
 from canonical.source import Source
 from canonical.trade import BlockFigures, BondTerms, Terms
 
@@ -59,6 +60,8 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
         _affirm_lines(book, ours.side, theirs.side, consent)
         return
     own = ours.side
+    if consent_by_calculation(read_trade(book, trade.context, own), own, is_adoption=is_adoption(change)):
+        return
     before, details = read_funds(trade, own.role), digest_details(trade, own.role)
     terms = _accept_terms(book, own, theirs.side)
     parts = flatten(derive_parts(theirs.side.statements))
@@ -85,6 +88,11 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     total_investor_block(book, own)
     after = read_funds(read_trade(book, trade.context, own), own.role)
     mark_outdated(own, changed & collect_changed(before, after))
+
+
+def is_adoption(change: Change) -> bool:
+    """Return whether a request adopts the calculation."""
+    return any(isinstance(one, CalculationRequest) for one in change.messages)
 
 
 def _accept_links(own: TradeSide, requester: TradeSide) -> tuple[str, ...]:

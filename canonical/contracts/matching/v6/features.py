@@ -23,6 +23,7 @@ class Feature(Enum):
     SLICES_BY_PRICE = auto()
     CROSSING_REALLOCATION = auto()
     PART_TARIFFS = auto()
+    STAYS_CALCULATED = auto()
 
 
 FIRST_VERSION: Final = {
@@ -51,6 +52,8 @@ FIRST_VERSION: Final = {
     Feature.CROSSING_REALLOCATION: 7,
     # Each part selects its tariff by fund, price, and the order format that either party states.
     Feature.PART_TARIFFS: 7,
+    # A party that has left its amounts to the calculation still does so after a recalculation.
+    Feature.STAYS_CALCULATED: 7,
 }
 """The first version with each feature."""
 

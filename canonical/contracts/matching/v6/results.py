@@ -13,7 +13,7 @@ from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.details import add_details
 from canonical.contracts.matching.v6.fields import build_note, compare_settlement, derive_status
 from canonical.contracts.matching.v6.figures import parse_block
-from canonical.contracts.matching.v6.kept_rules import follow_corrected_rules
+from canonical.contracts.matching.v6.kept_rules import drop_needless_adoptions, follow_corrected_rules
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds
 from canonical.contracts.matching.v6.pairing import break_tie, is_same_deal
@@ -180,6 +180,8 @@ class Reporter:
             if any(one.holds for fund in found.funds for one in fund.differences):
                 preserve_revision(trade)
         else:
+            if trade.id in self.effects.amendments:
+                trade = drop_needless_adoptions(trade)
             trade = follow_corrected_rules(trade)
             found, record = assess_open(trade, self.effects.amendments.get(trade.id))
         advance_trade(trade, side, found)

@@ -17,6 +17,7 @@ import pytest_asyncio
 from acting_firms import firms
 from amended_trades import Step, answer, figures, mt515, notice, report, single, state
 from api_routes import call_operation
+from calculated_trades import allocation, delivered, execution, send
 from custodians import custodian_settings
 from forged_blocks import act, say
 from instructed_custodians import Custodians, found, status
@@ -64,7 +65,7 @@ async def scene(tmp_path_factory):
     for node, lei in ((made.sp1, BROKER), (made.sp2, INVESTOR)):
         node.clients = (custodian_settings("mt", {"MT548": "MT548", "MT545": "MT545"}, institution=lei),)
         node.desk, node.today = ActionDispatcher(node.settings, network), business_date(network)
-    made.sp1.clients += (client("broker", reads={"AS": "AS", "8": "8"}),)
+    made.sp1.clients += (client("broker", reads={"AS": "AS", "8": "8"}, staff={"confirmation": "AK"}),)
     made.sp2.clients += (client("investor"),)
     with pytest.MonkeyPatch.context() as patch:
         for module in ("forged_blocks", "rule_agreements"):
@@ -278,6 +279,49 @@ async def test_a_file_still_corrects_and_cancels_after_a_recalculation(case):
         await case.scene.settled()
         await case.firms[BROKER].press(case.name, "Consent" if due else "Consent to cancel")
         assert list(map(nets, await case.confirm_cancellations())) == [due, due]
+
+
+def allocation_file(order, price, amounts, action="新規"):
+    """amounts: both funds' gross amounts, commissions, taxes and net amounts, if the manager states them."""
+    columns = {"取引参照番号": f"A{order}", "注文番号": order, "平均単価": price, "処理区分": action}
+    columns["元参照番号"] = "" if action == "新規" else f"A{order}"
+    names = ("約定代金", "手数料", "消費税", "受渡金額")
+    return allocation(columns | dict(zip(names, amounts.split(), strict=False)))
+
+
+@pytest.mark.parametrize("has_amounts", [False, True])
+@pytest.mark.parametrize(("asks", "answers"), [(BROKER, INVESTOR), (INVESTOR, BROKER)])
+async def test_a_recalculated_trade_stays_calculated(case, asks, answers, has_amounts):
+    scene, order = case.scene, f"C{case.sent}"
+    first = "56910000|28455000 56910|28455 5691|2845 56972601|28486300" if has_amounts else ""
+    second = "52040000|26020000 41632|20816 4163|2081 52085795|26042897" if has_amounts else ""
+
+    def list_confirmed():
+        texts = "".join(one for one in delivered(scene, "broker") if "|35=AK|" in one)
+        return re.findall(r"\|666=(\d)\|.*?\|118=(\d+)", texts)[-2:]
+
+    await case.sign("0.001")
+    await case.read_custodians()
+    await send(scene, "broker", execution(f"37=B{order} 11={order} 17=E{order}"))
+    await send(scene, "investor", allocation_file(order, "2845.5", first))
+    assert list(map(nets, await case.read_custodians())) == [AT_10, AT_10]
+    case.name = case.firms[INVESTOR].trade(f"A{order}").trade
+    await case.sign("0.0008")
+    await case.bulk(asks, "recalculate")
+    await case.bulk(answers, "consent")
+    assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
+    assert list_confirmed() == [("1", one) for one in AT_8]
+    for lei, firm in case.firms.items():
+        queue = await call_operation(firm.node, "get_queue", person("system", lei).rights)
+        assert [one for one in queue["items"] if case.name in str(one.get("trade"))] == []
+
+    await send(scene, "broker", execution(f"37=B{order} 11={order} 17=G{order} 19=E{order} 150=G 6=2602"))
+    await case.firms[INVESTOR].press(case.name, "Consent")
+    if has_amounts:
+        await send(scene, "investor", allocation_file(order, "2602", second, "訂正"))
+    repriced = ["52085795", "26042897"]
+    assert list(map(nets, await case.confirm_cancellations())) == [repriced, repriced]
+    assert [net for _, net in list_confirmed()] == repriced
 
 
 async def test_a_single_confirmation_is_corrected_after_a_recalculation(case):
