@@ -61,6 +61,11 @@ def has_history(connection: sqlite3.Connection, side: Half) -> bool:
     return _record(connection, history_key(side.id)) is not None
 
 
+def was_amended(connection: sqlite3.Connection, side: Half) -> bool:
+    """Return whether a side's trade was agreed and then amended, which may have opened it again."""
+    return bool(json.loads(_record(connection, history_key(side.id)) or "{}").get("was_agreed"))
+
+
 def list_superseded(connection: sqlite3.Connection, side: Half) -> list[Source]:
     """List a side's messages about the whole block whose references now stand for its consent."""
     return [Source.model_validate(one) for one in _load_superseded(connection, side.id).get("messages", ())]

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from functools import cached_property
 
+from canonical.contracts.facade import Half
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import Instrument
 from canonical.message import Cancellation, Message, Role
@@ -14,11 +15,13 @@ from canonical.trade import Side, Terms
 from node.consortium.network.network_file import Institution
 from node.pipeline.history.by_reference import find_pending_submissions
 from node.pipeline.history.message_state import find_senders
+from node.pipeline.history.own_references import find_accepted
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import (
     find_pending_change,
     find_sides_of_day,
     list_messages_in_force,
+    list_superseded,
     load_side,
 )
 from node.pipeline.history.versions import Messages, SentVersions, find_versions
@@ -105,10 +108,17 @@ class SentTrades:
         if not versions.latest or isinstance(last := versions.latest[0], Cancellation):
             return None
         sides = resolve_sent(self.connection, self.own.lei, last.reference).iter_sides(last)
-        own = (list_messages_in_force(self.connection, one) for one in sides if one.role is self.own.role)
-        later = {part[0].reference: part for parts in own for _, part in parts if part[0].replaces}
+        own = (self._iter_replaceable(one, last) for one in sides if one.role is self.own.role)
+        later = {part[0].reference: part for parts in own for part in parts if part[0].replaces}
         trade = self.read(later.popitem()[1]) if len(later) == 1 else None
         return trade and self.follow(trade)
+
+    def _iter_replaceable(self, side: Half, like: Message) -> Iterator[Messages]:
+        """Yield a side's messages in force, and those that stand for its consent to an amendment."""
+        yield from (part for _, part in list_messages_in_force(self.connection, side))
+        for source in list_superseded(self.connection, side):
+            if accepted := find_accepted(self.connection, self.own.lei, source.reference, like):
+                yield tuple(one for one in accepted.messages if one.reference == source.reference)
 
     def is_cancelled(self, version: SentTrade) -> bool:
         """Tell whether a version's trade was cancelled, even if its reference has been booked again."""

@@ -23,7 +23,12 @@ from canonical.contracts.matching.v6.attribution import (
 )
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
-from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, is_adoption, list_in_force
+from canonical.contracts.matching.v6.consent import (
+    accept_amendment,
+    follow_amendment,
+    is_adoption,
+    list_in_force,
+)
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.crossing import list_contradictions, states_block
 from canonical.contracts.matching.v6.figures import select_amounts

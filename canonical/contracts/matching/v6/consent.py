@@ -11,7 +11,7 @@ from canonical.contracts.matching.v6.booking import read_booked_block, read_book
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
 from canonical.contracts.matching.v6.figures import ORDER_FORMAT, format_block, parse_conditions, parse_price
-from canonical.contracts.matching.v6.kept_rules import consent_by_calculation
+from canonical.contracts.matching.v6.kept_rules import consent_by_calculation, may_be_recalculated
 from canonical.contracts.matching.v6.links import ORDER_LINKS
 from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.pairing import name_securities
@@ -33,6 +33,7 @@ from canonical.contracts.matching.v6.trade import (
 )
 from canonical.contracts.matching.v6.trust_bank import collect_affirmations
 from canonical.message import CalculationRequest, Role
+from canonical.rules.compared import SETTLEMENT_FIELDS
 from canonical.source import Source
 from canonical.trade import BlockFigures, BondTerms, Terms
 
@@ -56,10 +57,9 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     block = theirs.side.block
     if change.by is Role.BROKER:
         block = read_booked_block(book, theirs.side, follow_amendment(trade, change, consent))
-    if ours.side is None or (is_calculated and change.by is Role.BROKER):
-        _affirm_lines(book, ours.side, theirs.side, consent)
+    if (own := ours.side) is None or (is_calculated and change.by is Role.BROKER):
+        _affirm_lines(book, own, theirs.side, consent)
         return
-    own = ours.side
     if consent_by_calculation(read_trade(book, trade.context, own), own, is_adoption=is_adoption(change)):
         return
     before, details = read_funds(trade, own.role), digest_details(trade, own.role)
@@ -196,10 +196,19 @@ def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms, for
     values = keep_own_details(
         values, trade.read_part(own) if own else {}, parse_conditions(trade.read_part(part))
     )
+    if own and consenting.side and may_be_recalculated(trade):
+        values = _keep_own_accounts(values, trade.read_part(own), consenting.side.role)
     if formats.is_used:  # the requester's prevails; one that only the consenting party has stated is kept
         stated = formats.read((own, part))[::-1] if consenting is trade.broker else formats.read((part, own))
         values = with_order_format(values, stated[0] or stated[1], ORDER_FORMAT)
     return Line(part.account, pack_figures(values))
+
+
+def _keep_own_accounts(accepted: Values, own: Values, role: Role) -> Values:
+    """Add a party's place, agent and accounts where the request has none, so that none counts as missing."""
+    names = [one for one in SETTLEMENT_FIELDS if one.startswith(f"{role}_")]
+    wanted = ["settlement_place", *(names if accepted.keys().isdisjoint(names) else ())]
+    return accepted | {name: own[name] for name in wanted if name in own and name not in accepted}
 
 
 def _carry_affirmations(side: TradeSide, lines: tuple[Line, ...], consent: Source) -> Iterator[Response]:

@@ -77,11 +77,14 @@ def drop_needless_adoptions(trade: Trade) -> Trade:
     return read_trade(book, trade.context, trade.sides[0])
 
 
+def may_be_recalculated(trade: Trade) -> bool:
+    """Return whether rules were signed after a trade began, under a version that keeps it calculated."""
+    return trade.book.has(Feature.STAYS_CALCULATED) and trade.book.has_later_rules(trade.sides[0])
+
+
 def _may_stay_calculated(trade: Trade) -> bool:
     """A trust bank affirms stated lines, so its trades need them."""
-    book = trade.book
-    is_revised = book.has(Feature.STAYS_CALCULATED) and book.has_later_rules(trade.sides[0])
-    return is_revised and not needs_trust_bank(trade)
+    return may_be_recalculated(trade) and not needs_trust_bank(trade)
 
 
 def _matches_as_calculated(trade: Trade, stated: Parts) -> bool:

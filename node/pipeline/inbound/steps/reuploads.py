@@ -9,7 +9,7 @@ from canonical.submission import Submission
 from node.pipeline.clients.client import Client
 from node.pipeline.history.own_references import find_accepted, find_original_reference, is_generated
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.history.sides import is_replaceable, list_superseded, load_side
+from node.pipeline.history.sides import is_replaceable, list_superseded, load_side, was_amended
 from node.pipeline.history.versions import find_own_versions, number_version
 from node.pipeline.inbound.unknown_codes.supersession import retarget
 
@@ -28,7 +28,8 @@ def cite_standing_version(connection: sqlite3.Connection, said: Submission) -> S
 def cite_generated_version(connection: sqlite3.Connection, said: Submission) -> Submission:
     """Let a system cite its own message after an action on the page, such as Recalculate, has replaced it.
 
-    This applies only to an agreed trade, so the counterparty's consent guards what the action has changed.
+    This applies only once a trade was agreed. The counterparty's consent guards what the action has changed,
+    or its figures do, if an amendment has opened the trade again.
     """
     first = said.messages[0]
     target = first.cancels if isinstance(first, Cancellation) else first.replaces
@@ -46,7 +47,8 @@ def _find_generated(connection: sqlite3.Connection, said: Submission, target: st
     records = resolve_sent(connection, said.sender, target).list_accepted(first)
     if not records or any(is_replaceable(connection, one) for one in records):
         return None
-    if (side := load_side(connection, records[0].half)) is None or not side.agreed:
+    side = load_side(connection, records[0].half)
+    if side is None or not (side.agreed or was_amended(connection, side)):
         return None
     sources = (*(one.source for one in side.statements), *list_superseded(connection, side))
     originals = {one.reference: set[str]() for one in sources if is_generated(one.reference)}

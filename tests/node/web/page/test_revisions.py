@@ -15,6 +15,7 @@ import messages as samples
 import pytest
 import pytest_asyncio
 from acting_firms import firms
+from adopted_markets import market
 from amended_trades import Step, answer, figures, mt515, notice, report, single, state
 from api_routes import call_operation
 from calculated_trades import allocation, delivered, execution, send
@@ -41,6 +42,7 @@ from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
+from node.pipeline.tables.sent_trades import SentTrades
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import INDEX_FILE
 from node.reporting.trade_index.index import TradeIndex
@@ -59,7 +61,8 @@ AUTOMATIC = {"auto_affirm": True, "confirm_by_calculation": True}
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def scene(tmp_path_factory):
     made = in_folder(tmp_path_factory.mktemp("revisions"), MemoryLedger(), {})
-    network = founded(SERVED, NEWEST, tuple(f"{fund}{n}" for fund in "PQ" for n in range(60)))
+    plan = {"markets": [market("Tokyo")], "calendars": [JPX]}  # Tokyo requires the fund's agent and account
+    network = founded(SERVED, NEWEST, tuple(f"{fund}{n}" for fund in "PQ" for n in range(60)), plan)
     for node in made.nodes.values():
         node.network, node.ledger = network, Connection(node.ledger)
     for node, lei in ((made.sp1, BROKER), (made.sp2, INVESTOR)):
@@ -71,7 +74,6 @@ async def scene(tmp_path_factory):
         for module in ("forged_blocks", "rule_agreements"):
             patch.setattr(f"{module}.network", lambda: network)
         async with running(made):
-            await vote(made, JPX)
             yield made
 
 
@@ -296,6 +298,10 @@ async def test_a_recalculated_trade_stays_calculated(case, asks, answers, has_am
     first = "56910000|28455000 56910|28455 5691|2845 56972601|28486300" if has_amounts else ""
     second = "52040000|26020000 41632|20816 4163|2081 52085795|26042897" if has_amounts else ""
 
+    async def list_queued():
+        queue = await call_operation(scene.sp2, "get_queue", person("system", INVESTOR).rights)
+        return [one["title"]["en"] for one in queue["items"] if case.name in str(one.get("trade"))]
+
     def list_confirmed():
         texts = "".join(one for one in delivered(scene, "broker") if "|35=AK|" in one)
         return re.findall(r"\|666=(\d)\|.*?\|118=(\d+)", texts)[-2:]
@@ -306,14 +312,14 @@ async def test_a_recalculated_trade_stays_calculated(case, asks, answers, has_am
     await send(scene, "investor", allocation_file(order, "2845.5", first))
     assert list(map(nets, await case.read_custodians())) == [AT_10, AT_10]
     case.name = case.firms[INVESTOR].trade(f"A{order}").trade
+    queued = await list_queued()
+    assert "agent" not in str(queued)  # the SSIs have it
     await case.sign("0.0008")
     await case.bulk(asks, "recalculate")
     await case.bulk(answers, "consent")
     assert list(map(nets, await case.confirm_cancellations())) == [AT_8, AT_8]
     assert list_confirmed() == [("1", one) for one in AT_8]
-    for lei, firm in case.firms.items():
-        queue = await call_operation(firm.node, "get_queue", person("system", lei).rights)
-        assert [one for one in queue["items"] if case.name in str(one.get("trade"))] == []
+    assert await list_queued() == queued
 
     await send(scene, "broker", execution(f"37=B{order} 11={order} 17=G{order} 19=E{order} 150=G 6=2602"))
     await case.firms[INVESTOR].press(case.name, "Consent")
@@ -322,6 +328,19 @@ async def test_a_recalculated_trade_stays_calculated(case, asks, answers, has_am
     repriced = ["52085795", "26042897"]
     assert list(map(nets, await case.confirm_cancellations())) == [repriced, repriced]
     assert [net for _, net in list_confirmed()] == repriced
+
+
+async def test_a_table_finds_its_trade_after_a_recalculation_and_a_consent(case):
+    await case.agree()
+    for asks, answers in ((INVESTOR, BROKER), (BROKER, INVESTOR)):
+        await case.bulk(asks, "recalculate")
+        await case.bulk(answers, "consent")
+        await case.confirm_cancellations()
+        await case.sign("0.001")
+    node = case.scene.sp2
+    with closing(node.reading()) as connection:
+        sent = SentTrades(connection, node.network.by_lei[INVESTOR], BROKER, lambda _: (), is_upload=False)
+        assert sent.find_current(case.allocated) is not None  # else its correction counts as a revival
 
 
 async def test_a_single_confirmation_is_corrected_after_a_recalculation(case):
