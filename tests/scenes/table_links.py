@@ -43,6 +43,13 @@ class Link:
         with self._plan.run(self._plan.drafts) as run:
             yield Link(self._plan, run)
 
+    def add_broker(self, lei: str) -> None:
+        """Give the manager a further broker, from the next `restart` on."""
+        plan, own = self._plan, {"lei": lei, "name": "Rival Brokers", "bic": None, "codes": ()}
+        plan.firms[lei] = plan.counterparties[0].model_copy(update=own)
+        plan.counterparties.append(plan.firms[lei])
+        plan._network = plan._build_network()
+
     def take_rejections(self) -> str:
         """Return the texts of the rejections since the last call."""
         texts = self.run.connection.execute("SELECT text FROM refused ORDER BY rowid").fetchall()

@@ -13,7 +13,7 @@ from itertools import count, zip_longest
 
 from canonical.amounts import total
 from canonical.answer import AnswerStatus
-from canonical.message import Cancellation
+from canonical.message import Cancellation, Message
 from canonical.problems import Problem
 from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
 from node.pipeline.clients.client import Client
@@ -43,6 +43,7 @@ from node.pipeline.tables.outdated_versions import is_outdated_row
 from node.pipeline.tables.row_history import RowHistory
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_blocks import SentBlock, find_blocks
+from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.unread import AMEND, CANCEL
 from node.pipeline.tables.verdicts import Mark
@@ -110,11 +111,7 @@ class _KeyedChanges:
         self._echo = {name: text for name, text in ready.echo.items() if name != KEYED_ROWS}
         self._sent = open_sent_trades(connection, client, self._first)
         self._rows = _read_versions(group, ready.submission.messages)
-        if self._identity.is_numbered:
-            self._blocks = [SentBlock(self._sent, self._first.reference)]
-        else:
-            securities = {key: _find_security(*own[0]) for key, own in self._rows.items()}
-            self._blocks = find_blocks(self._sent, self._first, securities)
+        self._blocks = self._find_blocks(self._sent, self._first)
         self._in_force = {key: row for block in self._blocks for key, row in block.rows.items()}
         self._histories = dict[str, RowHistory]()
         self._moves = list[tuple[str, str]]()  # keys with their new blocks
@@ -152,12 +149,28 @@ class _KeyedChanges:
             current=self._in_force.get(key),
             sent=sent,
             was_taken=self._was_taken,
+            is_with_other_counterparty=self._is_with_other_counterparty,
             holds_state=self._identity.holds_state,
             was_cancelled=not sent and self._has_note(key),
             is_booked=is_change and (self._identity.holds_state or key in self._rejected_bookings),
             is_block_restated=is_change and self._is_block_restated,
             is_block_rebooked=self._is_block_rebooked,
         )
+
+    def _is_with_other_counterparty(self, key: str) -> bool:
+        return any(key in one.rows or not one.has_keys for one in self._blocks_of_other_counterparties)
+
+    @cached_property
+    def _blocks_of_other_counterparties(self) -> list[SentBlock]:
+        names = [self._first.reference] if self._identity.is_numbered else self._rows.keys() - self._in_force
+        found = (one for name in names for one in self._sent.iter_other_counterparties(name))
+        others = {sent.counterparty: (sent, like) for sent, like in found}
+        return [block for one in others.values() for block in self._find_blocks(*one)]
+
+    def _find_blocks(self, sent: SentTrades, like: Message) -> list[SentBlock]:
+        if self._identity.is_numbered:
+            return [SentBlock(sent, self._first.reference)]
+        return find_blocks(sent, like, {key: _find_security(*own[0]) for key, own in self._rows.items()})
 
     @cached_property
     def _sent_versions(self) -> dict[str, list[BlockRow | None]]:

@@ -244,6 +244,11 @@ def _classify_booking(
     # A file of the current state shows a trade as amended even if no earlier file had it.
     if not earlier and rows.start != NEW and not (rows.holds_state and rows.targets == (stated.reference,)):
         return Verdict(Mark.AMEND, Fit.UNSENT)
+    if not earlier and rows.is_numbered and (rows.is_restated or rows.start == AMEND):
+        others = sent.iter_other_counterparties(stated.reference)
+        if any(one.find_current(stated.reference) for one, _ in others):
+            mark = Mark.STATE if rows.is_restated else Mark.AMEND
+            return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": stated.reference})
     verdict = _classify_new(sent, rows)
     if not earlier or verdict.fit not in (Fit.UNSENT, Fit.RESEMBLES):
         return verdict

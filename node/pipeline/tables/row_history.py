@@ -15,6 +15,7 @@ class RowHistory:
     """All that is known of one key. sent: its versions on the ledger, oldest first; None for a cancellation.
 
     was_taken: tells whether the link has accepted this very row before, even without an effect on the ledger.
+    is_with_other_counterparty: tells whether a key is in force with another counterparty.
     was_cancelled: a cancellation has arrived before any booking.
     is_booked: the firm is known to have booked the row, although it may never have reached the ledger.
     is_block_restated: the file has every row of the key's block. is_block_rebooked: it rebooks that block.
@@ -23,6 +24,7 @@ class RowHistory:
     current: BlockRow | None
     sent: Sequence[BlockRow | None]
     was_taken: Callable[[KeyedRow], bool]
+    is_with_other_counterparty: Callable[[str], bool]
     holds_state: bool = False
     was_cancelled: bool = False
     is_booked: bool = False
@@ -68,6 +70,8 @@ class RowHistory:
             return row.mark, Fit.ENDED
         if self.sent:
             return row.mark, Fit.ENDED_CHANGED
+        if row.mark is not Mark.NEW and self.is_with_other_counterparty(row.key):
+            return row.mark, Fit.OTHER_COUNTERPARTY
         if row.mark is Mark.AMEND and self.is_block_restated:
             return Mark.AMEND, Fit.GROWN
         return Mark.NEW if self.is_booked else row.mark, Fit.UNSENT

@@ -204,6 +204,14 @@ class SentTrades:
             }.values()
         )
 
+    def iter_other_counterparties(self, name: str) -> Iterator[tuple["SentTrades", Message]]:
+        """Yield the trades with each other counterparty that was sent a number or key, and one message."""
+        sent = resolve_sent(self.connection, self.own.lei, name).iter_submissions()
+        parties = {party.lei: first for first, *_ in sent for party in (first.broker, first.investor)}
+        for lei, like in parties.items():
+            if lei and lei not in (self.own.lei, self.counterparty):
+                yield SentTrades(self.connection, self.own, lei, self._find_pending, is_upload=False), like
+
     def read(self, messages: Messages) -> SentTrade | None:
         """Return the trade that messages state, if any."""
         summary = summarise(messages, self.own.role)

@@ -36,6 +36,7 @@ class Fit(Enum):
     NO_KEY = "it would change a trade, but has no key"
     TWO_ROWS = "it has no key, and could mean two rows"
     OTHER_TRADE = "it changes the security, side or trade date of its key"
+    OTHER_COUNTERPARTY = "its key is in force only with another counterparty"
     OMITS_FUND = "it omits a fund of a trade that changes as a whole"
     OTHER_HISTORY = "the file's history of a whole trade lacks the version in force"
     UNORDERED = "the file cancels the trade, and books it again unchanged"
@@ -118,6 +119,8 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "The file may be older than the cancellation."),
         (Mark.STATE,  Fit.OTHER_TRADE,    Relation.DIFFERS,       "number_used",
             "A system that restarts its numbers each day would overwrite yesterday's trades."),
+        (Mark.STATE,  Fit.OTHER_COUNTERPARTY, Relation.INVALID,   "change_of_counterparty",
+            "The trade may have moved, and would then settle with both. Cancel it, and book it again."),
 
         (Mark.AMEND,  Fit.UNSENT,         Relation.UNKNOWN,       "nothing_to_change",
             "The trade may stand under another key. Only a rejected booking can be amended."),
@@ -133,6 +136,8 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "The cancellation may have overtaken the amendment."),
         (Mark.AMEND,  Fit.GROWN,          Relation.CORRECTS,      "",
             "Every row in force is accounted for, so the further one doubles none."),
+        (Mark.AMEND,  Fit.OTHER_COUNTERPARTY, Relation.INVALID,   "change_of_counterparty",
+            "The first counterparty's trade would stay in force. Cancel it, and book it again."),
 
         (Mark.CANCEL, Fit.UNSENT,         Relation.UNKNOWN,       "nothing_to_change",
             "The trade that the firm means may still stand under another key."),
