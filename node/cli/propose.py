@@ -217,9 +217,9 @@ def rules(
     """Write a firm's statement that a rules document applies between it and a counterparty.
 
     The rules apply once both sides have made the same statement, to trades from the document's trade date on.
-    That date must then still be in the future. The command writes the statement and, next to it, the document
-    with its own key. A provider of the firm submits both. On the ledger only the providers of the two sides
-    can read the document.
+    Before matching/7, that date must then still be in the future. The command writes the statement and, next
+    to it, the document with its own key. A provider of the firm submits both. On the ledger only the
+    providers of the two sides can read the document.
     """
     who = load_identity(identity, read_secret(passphrase_file))
     said, made = sign_rules_agreement(who, load_rules(document), *prepare_signing(network, who.lei, number))
