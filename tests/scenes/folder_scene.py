@@ -47,7 +47,6 @@ class FakeInbox:
 async def running(link: FolderLink, receive: Receive) -> AsyncIterator[None]:
     task = asyncio.create_task(link.run(receive))
     try:
-        await asyncio.sleep(0)
         if isinstance(link, FolderLink):  # the tests of SFTP links share this helper
             await until(lambda: all(one.is_ready or one.lacks_folder for one in link._inboxes.values()))
         yield
