@@ -275,6 +275,7 @@ class _KeyedChanges:
             is_rebuilt=True,
             mentions=self._identity.mentions,
             changes=self._identity.changes,
+            row_keys=() if block or self._identity.is_numbered else tuple(one.key for one in rows),
         ).model_dump_json(exclude_defaults=True)
         built = replace(self._ready, echo=echo).saying(replace(self._ready.submission, messages=messages))
         if len(built.plaintext) > PLAINTEXT_BYTES_MAX:
@@ -312,7 +313,7 @@ class _KeyedChanges:
         """Record each cancellation of a key that was never sent: its booking may still be on the way."""
         for key, history in self._histories.items():
             if not history.sent and all(row.mark is Mark.CANCEL for row, _ in self._rows[key]):
-                if key not in self._rejected_bookings:
+                if key not in self._rejected_bookings and not self._is_with_other_counterparty(key):
                     self._note(key)
 
     def _note(self, *facts: object) -> None:

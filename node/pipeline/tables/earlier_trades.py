@@ -174,6 +174,8 @@ def _classify_cancellation(
     sent: SentTrades, rows: RowIdentity, reference: str, earlier: Sequence[SentTrade]
 ) -> Verdict:
     if not (current := _find_corrected(sent, rows, rows.targets[0])):
+        if not earlier and rows.holds_state and _is_with_other_counterparty(sent, rows.targets[0]):
+            return Verdict(Mark.CANCEL, Fit.OTHER_COUNTERPARTY, details={"stated": rows.targets[0]})
         return _classify_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
     is_expected = _is_expected(rows, current[0], earlier) or current[0].figures.is_part_of(rows.history)
@@ -230,6 +232,10 @@ def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
     return _without_siblings(sent, rows, sent.search(own, is_similar))
 
 
+def _is_with_other_counterparty(sent: SentTrades, number: str) -> bool:
+    return any(one.find_current(number) for one, _ in sent.iter_other_counterparties(number))
+
+
 def _classify_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
     unsent = Fit.WITHDRAWN if rows.start == NEW or rows.holds_state else Fit.UNSENT
     return Verdict(Mark.CANCEL, Fit.ENDED if is_sent else unsent)
@@ -245,8 +251,7 @@ def _classify_booking(
     if not earlier and rows.start != NEW and not (rows.holds_state and rows.targets == (stated.reference,)):
         return Verdict(Mark.AMEND, Fit.UNSENT)
     if not earlier and rows.is_numbered and (rows.is_restated or rows.start == AMEND):
-        others = sent.iter_other_counterparties(stated.reference)
-        if any(one.find_current(stated.reference) for one, _ in others):
+        if _is_with_other_counterparty(sent, stated.reference):
             mark = Mark.STATE if rows.is_restated else Mark.AMEND
             return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": stated.reference})
     verdict = _classify_new(sent, rows)

@@ -51,6 +51,7 @@ class RowIdentity(BaseModel):
     changes: the changes in a link's file that these rows may rebook.
     holds_state: the file has the current state of its trades. is_restated: these rows have no action there.
     needs_key: the link's contract allows no change by figures. is_rebuilt: the trade comes from keyed rows.
+    row_keys: the keys of a new rebuilt block without a number. Only they link its rejection to its rows.
     """
 
     line: int | None = None
@@ -73,6 +74,7 @@ class RowIdentity(BaseModel):
     is_restated: bool = False
     needs_key: bool = False
     is_rebuilt: bool = False
+    row_keys: tuple[str, ...] = ()
 
     @property
     def expected(self) -> tuple[TradeFigures, ...]:

@@ -107,8 +107,9 @@ def _count_occurrences(history: Sequence[KeyedRow]) -> None:
 
 def list_unnumbered_keys(echo: Mapping[str, str]) -> list[str]:
     """List the keys of an echo's rows if their block has no number, so that only the keys name them."""
-    if KEYED_ROWS not in echo or RowIdentity.model_validate_json(echo[IDENTITY]).is_numbered:
-        return []
+    identity = RowIdentity.model_validate_json(echo.get(IDENTITY, "{}"))
+    if KEYED_ROWS not in echo or identity.is_numbered:
+        return list(identity.row_keys)
     return list(dict.fromkeys(one.key for one in KeyedRows.model_validate_json(echo[KEYED_ROWS]).rows))
 
 

@@ -80,7 +80,8 @@ class RowHistory:
         if self.current is None:
             if self.sent or self.applied or self.was_taken(row):
                 return Fit.ENDED
-            return Fit.WITHDRAWN if self.is_booked or above else Fit.UNSENT
+            unsent = Fit.WITHDRAWN if self.is_booked or above else Fit.UNSENT
+            return Fit.OTHER_COUNTERPARTY if self.is_with_other_counterparty(row.key) else unsent
         stated, current = row.cancels, _read_figures(self.current)
         # Without figures, it cancels the row above it, and is as old as that.
         follows_old_row = above is Relation.SUPERSEDED and not stated.price

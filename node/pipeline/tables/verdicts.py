@@ -155,6 +155,8 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "The counterparty need not hear of a trade that no longer exists."),
         (Mark.CANCEL, Fit.TWO_ROWS,       Relation.MAY_CANCEL,    "change_ambiguous",
             "The bust of one of two equal fills must not cancel the other."),
+        (Mark.CANCEL, Fit.OTHER_COUNTERPARTY, Relation.INVALID,   "change_of_counterparty",
+            "It would cancel nothing, and a rebooking would settle beside the trade in force."),
 
         (ANY,         Fit.NO_KEY,         Relation.INVALID,       "change_needs_key",
             "Figures alone cannot tell two equal fills apart."),

@@ -7,6 +7,8 @@ from functools import cache
 import pytest
 from table_links import Link, add, agree_to_all, list_sides, table
 
+from node.web.uploads.stopped_files import StoppedFiles
+
 pytestmark = pytest.mark.heavy
 BROKERS = {"A": "YAKUJOTRIALBROKER023", "B": "YAKUJOTRIALRIVAL0083"}
 ACTIONS = {"+": "NEW", "~": "AMEND", "-": "CANCEL", "=": ""}
@@ -42,7 +44,8 @@ def links(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str, s
 @pytest.mark.parametrize(
     ("layout", "files", "brokers", "rejection"),
     [
-        *((one, files, "A", MOVED) for one in STATES for files in ("=A | =B", "+A | ~B")),
+        *((one, files, "A", MOVED) for one in STATES for files in ("=A | =B", "+A | ~B", "=A | -B")),
+        *((one, files, "B", "") for one in STATES[:3] for files in ("=A | -B | -A +B", "-A =B | -A =B")),
         *(
             (one, f"=A | =B | {remedy}", "B", "")
             for one in STATES[:3]
@@ -62,3 +65,36 @@ def test_a_trade_moves_only_by_cancelling_and_rebooking(links, layout, files, br
         told = link.take_rejections()
         assert sorted(side.broker for side, _ in list_sides(link)) == [BROKERS[one] for one in brokers], told
         assert rejection in told if rejection else not told, told
+
+
+def write_rows(headings: str, *rows: str) -> bytes:
+    return table(f"{headings},Action,Broker,Side,Fund,Qty", *(one.format(**BROKERS) for one in rows))
+
+
+def test_a_cancellation_that_names_the_new_broker_stops_its_rebooking(links):
+    headings = "Ref,Allocation ID"
+    booked = write_rows(headings, "B1,AL1,Filled,{A},Buy,F1,700", "B1,AL2,Filled,{A},Buy,F2,500")
+    moved = write_rows(headings, "B1,AL2,Cancelled,{B},Buy,F2,500", "C1,AL4,Filled,{B},Buy,F2,500")
+    with links(ROW_STATE, headings).restart() as link:
+        assert link.send(booked) == ["F1=700 F2=500"]
+        agree_to_all(link)
+        assert link.send(moved) == link.send(moved) == []
+        told = link.take_rejections()
+        assert MOVED in told
+        assert "may rebook what row 2 cancels" in told
+
+
+@pytest.mark.parametrize("grows", [False, True])
+def test_a_booking_without_a_block_number_goes_on_with_the_cancellation_that_stopped_it(links, grows):
+    headings, answers = "Allocation ID", {"action_code:RV": "cancel"}
+    booked = ("AL1,NEW,{A},Buy,F1,700", "AL2,NEW,{A},Buy,F2,500")
+    moved = ("AL2,RV,{A},Buy,F2,500", "AL4,NEW,{B},Buy,F2,500")
+    files = [(*booked, moved[0]), (*booked, *moved)] if grows else [moved]
+    with links('key = "allocation_id"', headings).restart() as link:
+        assert link.send(write_rows(headings, *booked)) == ["F1=700 F2=500"]
+        agree_to_all(link)
+        assert not any(link.send(write_rows(headings, *rows)) for rows in files)
+        link.view.register = link.run.parser.directory.state  # with the second broker
+        for expected in (["F1=700", "F2=500"], []):
+            arrivals = list(StoppedFiles(link.view, link.client).build_arrivals("proposal", answers))
+            assert [sent for one in arrivals for sent in link.send(one.raw)] == expected

@@ -111,6 +111,8 @@ class _LinkTrade:
         if rows.is_superseded:
             return self._answer(AnswerStatus.RECEIVED, "upload_superseded")
         verdict = judge_rows(self._sent, rows, name, summarise(said.messages, self._sent.own.role))
+        if (verdict.mark, verdict.fit) == (Mark.CANCEL, Fit.OTHER_COUNTERPARTY) and self._was_withdrawn():
+            verdict = Verdict(Mark.CANCEL, Fit.WITHDRAWN)  # it repeats a row from before the other booking
         for note in self._iter_unapplied(verdict) if rows.action == CANCEL else ():
             record(note)
         if not (rows.is_numbered or rows.figures.allocation_ids or rows.history):
