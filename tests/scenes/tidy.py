@@ -85,6 +85,9 @@ SPEAKERS = (
     "node/operations/governance/master_lists.py",  # the same
     "node/pipeline/settlement/ssi_columns.py",  # the same
     "node/pipeline/settlement/ssi_lists.py",  # the same
+    "node/operations/recovery/custodian_list.py",  # the same
+    "node/cli/quarantine.py",  # prints the problems of that list
+    "node/reporting/stats/tables.py",  # guards its cells for spreadsheets
     "node/onboarding/shadow/*",  # serves the link that answers nobody, and writes sheets for people
 )
 

@@ -111,7 +111,7 @@ class SftpMailbox:
     @property
     def is_unusable(self) -> bool:
         """Whether the client's folders are absent or hang."""
-        return "folder" in self._faults or self._thread.find_hanging() is not None
+        return "unusable" in self._faults or self._thread.find_hanging() is not None
 
     async def serve(self, intake: FileIntake, unbroken: asyncio.Lock) -> None:
         """Hand complete files to the node until cancelled. unbroken: held while a file is processed."""
@@ -135,9 +135,9 @@ class SftpMailbox:
             reason = describe_os_error(error)
             if isinstance(error, FileNotFoundError):
                 reason = f"{self._shown(error.filename or OUT)}: {error.strerror}: {MISSING_FOLDER}"
-            self._note("folder", CodedText("link_folder_unusable", client=self.client, reason=reason))
+            self._note("unusable", CodedText("link_folder_unusable", client=self.client, reason=reason))
             return []
-        self._faults.pop("folder", None)
+        self._faults.pop("unusable", None)
         if not queued:
             self._faults.pop("file", None)
         return queued

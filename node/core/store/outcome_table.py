@@ -15,6 +15,10 @@ NO_REVISION = ""
 """The column `agreed` of a result that starts no revision of an agreed trade."""
 NO_RECORD = "null"
 """The column `agreed` of a revision whose figures are not available, as after destroying a day."""
+HAS_LATER_RESULT = """EXISTS (
+    SELECT 1 FROM outcome WHERE outcome.trade = instruction.trade AND outcome.position > instruction.position)
+"""
+"""SQL condition on a row of `instruction`."""
 
 _REPLACES = "instr(expand(submission), '\"replaces\":') > 0"  # JSON escapes the quotes within text
 

@@ -13,6 +13,7 @@ from canonical.settlement.answer import CustodianAnswer, Stage
 from canonical.settlement.instruction import Function
 from canonical.settlement.next_step import Standing
 from node.core.store.instruction_table import DELIVERED
+from node.core.store.outcome_table import HAS_LATER_RESULT
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.in_transit import IS_IN_TRANSIT
@@ -38,9 +39,7 @@ _DISPATCHED: Final = f"""SELECT 1 FROM instruction WHERE reference = ?1 AND +ins
 """  # noqa: S608 - constants
 _ROUTINE: Final = f"""{_DISPATCHED} AND standing IN ('{Standing.INSTRUCTED}', '{Standing.CANCELLING}')
     AND NOT {_IS_NOTABLE.format("?3")} AND NOT EXISTS ({_ANSWERS} AND ({_IS_NOT_ROUTINE}))"""
-_UP_TO_DATE: Final = f"""{_DISPATCHED} AND standing = '{Standing.INSTRUCTED}' AND NOT EXISTS (
-    SELECT 1 FROM outcome WHERE outcome.trade = instruction.trade AND outcome.position > instruction.position)
-"""  # noqa: S608 - constants
+_UP_TO_DATE: Final = f"{_DISPATCHED} AND standing = '{Standing.INSTRUCTED}' AND NOT {HAS_LATER_RESULT}"
 
 
 def is_routine(connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> bool:

@@ -284,6 +284,9 @@ async def test_a_response_plans_only_its_own_fund(tmp_path, monkeypatch):
         [reference] = (name for _, size, name in list_sent(scene, "broker") if size == 400)
         await scene.sp1.arrives("broker", status(reference, "IPRC//PACK"))
         await scene.settled()
+        assert planner.call_args_list == [], "an acknowledgement changes no plan"
+        await scene.sp1.arrives("broker", status(reference, "IPRC//REJT"))
+        await scene.settled()
         assert [call.args[0].due.quantity for call in planner.call_args_list] == [400]
 
 
