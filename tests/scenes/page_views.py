@@ -64,7 +64,8 @@ async def sources_of(
 ) -> AsyncIterator[tuple[PageData, StoreChangeWatcher]]:
     """What the page of a node reads."""
     changes = StoreChangeWatcher(node.settings)
-    questions = QueryRunner(node.settings, node.network, 4, 20.0, node.desk.get_rules if node.desk else dict)
+    desk = getattr(node, "desk", None)  # some tests pass only settings and network
+    questions = QueryRunner(node.settings, node.network, 4, 20.0, desk.get_rules if desk else dict)
     with closing(PageData(node.settings, questions, changes, clock)) as sources, questions:
         yield sources, changes
 

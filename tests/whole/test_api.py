@@ -67,8 +67,13 @@ def test_both_sides_see_both_sides_figures(node: ApiNode):
 
 
 def test_a_token_fetches_the_exports_of_its_own_firm(node: ApiNode):
-    for path in ("/v1/cash.csv?settlement_date=2026-11-25", "/v1/funds.csv?trade_date=2026-11-20"):
-        assert b",28486300," in node.manager.get(path).body
+    """Other tests add to this node's cash, so test_reading_rights.py checks its amounts."""
+    rows = {
+        "/v1/cash.csv?settlement_date=2026-11-25": b"2026-11-25,F2,",
+        "/v1/funds.csv?trade_date=2026-11-20": b",28486300,",
+    }
+    for path, expected in rows.items():
+        assert expected in node.manager.get(path).body
         assert len(node.stranger.get(path).body.splitlines()) == 1
         assert node.manager.get(f"{path}x").status == 400
 

@@ -87,6 +87,8 @@ POST /v1/acts                   | 400                     | 400                 
 POST /v1/acts/review            | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 /v1/funds?search=GF1            | G1                      | -                    | 404         | 404      | 404     | G1          | -        | 401
 POST /v1/funds                  | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
+/v1/cash.csv?{settles}          | F1 F2 G1                | F1 F2 investor       | F1 F2       | F1 F2    | F1      | G1          | -        | 401
+/v1/funds.csv?{settles}         | C1 F1 F2 C2 investor G1 | C1 F1 F2 C2 investor | C1 F1 F2 C2 | C1 F1 F2 | C1 F1   | G1          | -        | 401
 /v1/today                       | C2 counts               | counts               | 404         | 404      | 404     | counts      | -        | 401
 /v1/queue                       | C2                      | -                    | 404         | 404      | 404     | -           | -        | 401
 /v1/audit                       | C2                      | C2 note              | 404         | 404      | 404     | -           | -        | 401
@@ -184,6 +186,7 @@ class Scene:
             "trade": manager.get("/v1/trades/K2").json["trade"]["trade"],
             "answer": manager.get("/v1/answers").json["answers"][0]["id"],
             "csv": "format=csv&table=relationships",
+            "settles": "settlement_date=2026-11-25",
             "broker": BROKER,
             "manager": MANAGER,
         }

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "3110365d4eb8e7aae7043ae5e0e4003a8756b01e34a1f513370edb76eca5d66f"
+JUDGED = "d29d4a6ec65c9c49fba84f46207caa4df7fc3e43dc8602c989cbc556415b56e4"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

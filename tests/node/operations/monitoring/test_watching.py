@@ -192,6 +192,7 @@ def received(connection: sqlite3.Connection, name: str, at: datetime) -> None:
     )
 
 
+@pytest.mark.real_date
 def test_a_clients_certificate_chain_is_watched_until_it_is_renewed(tmp_path: Path):
     made = (("node", 90), ("issuer", 2), ("issuer", 400))
     own, old, new = (identity(tmp_path, *one).certificate_file.read_bytes() for one in made)
