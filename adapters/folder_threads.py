@@ -16,6 +16,7 @@ from concurrent.futures import Executor, Future, wait
 from contextlib import ExitStack
 from contextvars import copy_context
 from functools import partial
+from io import IOBase
 from pathlib import Path
 from queue import SimpleQueue
 from typing import BinaryIO, Final, ParamSpec, TypeVar
@@ -43,16 +44,28 @@ class FolderThread(Executor):
         self._current: tuple[Path, float] | None = None
 
     async def run(self, folder: Path, work: Callable[..., _Result], *values: object) -> _Result:
-        """Call `work`, which uses `folder`, and wait for as long as it takes."""
+        """Call `work`, which uses `folder`, and wait for as long as it takes.
+
+        If the caller is cancelled meanwhile, a file that `work` returns is closed for it.
+        """
+        opened = ExitStack()
 
         def call() -> _Result:
             self._current = (folder, monotonic())
             try:
-                return work(*values)
+                result = work(*values)
+                for one in result if isinstance(result, tuple) else (result,):
+                    if isinstance(one, IOBase):
+                        opened.callback(one.close)
+                return result
             finally:
                 self._current = None
 
-        return await asyncio.get_running_loop().run_in_executor(self, copy_context().run, call)
+        try:
+            return await asyncio.get_running_loop().run_in_executor(self, copy_context().run, call)
+        except asyncio.CancelledError:
+            self.submit(opened.close)
+            raise
 
     def note_progress(self, folder: Path | None = None) -> None:
         """Restart the time limit, from within a long call. folder: the one that the call uses next."""
