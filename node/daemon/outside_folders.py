@@ -116,7 +116,7 @@ def _list_on_own_disk(settings: NodeSettings, folders: Iterable[Path]) -> set[Pa
 def _find_device(folder: Path) -> int:
     """Return the device on which a folder lies, or would be made."""
     path = Path(os.path.realpath(folder))
-    return next(one for one in (path, *path.parents) if os.access(one, os.F_OK)).stat().st_dev
+    return next(filter(os.path.exists, (path, *path.parents))).stat().st_dev
 
 
 def find_folder_problems(link: LinkSettings) -> Iterator[str]:
