@@ -431,6 +431,10 @@ async def test_a_deferred_link_is_sent_again(provider: Provider, monkeypatch):
     await provider.settle()
     provider.mail.request_link("late@momo.example", "another peer")
     await until(lambda: provider.mailbox("late@momo.example"))
+    # An active alarm keeps its first text, so end this one for the other tests of the node.
+    await until(lambda: "guest mail/failed" in provider.scene.sp1.alarms())
+    (provider.page.sign_ins.data_folder / guest_mail_alarm._FILE).unlink()
+    await until(lambda: "guest mail/failed" not in provider.scene.sp1.alarms())
 
 
 async def test_a_spreadsheet_adds_all_its_guests_or_none(provider: Provider):
