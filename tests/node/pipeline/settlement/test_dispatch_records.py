@@ -271,12 +271,12 @@ async def test_records_are_destroyed_with_their_instructions_day_and_no_other(
         for node in scene.nodes.values():
             node.today = OLD + timedelta(days=1)
         await consented(scene, amended("B-2", "B-1"), "B-2")
-        await agreed(scene, "B-3")
+        await agreed(scene, "B-3")  # it passes the agreed amendment, so no hold is recorded
         await say(scene, scene.sp2, shred(INVESTOR))
-        await until(lambda: not scene.sp2.rows("SELECT 1 FROM hold"))  # B-3 has waited for that cancellation
+        await until(lambda: len(scene.sp2.rows("SELECT 1 FROM instruction")) == 2)
         await scene.settled()
         keys = {key for (key,) in scene.sp2.rows("SELECT key_id FROM own_key")}
-        assert [one.key_id in keys for one in list_dispatch_entries(scene.sp2)] == [False, False, True, True]
+        assert [one.key_id in keys for one in list_dispatch_entries(scene.sp2)] == [False, False, True]
         if not has_key:
             days = keys_of("sp2").institutions[INVESTOR].days
             scene.sp2.keys = keys_of("sp2").with_days(INVESTOR, days.without_day(OLD))
