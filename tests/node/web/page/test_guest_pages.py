@@ -414,9 +414,8 @@ async def test_every_api_route_names_the_real_firm_and_only_to_its_sponsor(provi
 
 async def test_a_failed_mail_raises_an_alarm_for_a_while(provider: Provider, monkeypatch):
     node, address = provider.scene.sp1, "nobody@yuzu.example"
-    await add_guests(
-        provider.scene, node, new_guest(name="Yuzu", lei=None, bic="YUZUJPJT", addresses=(address,))
-    )
+    guest = new_guest(name="Yuzu", lei=None, bic="YUZUJPJT", addresses=(address,))
+    await add_guests(provider.scene, node, guest)
     await provider.settle()
     provider.mail.request_link(address, "another peer")
     await until(lambda: re.search("Yuzu.*no such user", node.alarms().get("guest mail/failed", "")))
@@ -431,9 +430,8 @@ async def test_a_deferred_link_is_sent_again(provider: Provider, monkeypatch):
     await provider.settle()
     provider.mail.request_link("late@momo.example", "another peer")
     await until(lambda: provider.mailbox("late@momo.example"))
-    # An active alarm keeps its first text, so end this one for the other tests of the node.
     await until(lambda: "guest mail/failed" in provider.scene.sp1.alarms())
-    (provider.page.sign_ins.data_folder / guest_mail_alarm._FILE).unlink()
+    (provider.page.sign_ins.data_folder / guest_mail_alarm._FILE).unlink()  # an alarm keeps its first text
     await until(lambda: "guest mail/failed" not in provider.scene.sp1.alarms())
 
 
