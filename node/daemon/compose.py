@@ -232,6 +232,7 @@ async def serve(
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
+    replica.landings.on_archived = inbound.note_published
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
     api = _api(settings, clients, handlers, inbound, store, changed, accepts, parser, first, desk)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)

@@ -131,6 +131,10 @@ class DaySecrets:
         """Return the secret that decrypts an entry; None if this node lacks it."""
         return self._held.get(entry.key_id)
 
+    def get_opened(self, key_id: bytes) -> DaySecret | None:
+        """Return a secret that this process has used already. Any thread may call this."""
+        return self._held.get_opened(key_id)
+
     def by_id(self, key_id: bytes) -> DaySecret | None:
         """Return the secret with this key id; None if this node lacks it."""
         return self._held.get(key_id)

@@ -51,6 +51,10 @@ class HeldSecrets:
             self._opened[key_id] = opened.secret
         return self._opened.get(key_id)
 
+    def get_opened(self, key_id: bytes) -> DaySecret | None:
+        """Return a secret that is decrypted already. Any thread may call this."""
+        return self._opened.get(key_id)
+
     def list_all(self) -> list[DaySecret]:
         """Return all held secrets. The first call decrypts them, at nearly a millisecond each."""
         self._open("SELECT key_id FROM day_key ORDER BY position")

@@ -397,6 +397,12 @@ def _bytes_of_positions(connection: sqlite3.Connection) -> int:
     return 15 * _bytes_of_inherited(connection)
 
 
+def _index_queues(connection: sqlite3.Connection) -> None:
+    """Firms take turns, so each one's unread arrivals and outbox rows are found without the others'."""
+    connection.execute("CREATE INDEX raw_unread ON raw (client, state) WHERE state = 'stored'")
+    connection.execute("CREATE INDEX outbox_sender ON outbox (sender, kind)")
+
+
 # In order, starting from FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -411,6 +417,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_add_set_aside),
     Migration(_add_agreed_records, _bytes_of_inherited),
     Migration(add_positions, _bytes_of_positions),
+    Migration(_index_queues),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

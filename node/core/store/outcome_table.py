@@ -359,3 +359,10 @@ def _results(connection: sqlite3.Connection, query: str, *values: object) -> Ite
 def _outcomes(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[AnyOutcome]:
     """Run a query now; parse each row's first column only when it is needed."""
     return (OUTCOME.validate_json(row[0]) for row in fetch_all(connection, query, *values))
+
+
+def count_allocations(connection: sqlite3.Connection, positions: Iterable[int]) -> dict[int, int]:
+    """Count the funds in the results at each of these positions. Archived trades are left out."""
+    query = """SELECT position, SUM(outcome ->> '$.funds_total') FROM main.outcome
+        WHERE position IN (SELECT value FROM json_each(?)) AND kind = 'result' GROUP BY position"""
+    return dict(fetch_all(connection, declare(query, "outcome"), json.dumps(list(positions))))

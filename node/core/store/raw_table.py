@@ -22,7 +22,7 @@ LOOKED_THROUGH_MAX = 1_000  # recent arrivals searched for the name of a resent 
 # An arrival whose bytes are lost is stored empty, so that its messages stay grouped.
 NOTHING = hashlib.sha256(b"").hexdigest()
 NOTHING_HELD = "id NOT IN (SELECT raw FROM part) AND id NOT IN (SELECT raw FROM waiting_message)"
-_ANY_ARRIVAL = 2**63 - 1
+ANY_ARRIVAL = 2**63 - 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,13 +119,26 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
     destroy_rows(connection, "raw", declare(query, "raw submission"))
 
 
-def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
-    """Return the next batch of unread arrivals from these clients, limited in count and size."""
-    query = (
-        "SELECT id, client, digest, bytes FROM raw WHERE state = 'stored'"
-        " AND +client IN (SELECT value FROM json_each(?)) ORDER BY id LIMIT ?"
-    )
-    return _take_batch(connection.execute(declare(query, "raw"), (json.dumps(clients), BATCH_MAX)))
+def filter_unread(
+    connection: sqlite3.Connection, clients: Iterable[str], last: int = ANY_ARRIVAL
+) -> list[str]:
+    """Return those of the clients that have unread arrivals, up to number `last`."""
+    query = """SELECT value FROM json_each(?) WHERE EXISTS (
+        SELECT 1 FROM raw WHERE state = 'stored' AND client = value AND raw.id <= ?)"""
+    return [name for (name,) in fetch_all(connection, declare(query, "raw"), json.dumps(list(clients)), last)]
+
+
+def list_unread(connection: sqlite3.Connection, client: str, limit: int) -> list[tuple[int, int]]:
+    """Return the number and size of a client's first unread arrivals."""
+    query = "SELECT id, length(bytes) FROM raw WHERE state = 'stored' AND client = ? ORDER BY id LIMIT ?"
+    return fetch_all(connection, declare(query, "raw"), client, limit)
+
+
+def is_named_in_unread(connection: sqlite3.Connection, client: str, texts: Iterable[str]) -> bool:
+    """Return whether an unread arrival of a client contains one of these texts."""
+    query = """SELECT 1 FROM raw WHERE state = 'stored' AND client = ?
+        AND EXISTS (SELECT 1 FROM json_each(?) WHERE instr(bytes, CAST(value AS BLOB))) LIMIT 1"""
+    return bool(fetch_all(connection, declare(query, "raw"), client, json.dumps(list(texts))))
 
 
 def load_batch(connection: sqlite3.Connection, raws: list[int]) -> list[StoredArrival]:
@@ -158,10 +171,10 @@ def last_raw(connection: sqlite3.Connection) -> int:
 
 
 def is_unread(
-    connection: sqlite3.Connection, client: str, last: int = _ANY_ARRIVAL, *, more_than: int = 0
+    connection: sqlite3.Connection, client: str, last: int = ANY_ARRIVAL, *, more_than: int = 0
 ) -> bool:
     """Return whether some of a client's arrivals, up to number `last`, are not read yet."""
-    query = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? AND id <= ? LIMIT 1 OFFSET ?"
+    query = "SELECT 1 FROM raw WHERE state = 'stored' AND client = ? AND id <= ? LIMIT 1 OFFSET ?"
     return bool(fetch_all(connection, declare(query, "raw"), client, last, more_than))
 
 

@@ -19,6 +19,7 @@ CREATE TABLE IF NOT EXISTS raw (
     UNIQUE (client, origin)
 ) STRICT;
 CREATE INDEX IF NOT EXISTS raw_waiting ON raw (id) WHERE state = 'stored'; -- used only where a query says +client
+CREATE INDEX IF NOT EXISTS raw_unread ON raw (client, state) WHERE state = 'stored';
 CREATE INDEX IF NOT EXISTS raw_held ON raw (id) WHERE state = 'held';
 
 -- Parts of messages that are said by several. reference: what a part calls itself. awaits_head: the message about the
@@ -87,6 +88,7 @@ CREATE TABLE IF NOT EXISTS outbox (
     arrivals TEXT DEFAULT NULL
 ) STRICT;
 CREATE INDEX IF NOT EXISTS outbox_attestation ON outbox (id) WHERE kind = 'attestation';
+CREATE INDEX IF NOT EXISTS outbox_sender ON outbox (sender, kind);
 
 -- This node's blocks that are published and not yet read back from the ledger: at most two, one in each table
 -- (node.pipeline.publishing.unconfirmed_blocks). ids: a JSON list of the block's outbox rows.

@@ -9,7 +9,9 @@ from node.consortium.encryption.day_secrets import DaySecrets
 from node.consortium.network_state.state import NetworkState
 from node.core.keys.keyring import KeyRing
 from node.core.store import decided_table
+from node.core.store.outcome_table import count_allocations
 from node.pipeline.contracts.attestation import ITEMS_MAX, build_attestation
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import queue_attestation
 
 
@@ -25,10 +27,13 @@ class Attester:
     def attest(self, connection: sqlite3.Connection) -> bool:
         """Queue attestations of results not yet attested, and return whether there were any."""
         rows = decided_table.due_for_attestation(connection, ITEMS_MAX)
-        alike: dict[tuple[bytes, str], list[tuple[int, str]]] = {}
+        sizes = count_allocations(connection, (row[0] for row in rows)) if len(rows) > 1 else {}
+        alike, released = dict[tuple[bytes, str, int], list[tuple[int, str]]](), 0
         for position, key_id, digest, contract in rows:
-            alike.setdefault((key_id, contract), []).append((position, digest))
-        for (key_id, contract), items in alike.items():
+            portion = released // workload.RELEASED_MAX  # every member applies an attestation as a whole
+            alike.setdefault((key_id, contract, portion), []).append((position, digest))
+            released += sizes.get(position, 0)
+        for (key_id, contract, _), items in alike.items():
             secret = self._secrets.by_id(key_id)
             keys = self._keys_for(secret) if secret is not None else {}
             if secret is not None and keys:  # else the day was destroyed or the delegation revoked

@@ -1,6 +1,7 @@
 """Inbound client messages: received, assembled, parsed, rewritten, and then submitted or rejected.
 
 intake           takes stored bytes to the outbox or to a rejection
+turns            chooses whose messages are read next; backlog says whose are still unread
 processor        stores parsed messages; failed_messages sets aside those that raise an exception
 parse_worker     parses in a separate process; parse_worker_proxy calls it; see also fast_path
 large_files      files with very many rows, a section at a time

@@ -26,7 +26,7 @@ from node.core.store import delivery_table, raw_table
 from node.core.store.alarms import active_alarms, clear_alarm
 from node.core.store.errors import ArchivedDayError
 from node.core.store.internal_errors import ALARM_PREFIX, raise_error_alarm, raise_if_fatal
-from node.core.store.raw_table import StoredArrival, count_unserved, is_unread, last_raw, next_unread
+from node.core.store.raw_table import StoredArrival, count_unserved, is_unread, last_raw
 from node.core.store.set_aside import list_queued
 from node.core.store.store import Store
 from node.pipeline.clients.client import Client
@@ -49,6 +49,7 @@ from node.pipeline.inbound.large_files import LargeFileLoader
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
+from node.pipeline.inbound.turns import IntakeTurns
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unpublished
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
@@ -67,7 +68,7 @@ log = structlog.get_logger(__name__)
 
 
 class MessageIntake:
-    """Stores clients' raw messages and processes them in order. Sets `changed` when it queues anything.
+    """Stores clients' raw messages and processes them in turns. Sets `changed` when it queues anything.
 
     parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
     that senders can fail over. own: caches what goes into the outbox. beside: the parser process, if any.
@@ -93,6 +94,7 @@ class MessageIntake:
         self._accepts = accepts
         self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
+        self._turns = IntakeTurns(clients)
         self._reading = asyncio.Lock()
         self._held = set[str]()  # clients whose next arrival needs an archived day's file
         self._alarmed = set[str]()
@@ -207,7 +209,14 @@ class MessageIntake:
             async with self._reading:
                 is_done = not await self._work_off()
             if is_done:
-                await self._arrived.wait()
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(LOOK_SECONDS if self._turns.is_waiting else None):
+                        await self._arrived.wait()
+
+    def note_published(self) -> None:
+        """Wake the processing loop if messages wait for room in the outbox."""
+        if self._turns.is_waiting:
+            self._arrived.set()
 
     def wake(self) -> None:
         """Wake the processing loop to check for stored messages."""
@@ -266,7 +275,9 @@ class MessageIntake:
             self._processor.reset_overdue()
             while any(item.client in self._clients for item in self._store.read(list_queued)):
                 if not await self._work_off():
-                    return
+                    if not self._turns.is_waiting:
+                        return
+                    await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
 
     async def drain(self, clients: Collection[str]) -> None:
         """Wait until everything that these clients have sent so far is processed."""
@@ -286,7 +297,7 @@ class MessageIntake:
     async def _work_off(self) -> bool:
         """Process one batch of stored arrivals; return whether there was any."""
         clients = [name for name in self._clients if name not in self._held]
-        batch = await self._store.write(partial(next_unread, clients=clients))
+        batch = await self._store.write(partial(self._turns.next_batch, clients=clients))
         if batch:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))

@@ -17,11 +17,11 @@ from adapters.clock import epoch_microseconds
 from adapters.link import LargeFile
 from adapters.sections import FileSection, FileSurvey, pack_section
 from node.core.base.freed_memory import release_freed_memory
-from node.core.base.output_model import OutputModel
 from node.core.store import raw_table
 from node.core.store.file import CACHE_KIB
 from node.core.store.store import Store, drop_setting, save_setting, settings_matching
 from node.pipeline.clients.client import Client
+from node.pipeline.inbound.backlog import FILE_PROGRESS, FileProgress
 from node.pipeline.publishing.outbox import has_more_than
 
 OUTBOX_MAX = 400
@@ -30,18 +30,8 @@ CACHE_KIB_MEANWHILE = 8_192
 """The SQLite cache size while a large file loads: its scattered rows would fill any cache."""
 LOOK_SECONDS = 0.05
 
-_PROGRESS = "file/"
 
 log = structlog.get_logger(__name__)
-
-
-class FileProgress(OutputModel):
-    """Progress of a large file that is being read: its total `rows`, and how many are `stored`."""
-
-    client: str
-    name: str
-    rows: int
-    stored: int
 
 
 class LargeFileLoader:
@@ -85,12 +75,6 @@ class LargeFileLoader:
         await self._store.write(partial(_forget, client=client))
 
 
-def list_file_progress(connection: sqlite3.Connection) -> list[FileProgress]:
-    """Return the progress of each large file that is being read."""
-    stored = settings_matching(connection, f"{_PROGRESS}*")
-    return [FileProgress.model_validate_json(value) for value in stored.values()]
-
-
 def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:
     """Return whether the client has more than one unread arrival, or too many outbox entries."""
     if raw_table.is_unread(connection, client.name, more_than=1):
@@ -101,12 +85,12 @@ def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:
 def _keep(connection: sqlite3.Connection, origin: str, raw: bytes, told: FileProgress) -> None:
     now, digest = epoch_microseconds(), hashlib.sha256(raw).hexdigest()
     raw_table.insert(connection, told.client, origin, now, digest, raw, state="stored")
-    save_setting(connection, f"{_PROGRESS}{told.client}", told.model_dump_json())
+    save_setting(connection, f"{FILE_PROGRESS}{told.client}", told.model_dump_json())
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB_MEANWHILE}")
     connection.execute("PRAGMA shrink_memory")  # the cached pages are rarely needed again
 
 
 def _forget(connection: sqlite3.Connection, client: str) -> None:
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB}")
-    for name in settings_matching(connection, f"{_PROGRESS}{client}"):
+    for name in settings_matching(connection, f"{FILE_PROGRESS}{client}"):
         drop_setting(connection, name)

@@ -63,7 +63,13 @@ from node.pipeline.inbound.processor import MessageProcessor, ReadItem
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.preview.effects import EffectLog
 from node.pipeline.preview.models import ActionPreview
-from node.pipeline.publishing.outbox import has_more_than, keep_only_senders, queue_submission, remove_rows
+from node.pipeline.publishing.outbox import (
+    has_more_than,
+    keep_only_securities,
+    keep_only_senders,
+    queue_submission,
+    remove_rows,
+)
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.decisions import confirm_cancellation, is_decision
 from node.pipeline.settlement.dispatch_reader import DispatchReader
@@ -156,14 +162,17 @@ class DryRun:
         """The last result of each trade that the run has touched, whichever firms it concerns."""
         return self._log.results
 
-    def catch_up(self, lei: str, owner: str) -> None:
+    def catch_up(self, lei: str, owner: str, isins: Collection[str] = ()) -> None:
         """Apply what a firm already has on its way to the ledger, and leave that out of the preview.
 
         owner: the firm whose instructions the run follows from now on: the same, or its sponsor.
+        isins: the only securities that the run concerns, if they are known.
         """
+        keep_only_senders(self.connection, lei, owner)
+        if isins:
+            keep_only_securities(self.connection, isins)
         if any(has_more_than(self.connection, one, BACKLOG_MAX) for one in (lei, owner)):
             raise DryRunError("too many of the firm's messages wait for the ledger")
-        keep_only_senders(self.connection, lei, owner)
         self._instructor.only_for = owner
         try:
             self._settle()

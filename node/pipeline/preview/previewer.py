@@ -117,7 +117,7 @@ class Previewer:
         codes |= {each.fund.account.code for one in standing for each in one.funds}
         try:
             connection.execute("SAVEPOINT preview")
-            with self._open(connection, lei, owner) as run:
+            with self._open(connection, lei, owner, changes) as run:
                 pending = run.list_requests(lei, codes)
                 run.record_actions([one.record for one in changes if one.record])
                 for change in standing:
@@ -131,7 +131,7 @@ class Previewer:
             if not earlier and not pending:
                 return found  # nothing happens without the changes
             connection.execute("ROLLBACK TO preview")
-            with self._open(connection, lei, owner) as baseline:
+            with self._open(connection, lei, owner, changes) as baseline:
                 baseline.assume_answers(lei, (), pending)
                 baseline.assume_cancelled(earlier)
                 return list(subtract_baseline(found, baseline.describe(lei)))
@@ -141,16 +141,25 @@ class Previewer:
             self._owed = time.thread_time() - began if self._store.has_waiting_jobs else 0.0
 
     @contextmanager
-    def _open(self, connection: sqlite3.Connection, lei: str, owner: str) -> Iterator[DryRun]:
+    def _open(
+        self, connection: sqlite3.Connection, lei: str, owner: str, changes: Sequence[PlannedChange]
+    ) -> Iterator[DryRun]:
         sp, clients = self._deliveries.sp, {one.name: one for one in self._deliveries.served.clients}
         with open_dry_run(connection, self._state, sp, clients, self._today(), limit=ALLOCATIONS_MAX) as run:
-            run.catch_up(lei, owner)
+            run.catch_up(lei, owner, _list_isins(connection, changes))
             yield run
 
 
 def _find_isin(connection: sqlite3.Connection, change: PlannedChange) -> str | None:
     side = load_side(connection, change.partner or change.trade)
     return side.terms.instrument.isin if side else None
+
+
+def _list_isins(connection: sqlite3.Connection, changes: Sequence[PlannedChange]) -> set[str]:
+    """Return the securities of the changes' trades; none if a change may concern any."""
+    sides = (load_side(connection, name) for one in changes for name in {one.trade, one.partner or one.trade})
+    isins = {(side.terms.instrument.isin if side else None) or "" for side in sides}
+    return set() if "" in isins else isins
 
 
 def _list_keys(change: PlannedChange) -> list[str]:

@@ -1,6 +1,7 @@
 """Publish the outbox to the ledger, with at most two blocks unconfirmed (not yet read back).
 
 outbox               the queue of entries, encrypted when their block is built
+block_shares         divides a block among the firms, by the estimates of workload
 block_builder        builds and signs blocks from the outbox
 unconfirmed_blocks   stores the unconfirmed blocks
 publisher            publishes blocks until the ledger has them

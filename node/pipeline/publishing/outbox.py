@@ -10,7 +10,7 @@ OwnSubmissionCache saves parsing this node's own submissions again when they com
 import datetime
 import json
 import sqlite3
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
 from typing import Final, NamedTuple
@@ -23,6 +23,7 @@ from node.core.ledger.block import count_fitting_entries
 from node.core.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.publishing.block_shares import BlockShares, OutboxRow
 from node.pipeline.publishing.dispatch_batch import BATCH_BYTES_MAX, DispatchBatch, pack_records
 from node.pipeline.publishing.origins import CarriedSubmission, OriginRecorder
 from node.pipeline.publishing.unconfirmed_blocks import detach_rows, list_block_rows
@@ -42,9 +43,6 @@ _CHANGES_NOTHING = {
     )
 }
 """The kinds of public entry that do not affect how later blocks are encrypted or signed."""
-_ROWS = "SELECT id, kind, body, sender, broker, investor, key_id FROM outbox"
-_AFTER = f"{_ROWS} WHERE id > ? ORDER BY id LIMIT ?"
-_ATTESTATIONS = f"{_ROWS} WHERE kind = 'attestation' ORDER BY id LIMIT ?"
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,16 +55,6 @@ class BlockContents:
     entries: tuple[bytes, ...]
     ids: tuple[int, ...]
     is_followed: bool = False
-
-
-class _Row(NamedTuple):
-    id: int
-    kind: str
-    body: bytes
-    sender: str
-    broker: str
-    investor: str
-    key_id: bytes
 
 
 class _Sealed(NamedTuple):
@@ -96,13 +84,14 @@ class Outbox:
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
         """Select the next block's entries; None if none is ready. but: rows already in a block."""
         day, missing = self._today(), dict[tuple[str, str, datetime.date], None]()
-        selected = self._select(connection, day, but, missing)
+        shares = BlockShares(connection, but, ENTRIES_PER_BLOCK_MAX)
+        selected = self._select(connection, day, shares, missing)
         if isinstance(selected, BlockContents):
             return selected
         sealed = [self._seal_batch(one) for one in selected]
         if len(sealed) == ENTRIES_PER_BLOCK_MAX:
             sealed = _cut(sealed, len(sealed))
-        sealed = self._attestations_first(connection, day, sealed, but)
+        sealed = self._attestations_first(day, sealed, shares.attestations)
         made = (self._secrets.create_entry(*wanted) for wanted in missing)
         entries, sealed = self._fit(connection, [encode_entry(entry) for entry in made if entry], sealed)
         is_followed = bool(sealed) and not missing and all(one.is_followed for one in sealed)
@@ -113,17 +102,19 @@ class Outbox:
         self,
         connection: sqlite3.Connection,
         today: datetime.date,
-        but: Collection[int],
+        shares: BlockShares,
         missing: dict[tuple[str, str, datetime.date], None],
     ) -> list[_Sealed] | BlockContents:
         """Select rows in order, or return an act's own block. missing: gets the awaited secrets."""
         sealed, held, batches = list[_Sealed](), set[str](), dict[str, DispatchBatch]()
         find_day = cache(partial(self._find_dispatch_day, connection, today))
-        for row in _waiting(connection):
-            if row.id in but or row.sender in held:
+        for row in shares.iter_rows():
+            if row.sender in held:
                 continue
             if row.sender and row.kind != "record" and not self._secrets.acts_for(row.sender):
                 continue  # no valid delegation: the row waits without blocking others
+            if not shares.admit(row):
+                continue
             if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
                 return sealed or BlockContents((row.body,), (row.id,))
             day = find_day(row.sender, row.key_id) if row.kind == "dispatch" else today
@@ -173,15 +164,14 @@ class Outbox:
             sealed = _cut(sealed, max(0, count - len(entries) + len(sealed)))
 
     def _attestations_first(
-        self, connection: sqlite3.Connection, day: datetime.date, sealed: list[_Sealed], but: Collection[int]
+        self, day: datetime.date, sealed: list[_Sealed], attestations: Sequence[OutboxRow]
     ) -> list[_Sealed]:
-        """Put all queued attestations first, so that even a full block includes them."""
+        """Put the attestations first, so that even a full block includes them."""
         others = {one.id: one for one in sealed}
-        rows = (_Row(*row) for row in fetch_all(connection, _ATTESTATIONS, ENTRIES_PER_BLOCK_MAX))
-        first = [others.pop(row.id, None) or self._sealed(row, day) for row in rows if row.id not in but]
+        first = [others.pop(row.id, None) or self._sealed(row, day) for row in attestations]
         return [*filter(None, first), *others.values()]
 
-    def _sealed(self, row: _Row, day: datetime.date) -> _Sealed | None:
+    def _sealed(self, row: OutboxRow, day: datetime.date) -> _Sealed | None:
         """Build the ledger entry for a row; None if its secret does not exist yet."""
         if row.kind in ("public", "record"):
             return _Sealed(row.id, row.body, is_followed=row.body[1:2] in _CHANGES_NOTHING)
@@ -209,13 +199,6 @@ def _cut(sealed: list[_Sealed], count: int) -> list[_Sealed]:
     is_record = [one.entry[1] == EntryKind.HOST_RECORD for one in sealed[: count + 1]]
     ends = (end for end in range(len(is_record) - 1, 0, -1) if is_record[end - 1] and not is_record[end])
     return sealed[: next(ends, count)]
-
-
-def _waiting(connection: sqlite3.Connection) -> Iterator[_Row]:
-    after = -1
-    while rows := fetch_all(connection, _AFTER, after, ENTRIES_PER_BLOCK_MAX):
-        yield from (_Row(*row) for row in rows)
-        after = rows[-1][0]
 
 
 def queue_public(connection: sqlite3.Connection, entry: Entry) -> int:
@@ -265,6 +248,14 @@ def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bo
     return bool(
         fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count)
     )
+
+
+def list_queued_sizes(
+    connection: sqlite3.Connection, sender: str, kind: str, limit: int
+) -> list[tuple[int, int]]:
+    """Return the id and size of an institution's first rows of one kind."""
+    query = "SELECT id, length(body) FROM outbox WHERE sender = ? AND kind = ? ORDER BY id LIMIT ?"
+    return fetch_all(connection, query, sender, kind, limit)
 
 
 def queue_submission(
@@ -383,5 +374,24 @@ def remove_all(connection: sqlite3.Connection) -> None:
 
 
 def keep_only_senders(connection: sqlite3.Connection, one: str, other: str) -> None:
-    """Remove all rows but those of one or two institutions, for a dry run."""
-    connection.execute("DELETE FROM outbox WHERE sender NOT IN (?, ?)", (one, other))
+    """Remove all rows but those that a dry run applies for one or two institutions."""
+    connection.execute("DELETE FROM outbox WHERE sender NOT IN (?, ?) OR kind = 'record'", (one, other))
+
+
+def keep_only_securities(connection: sqlite3.Connection, isins: Collection[str]) -> None:
+    """Remove the rows that are certainly about other securities, for a dry run.
+
+    A cancellation or an affirmation names no security, and a replacement may change it, so these stay.
+    """
+    query = """DELETE FROM outbox WHERE kind IN ('submission', 'dispatch')
+        AND instr(body, CAST('"isin":"' AS BLOB))
+        AND (kind = 'dispatch' OR NOT EXISTS (SELECT 1 FROM json_each(CAST(body AS TEXT), '$.messages')
+            WHERE value ->> '$.replaces' IS NOT NULL OR value ->> '$.terms' IS NULL))
+        AND NOT EXISTS (SELECT 1 FROM json_each(?) WHERE instr(body, CAST(value AS BLOB)))"""
+    connection.execute(query, (json.dumps(list(isins)),))
+    query = """SELECT outbox.id, expand(instruction) ->> '$.terms.instrument.isin'
+        FROM outbox CROSS JOIN instruction ON reference = CAST(body AS TEXT) ->> '$.answer.about'
+        OR taken_back = CAST(body AS TEXT) ->> '$.answer.about'
+        WHERE kind = 'custodian'"""
+    answers = fetch_all(connection, declare(query, "instruction"))
+    remove_rows(connection, [row for row, isin in answers if isin not in isins])

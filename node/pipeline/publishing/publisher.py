@@ -59,10 +59,12 @@ class BlockReceipts:
     """Notifies the publisher that its blocks are archived. Event loop only.
 
     last: the number of the last archived block. news: set whenever another is archived.
+    on_archived: called then too, as rows have left the outbox.
     """
 
     def __init__(self) -> None:
         self.last = 0
+        self.on_archived: Callable[[], None] = lambda: None
         self.news = asyncio.Event()
         self._made = list[UnconfirmedBlock]()
 
@@ -72,6 +74,7 @@ class BlockReceipts:
         if landed.following is not None:
             self._made.append(landed.following)
         self.news.set()
+        self.on_archived()
 
     def filter_unconfirmed(self, flights: Sequence[UnconfirmedBlock]) -> tuple[UnconfirmedBlock, ...]:
         """Return the given blocks that are still unconfirmed, plus any built meanwhile."""

@@ -132,6 +132,7 @@ class EntryApplier:
         self._zone = handlers.register.genesis.time_zone
         self._lines = ThrottledLog(log)
         self._size = 0
+        self.secrets = handlers.secrets
         self.is_live = False
         self.judged = NOTHING
 

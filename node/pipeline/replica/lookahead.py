@@ -2,16 +2,20 @@
 
 import sqlite3
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
-from node.consortium.encryption.cipher import SIZE_CLASS_MIN, DaySecret
+from node.consortium.encryption.cipher import SIZE_CLASS_MIN, DaySecret, EncryptionError, decrypt_entry
+from node.consortium.encryption.day_secrets import DaySecrets
 from node.consortium.network_state.ledger_time import LedgerTime
 from node.consortium.network_state.state import NetworkState
-from node.core.ledger.block import BlockInvalidError, open_block
+from node.core.ledger.block import BlockInvalidError, open_block, parse_archived_block
+from node.core.ledger.entry import EntryInvalidError, EntryKind, SealedEntry, decode_entry
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.contracts.colliding_ids import has_collision
 from node.pipeline.match_workers.batch import MatchOutput, PositionedEntry
 from node.pipeline.match_workers.recording_connection import LeftToWriterError
+from node.pipeline.publishing.workload import estimate_attestation
 from node.pipeline.replica.entry_applier import EntryApplier
 
 WORTH_JUDGING = 8  # entries: the writer matches fewer faster by itself
@@ -52,6 +56,18 @@ class WorkerResult(NamedTuple):
             )
         except ArchivedDayError:
             return False
+
+
+def count_released(connection: sqlite3.Connection, secrets: DaySecrets, raw: bytes) -> int:
+    """Estimate the allocations that a block's attestations release here. The block is not verified yet."""
+    count = 0
+    with suppress(BlockInvalidError, EntryInvalidError, EncryptionError):  # the writer reports the fault
+        block = parse_archived_block(raw)
+        attestations = (one for one in block.entries if one[1:2] == bytes([EntryKind.ATTESTATION]))
+        for entry in map(decode_entry, attestations):
+            if isinstance(entry, SealedEntry) and (secret := secrets.get_opened(entry.key_id)) is not None:
+                count += estimate_attestation(connection, decrypt_entry(entry, secret, block.sp))
+    return count
 
 
 def is_worth_delegating(batch: Sequence[tuple[int, bytes]]) -> bool:

@@ -29,6 +29,7 @@ from node.core.store.alarms import clear_alarm, sync_alarms
 from node.core.store.store import Store, read_setting, save_setting, settings_matching
 from node.pipeline.match_workers.batch import NOTHING
 from node.pipeline.match_workers.pool import MatchWorkerPool
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.host_state import record_active_host
 from node.pipeline.publishing.publisher import BlockReceipt, BlockReceipts, ForeignBlockError, OwnBlockTracker
 from node.pipeline.replica.entry_applier import EntryApplier
@@ -38,6 +39,7 @@ from node.pipeline.replica.lookahead import (
     LedgerCursor,
     WorkerInput,
     WorkerResult,
+    count_released,
     is_worth_delegating,
     look_ahead,
 )
@@ -168,7 +170,7 @@ class Replica:
             await self._note_caught_up(at, target)
             coming: _Coming | None = None
             while True:
-                batch = coming.batch if coming is not None else _batch(await queue.get(), queue)
+                batch = coming.batch if coming is not None else self._batch(await queue.get(), queue)
                 judged = await (coming.judged() if coming is not None else self._judged(batch))
                 coming = await self._coming(group, queue, judged)
                 at, landed = await self._applied(batch, judged)
@@ -182,6 +184,20 @@ class Replica:
                 if landed is not None:
                     self.landings.tell(landed)
                 self._changed.set()
+
+    def _batch(self, first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") -> Blocks:
+        """Collect `first` and the queued blocks that can share its transaction. A block is never split."""
+        batch, volume, released = [first], len(first[1]), 0
+        while len(batch) < BATCH_BLOCKS_MAX and volume < BATCH_BYTES_MIN and not queue.empty():
+            released += self._count_released(batch[-1][1])
+            if released >= workload.RELEASED_MAX:
+                break
+            batch.append(queue.get_nowait())
+            volume += len(batch[-1][1])
+        return batch
+
+    def _count_released(self, block: bytes) -> int:
+        return self._store.read(partial(count_released, secrets=self.application.secrets, raw=block))
 
     async def _applied(
         self, batch: Blocks, judged: WorkerResult | None
@@ -205,7 +221,7 @@ class Replica:
             self._ahead_in_a_row = 0
             return None
         self._ahead_in_a_row += 1
-        batch = _batch(queue.get_nowait(), queue)
+        batch = self._batch(queue.get_nowait(), queue)
         ahead = await self._ahead(batch, judged.after)
         return _Coming(batch, group.create_task(self._decided(ahead, is_stored=False), name="judging"))
 
@@ -373,15 +389,6 @@ class _Coming(NamedTuple):
         """Wait for the workers and discard their result, which depends on a discarded one."""
         await self.judged()
         return self._replace(judging=None)
-
-
-def _batch(first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") -> Blocks:
-    """Collect `first` and the queued blocks that can share its transaction."""
-    batch, volume = [first], len(first[1])
-    while len(batch) < BATCH_BLOCKS_MAX and volume < BATCH_BYTES_MIN and not queue.empty():
-        batch.append(queue.get_nowait())
-        volume += len(batch[-1][1])
-    return batch
 
 
 def read_ledger_head(connection: sqlite3.Connection) -> LedgerHead:

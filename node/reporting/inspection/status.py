@@ -37,7 +37,7 @@ from node.pipeline.contracts.matching_status import (
     list_version_warnings,
 )
 from node.pipeline.history.waiting_messages import has_waiting_part
-from node.pipeline.inbound.large_files import FileProgress, list_file_progress
+from node.pipeline.inbound.backlog import FileProgress, list_file_progress
 from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.replica import read_ledger_head

@@ -133,7 +133,7 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
         inbound = MessageIntake(lambda: parser, clients, store, DeliveryRouter(SP, clients), changed=changed)
         assert isinstance(settings.link, FolderLinkSettings)
         link = build_folder_link({CLIENT: settings.link}, folder, inbound)
-        tasks = [asyncio.create_task(job) for job in (inbound.run(), _take_all(store, changed))]
+        tasks = [asyncio.create_task(job) for job in (inbound.run(), _take_all(store, changed, inbound))]
         file = exchange / ".file.csv"
         size = _write(file, rows)
         began, processor = time.perf_counter(), time.process_time()
@@ -156,12 +156,13 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
     return _Run(size, seconds, processor, memory)
 
 
-async def _take_all(store: Store, changed: asyncio.Event) -> None:
+async def _take_all(store: Store, changed: asyncio.Event, inbound: MessageIntake) -> None:
     """Stand in for the ledger by draining the queue."""
     while True:
         await changed.wait()
         changed.clear()
         await store.write(remove_all)
+        inbound.note_published()
 
 
 def _is_read(connection: sqlite3.Connection) -> bool:

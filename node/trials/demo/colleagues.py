@@ -27,6 +27,7 @@ _BUSY: Final = (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.TOO_MANY_REQUESTS)
 _STATUS_TEXTS: Final = {
     "acted_proposed": ActionStatus.PROPOSED,
     "acted_later": ActionStatus.LATER,
+    "acted_backlog": ActionStatus.BACKLOG,
     "details_told_later": ActionStatus.LATER,
 }
 """The codes of the texts with which the page states a result when it shows the form again."""
@@ -133,7 +134,7 @@ class PageVisit:
         """Send a form with some of its fields typed over, and again while the page says "later"."""
         action, fields = path or form.attrib["action"], _read_fields(form) | dict(typed)
         watch, accepted = StallWatch(self._probe), {ActionStatus.DONE, ActionStatus.PROPOSED}
-        while (result := await self._post(action, fields)) == ActionStatus.LATER:
+        while (result := await self._post(action, fields)) in (ActionStatus.LATER, ActionStatus.BACKLOG):
             if "change" in fields:
                 # An approval of guests may take effect after "later", and its repetition is then outdated.
                 # The caller waits for the admission.

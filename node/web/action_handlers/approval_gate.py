@@ -29,6 +29,7 @@ from node.pipeline.trade_notes.user_action import (
     queue_user_action,
 )
 from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.earlier_messages import require_read
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.trade_actions.approval import needs_approval
 from node.web.trade_actions.effect import ActionEffect, classify_effects
@@ -66,6 +67,7 @@ async def submit(tools: HandlerContext, person: User, dispatches: Sequence[Prepa
 
     The caller holds the firm's trade lock. The response's `more` has "proposed" (those trades' ids), or
     "too_large" if an action does not fit into a proposal, in which case nothing was done.
+    Raises UnreadMessagesError.
     """
     if person.name.startswith(CLIENT_LOGIN) and any(
         one.record.act == Act.APPROVE_DETAILS for one in dispatches
@@ -76,7 +78,10 @@ async def submit(tools: HandlerContext, person: User, dispatches: Sequence[Prepa
 
     def decide() -> list[UserAction | None]:
         with tools.view() as view:
-            return [one.propose() if is_held(view, person, one) else None for one in dispatches]
+            held = [one.propose() if is_held(view, person, one) else None for one in dispatches]
+            sent = [one.record for one, proposal in zip(dispatches, held, strict=True) if proposal is None]
+            require_read(view, tools.behind, sent)
+            return held
 
     decided = await asyncio.to_thread(decide)
     proposals = [one for one in decided if one is not None]

@@ -25,6 +25,7 @@ from node.core.store.internal_errors import RESTART_SECONDS, report_error
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.clients.table_answers import TABLE_ANSWERS, AnswerProposal
 from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.inbound.backlog import filter_behind, list_senders
 from node.pipeline.preview.previewer import PlannedChange
 from node.pipeline.trade_notes.user_action import (
     WORDS_CHARACTERS,
@@ -39,6 +40,7 @@ from node.pipeline.trade_view.sides import read_side
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.approval_gate import has_unread_messages
 from node.web.action_handlers.audit_records import build_user_action
+from node.web.action_handlers.earlier_messages import list_awaited, require_read
 from node.web.action_handlers.lapses import is_lapse_recorded, is_on_ledger, note_lapse
 from node.web.action_handlers.preparation import ChosenAction, build_arrivals, build_dispatch
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext, LockScope
@@ -126,6 +128,8 @@ def _build_answer(
                 else ActionStatus.CHANGED
             )
         found = _find_any_proposal(view, institution, name)
+        if found is not None and did is UserActionKind.APPROVED:
+            require_read(view, tools.behind, [found.deed])
     if found is None:
         return ActionStatus.CHANGED
     proposed = found.deed
@@ -284,14 +288,20 @@ def _is_changing(view: StoreReader, proposal: ActionProposal) -> bool:
     standing = load_party_state(view, institution, proposal.deed.trade)
     names = {one.reference for group in standing.said for one in group} if standing is not None else ()
     is_waiting = any(any(find_pending_by_name(view.connection, institution, name)) for name in names)
-    return is_waiting or has_unread_messages(view, institution)
+    return is_waiting or _is_behind(view, proposal.deed)
+
+
+def _is_behind(view: StoreReader, action: UserAction) -> bool:
+    """Return whether unread messages may change what an approval sends."""
+    behind = filter_behind(view.connection, list_senders(view.settings.clients, action.institution))
+    return has_unread_messages(view, action.institution) or bool(list_awaited(view, behind, [action]))
 
 
 def _release_list(view: StoreReader, approval: UserAction) -> _Release | None:
     institution, name = approval.institution, approval.about
     if is_approved_upload_stored(view, institution, name):
         return _Release((), is_sent=True)
-    if has_unread_messages(view, institution):
+    if _is_behind(view, approval):
         return None
     found = find_proposed_upload(view, institution, name)
     if found is None or not found.is_current:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 from adapters.link import Receive
@@ -12,7 +13,9 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.keys.keyring import KeyRing
 from node.core.rules.document import RulesDocument
 from node.core.store.internal_errors import report_error
+from node.core.store.raw_table import last_raw
 from node.core.store.store import Store
+from node.pipeline.inbound.backlog import filter_behind, list_senders
 from node.pipeline.preview.previewer import Previewer
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.store_reader import KnownRules
@@ -31,6 +34,7 @@ from node.web.action_handlers import (
     trade_requests,
     uploads,
 )
+from node.web.action_handlers.earlier_messages import UnreadMessagesError
 from node.web.action_handlers.protocol import (
     PREVIEWED,
     ActionHandler,
@@ -44,6 +48,9 @@ from node.web.action_handlers.protocol import (
 from node.web.users.guest_users import is_at_guest
 from node.web.users.roster import Roster
 from node.web.users.user import User
+
+BACKLOG_SECONDS = 5.0  # how long a request waits for earlier messages before its user is told
+_POLL_SECONDS: Final = 0.05
 
 HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "accept invitation": (people_requests.handle_invitation, LockScope.PEOPLE),
@@ -146,13 +153,38 @@ class ActionDispatcher:
         with suppress(OSError, TimeoutError):  # the replication raises an alarm
             async with asyncio.timeout(seconds):
                 await self.replication.copy_files(institution)  # an upload must precede its proposal
-        response = await self._handle(person, about, what)
+        response = await self._handle_in_turn(person, about, what)
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await self.replication.wait(institution)
         return response
 
-    async def _handle(self, person: User, about: str, what: Mapping[str, Any]) -> ActionResponse:
+    async def _handle_in_turn(self, person: User, about: str, what: Mapping[str, Any]) -> ActionResponse:
+        """Handle a request. If it must wait for earlier messages, begin anew once they are read.
+
+        It holds no lock meanwhile, so that colleagues can go on resolving breaks.
+        """
+        if self._tools is None:
+            return ActionResponse(ActionStatus.LATER)
+        store, loop = self._tools.store, asyncio.get_running_loop()
+        senders = list_senders(self._settings.clients, person.rights.institution, with_third_parties=True)
+        find_behind = partial(filter_behind, senders=senders, last=store.read(last_raw))
+        end = loop.time() + BACKLOG_SECONDS
+        while True:
+            try:
+                return await self._handle(person, about, what, store.read(find_behind))
+            except UnreadMessagesError as error:
+                while not store.read(find_behind).isdisjoint(error.senders):
+                    await asyncio.sleep(_POLL_SECONDS)
+                    if loop.time() > end or not self._is_running():
+                        return ActionResponse(ActionStatus.BACKLOG)
+
+    def _is_running(self) -> bool:
+        return self._tools is not None
+
+    async def _handle(
+        self, person: User, about: str, what: Mapping[str, Any], behind: frozenset[str]
+    ) -> ActionResponse:
         (topic, scope), tools = HANDLERS[about], self._tools
         if tools is None:
             return ActionResponse(ActionStatus.LATER)
@@ -164,7 +196,7 @@ class ActionDispatcher:
                         return ActionResponse(status)
                 current = self._tools  # the rules may have been reloaded in the meantime
                 return (
-                    await topic(current, person, what)
+                    await topic(replace(current, behind=behind), person, what)
                     if current is not None
                     else ActionResponse(ActionStatus.LATER)
                 )

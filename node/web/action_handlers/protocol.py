@@ -50,6 +50,7 @@ class ActionStatus(StrEnum):
     FORBIDDEN = "forbidden"
     PROPOSED = "proposed"  # it waits for a colleague's approval
     LATER = "later"  # the node is unavailable; retry
+    BACKLOG = "backlog"  # nothing was done, as the firm's earlier messages are still unread; retry
     BAD_REASON = "bad_reason"  # the reason is missing, too long, or not taken by this action
 
 
@@ -89,6 +90,7 @@ class HandlerContext:
     ring: the node's keys; without it, a handler that needs them loads them.
     completions: tasks that wait for an approval to reach the ledger, by firm and proposal.
     approval_locks: keep those tasks in order, by firm and ISIN.
+    behind: the firm's senders that have unread messages from before the request.
     """
 
     settings: NodeSettings
@@ -99,6 +101,7 @@ class HandlerContext:
     rules: KnownRules = field(default=dict)
     ring: KeyRing | None = None
     previewer: Previewer | None = None
+    behind: frozenset[str] = frozenset()
     locks: defaultdict[tuple[str, LockScope], asyncio.Lock] = field(
         default_factory=lambda: defaultdict(asyncio.Lock)
     )

@@ -222,6 +222,11 @@ async def dispatch(call: ApiCall, handler: str, what: Mapping[str, object]) -> A
         raise http_error(
             503, "the node cannot accept actions now: try again shortly", headers={"Retry-After": "5"}
         )
+    if answer.told is ActionStatus.BACKLOG:
+        text = (
+            "nothing was sent: your firm's earlier messages are still being read, and may change this trade"
+        )
+        raise http_error(503, f"{text}: try again shortly", headers={"Retry-After": "5"})
     if answer.told is ActionStatus.BAD_REASON:
         raise http_error(
             400, "nothing was sent: a dispute needs a `reason`, and only a withdrawal may have one too"

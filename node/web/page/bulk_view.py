@@ -56,6 +56,7 @@ from node.web.trade_actions.rule_breaches import list_rule_breaches
 PATH: Final = "/bulk"
 APPROVE: Final = "approve"  # beside the values of BulkAction: approve colleagues' proposals
 APPROVALS_MAX: Final = 100  # each waits for the ledger
+_OUTCOMES = {ActionStatus.DONE: "sent", ActionStatus.LATER: "unanswered", ActionStatus.BACKLOG: "backlog"}
 CHANGED_MAX: Final = 20  # changed trades listed in the result
 FORM_BYTES_MAX: Final = 128 * 1024
 
@@ -68,6 +69,7 @@ class BulkResultQuery(OutputModel):
     proposed: int = 0
     skipped: int = 0
     unanswered: int = 0
+    backlog: int = 0
     trades: str = ""
     back: str = ""
 
@@ -181,7 +183,9 @@ class _BulkForms:
             fault = "too_large" if answer.more.get("too_large") else answer.told
             return await self._show(call, reader, form, list(chosen), fault)
         changed = (*outdated, *answer.more.get("changed", ()))
-        values = {name: len(answer.more.get(name, ())) for name in ("sent", "proposed", "unanswered")}
+        values = {
+            name: len(answer.more.get(name, ())) for name in ("sent", "proposed", "unanswered", "backlog")
+        }
         told = {"status": answer.told, **values, "skipped": len(changed), "back": read_back(form)}
         told["trades"] = ",".join(one[:NAME_CHARACTERS_MAX] for one in changed[:CHANGED_MAX])
         place = f"{PATH}?{urlencode({name: value for name, value in told.items() if value})}"
@@ -324,8 +328,7 @@ async def _approve(asking: ActionClient, reader: Viewer, proposals: Mapping[str,
     )
     outcomes: dict[str, list[str]] = {}
     for trade, status in zip(proposals, answers, strict=True):
-        name = {ActionStatus.DONE: "sent", ActionStatus.LATER: "unanswered"}.get(status, "changed")
-        outcomes.setdefault(name, []).append(trade)
+        outcomes.setdefault(_OUTCOMES.get(status, "changed"), []).append(trade)
     return ActionResponse(ActionStatus.DONE, outcomes)
 
 

@@ -1,0 +1,104 @@
+"""Choose the arrivals to read next, so that nobody waits behind another's burst.
+
+Each firm has three lanes: its own systems, its staff, and its third parties, such as custodians. A lane is
+read in the order of arrival, a portion at a time, and only while little of it is in the outbox. So a burst
+waits unread, where the other lanes can pass it, and not in the outbox, where a firm's order is fixed.
+"""
+
+import sqlite3
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from itertools import count
+from typing import Final, Literal, NamedTuple
+
+from adapters.clock import monotonic
+from node.core.store import raw_table
+from node.core.store.raw_table import StoredArrival
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.staff import staff_name
+from node.pipeline.publishing import workload
+from node.pipeline.publishing.outbox import list_queued_sizes
+
+PORTION_MAX: Final = 16  # arrivals of a firm's systems or staff; an arrival is never split
+PORTION_BYTES_MAX: Final = 24_000
+ANSWERS_QUEUED_MAX: Final = 100
+STALLED_SECONDS: Final = 10.0
+"""A lane whose rows have not moved for so long is read on: rejections need no ledger."""
+
+
+class Lane(NamedTuple):
+    """The clients of a firm whose arrivals keep their order."""
+
+    firm: str
+    kind: Literal["systems", "staff", "third parties"]
+
+
+class IntakeTurns:
+    """Gives the lanes their turns. is_waiting: one had to wait for the ledger at the last call."""
+
+    def __init__(self, clients: Mapping[str, Client]) -> None:
+        self.is_waiting = False
+        self._clients = clients
+        self._turns = count(1)
+        self._last_turn = dict[Lane, int]()
+        self._waiting = dict[Lane, tuple[int, float]]()  # its first row in the outbox, and since when
+
+    def next_batch(self, connection: sqlite3.Connection, clients: Collection[str]) -> list[StoredArrival]:
+        """Return a portion of each lane of these clients. The lane that has waited longest goes first."""
+        lanes = defaultdict[Lane, list[str]](list)
+        for name in raw_table.filter_unread(connection, clients):
+            if (client := self._clients.get(name)) is not None:
+                lanes[_find_lane(client)].append(name)
+        self._waiting = {lane: since for lane, since in self._waiting.items() if lane in lanes}
+        scale = workload.read_portion_scale(connection) if lanes else 1
+        ready = [lane for lane in lanes if self._has_room(connection, lane, scale)]
+        self.is_waiting = len(ready) < len(lanes)
+        ready.sort(key=lambda lane: self._last_turn.get(lane, 0))
+        chosen = {raw: lane for lane in ready for raw in _list_portion(connection, lane, lanes[lane], scale)}
+        batch = raw_table.load_batch(connection, list(chosen)) if chosen else []
+        self._last_turn |= {chosen[one.id]: next(self._turns) for one in batch}
+        return sorted(batch, key=lambda one: one.id)
+
+    def _has_room(self, connection: sqlite3.Connection, lane: Lane, scale: int) -> bool:
+        if (first := _find_blocking_row(connection, lane, scale)) is None:
+            self._waiting.pop(lane, None)
+            return True
+        if lane not in self._waiting or self._waiting[lane][0] != first:
+            self._waiting[lane] = first, monotonic()
+        return monotonic() - self._waiting[lane][1] >= STALLED_SECONDS
+
+
+def _find_lane(client: Client) -> Lane:
+    firm = client.institution.lei
+    if client.name == staff_name(firm):
+        return Lane(firm, "staff")
+    return Lane(firm, "third parties" if client.settings.drop_copy else "systems")
+
+
+def _find_blocking_row(connection: sqlite3.Connection, lane: Lane, scale: int) -> int | None:
+    """Return a lane's first row in the outbox, if it has too many there. Staff never wait."""
+    if lane.kind == "staff":
+        return None
+    if lane.kind == "third parties":
+        rows = list_queued_sizes(connection, lane.firm, "custodian", ANSWERS_QUEUED_MAX)
+        return rows[0][0] if len(rows) == ANSWERS_QUEUED_MAX else None
+    limit = workload.FIRM_WORK_MAX * scale
+    rows = list_queued_sizes(
+        connection, lane.firm, "submission", limit // workload.estimate_submission(0) + 1
+    )
+    return rows[0][0] if sum(workload.estimate_submission(size) for _, size in rows) >= limit else None
+
+
+def _list_portion(connection: sqlite3.Connection, lane: Lane, clients: list[str], scale: int) -> list[int]:
+    """List the numbers of a lane's next arrivals. A custodian's are small, and cause little work."""
+    limit = (
+        raw_table.BATCH_MAX if lane.kind == "third parties" else min(raw_table.BATCH_MAX, PORTION_MAX * scale)
+    )
+    unread = sorted(one for name in clients for one in raw_table.list_unread(connection, name, limit))
+    found, volume = list[int](), 0
+    for raw, size in unread[:limit]:
+        volume += size
+        if found and volume > PORTION_BYTES_MAX * scale:
+            break
+        found.append(raw)
+    return found

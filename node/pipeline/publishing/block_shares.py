@@ -1,0 +1,122 @@
+"""Divide a block among the firms that have rows in the outbox, so that none waits behind another's file.
+
+A firm's rows keep their order, and those beyond its share wait for a later block. Its dispatch records do not
+wait: they follow from trades that the ledger has already. A public entry, such as a vote or a change of SSIs,
+changes the meaning of what follows it. So it neither passes the rows that wait, nor is passed.
+"""
+
+import heapq
+import math
+import sqlite3
+from collections import Counter
+from collections.abc import Collection, Iterator
+from typing import Final, NamedTuple
+
+from node.core.ledger.entry import EntryKind
+from node.core.store.store import fetch_all
+from node.pipeline.publishing import workload
+
+FULL_SHARES_MAX: Final = 4  # if more firms are sending, each gets less
+_RECORD_DISTANCE_MAX: Final = 80  # rows; more than one batch of single messages leaves
+_ROWS_AT_ONCE: Final = 32
+_IN_ANY_ORDER: Final = (bytes([EntryKind.CHECKPOINT]), bytes([EntryKind.TIME]))
+_ROWS: Final = """SELECT id, kind, body, sender, broker, investor, key_id FROM outbox
+    WHERE sender = ? AND kind = ? AND id > ? ORDER BY id LIMIT ?"""
+
+
+class OutboxRow(NamedTuple):
+    """A row of the outbox. sender: empty unless it is an institution's."""
+
+    id: int
+    kind: str
+    body: bytes
+    sender: str
+    broker: str
+    investor: str
+    key_id: bytes
+
+
+class BlockShares:
+    """The rows that one block may take. in_flight: those of the unconfirmed block, which count as taken.
+
+    attestations: the first ones, as many as release a bounded amount of work.
+    """
+
+    def __init__(self, connection: sqlite3.Connection, in_flight: Collection[int], entries_max: int) -> None:
+        self._connection, self._in_flight = connection, in_flight
+        self._queues = fetch_all(connection, "SELECT DISTINCT sender, kind FROM outbox")
+        self._rows, self._work = Counter[str](), Counter[str]()
+        self._last_kind = dict[str, str]()
+        self._full = set[str]()  # senders with rows that wait
+        self._next_attestation = math.inf  # the first row of those that wait
+        self.attestations = self._select_attestations(entries_max)
+        firms = len({sender for sender, kind in self._queues if sender and kind != "dispatch"})
+        share = workload.FIRM_WORK_MAX * workload.read_portion_scale(connection)
+        self._rows_max = max(1, entries_max // max(1, firms))
+        self._work_max = max(1, share * FULL_SHARES_MAX // max(FULL_SHARES_MAX, firms))
+        if self._next_attestation < math.inf:  # more trades would only lengthen that queue
+            self._work_max = 1
+
+    def iter_rows(self) -> Iterator[OutboxRow]:
+        """Yield the candidates in the outbox's order. Call `admit` for each that is ready."""
+        queues = (self._iter_queue(sender, kind) for sender, kind in self._queues if kind != "attestation")
+        for row in heapq.merge(self.attestations, *queues):
+            if row.id in self._in_flight:
+                self._charge(row)
+            elif (self._full or row.id > self._next_attestation) and _keeps_its_place(row):
+                return
+            else:
+                yield row
+
+    def admit(self, row: OutboxRow) -> bool:
+        """Count a row against its firm's share, and return whether the block may take it."""
+        if not row.sender or row.kind == "dispatch":
+            return True
+        is_spent = self._rows[row.sender] >= self._rows_max or (
+            row.kind == "submission" and self._work[row.sender] >= self._work_max
+        )
+        if row.sender in self._full or (is_spent and not self._completes_transaction(row)):
+            self._full.add(row.sender)
+            return False
+        self._rows[row.sender] += 1
+        self._charge(row)
+        return True
+
+    def _charge(self, row: OutboxRow) -> None:
+        if row.kind != "dispatch":
+            self._last_kind[row.sender] = row.kind
+        if row.kind == "submission":
+            self._work[row.sender] += workload.estimate_submission(len(row.body))
+
+    def _completes_transaction(self, row: OutboxRow) -> bool:
+        """Return whether a row leads up to the records that a successor needs with the rows before it."""
+        if row.kind == "record" or self._last_kind[row.sender] == "record":
+            return row.kind == "record"
+        query = "SELECT 1 FROM outbox WHERE sender = ? AND kind = 'record' AND id BETWEEN ? AND ? LIMIT 1"
+        return bool(fetch_all(self._connection, query, row.sender, row.id, row.id + _RECORD_DISTANCE_MAX))
+
+    def _select_attestations(self, count_max: int) -> list[OutboxRow]:
+        found, released = list[OutboxRow](), 0
+        for row in self._iter_queue("", "attestation") if ("", "attestation") in self._queues else ():
+            if row.id in self._in_flight:
+                continue
+            released += workload.estimate_attestation(self._connection, found[-1].body) if found else 0
+            if released >= workload.RELEASED_MAX or len(found) == count_max:
+                self._next_attestation = row.id
+                break
+            found.append(row)
+        return found
+
+    def _iter_queue(self, sender: str, kind: str) -> Iterator[OutboxRow]:
+        after = -1
+        while kind == "dispatch" or sender not in self._full:
+            rows = fetch_all(self._connection, _ROWS, sender, kind, after, _ROWS_AT_ONCE)
+            yield from map(OutboxRow._make, rows)
+            if len(rows) < _ROWS_AT_ONCE:
+                return
+            after = rows[-1][0]
+
+
+def _keeps_its_place(row: OutboxRow) -> bool:
+    is_neutral = row.kind == "attestation" or (row.kind == "public" and row.body[1:2] in _IN_ANY_ORDER)
+    return not row.sender and not is_neutral

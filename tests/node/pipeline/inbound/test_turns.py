@@ -1,0 +1,146 @@
+"""During one firm's burst, other firms and its own staff are served, and every link keeps its order."""
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+from busy_provider import SONY, build_provider, list_instructions, side
+from messages import block, file
+from network_setup import BROKER, INVESTOR, RIVAL
+from page_users import person
+from scene import Node, Scene, running, until
+from store_reader import seen
+
+from node.pipeline.inbound import turns
+from node.pipeline.preview import dry_run
+from node.pipeline.preview.models import ActionPreview
+from node.pipeline.publishing import workload
+from node.pipeline.replica.replica import Replica
+from node.web.action_handlers.protocol import PREVIEWED, ActionStatus
+from node.web.api.trades import load_trade_details
+from node.web.trade_actions.available_actions import find_available_actions
+
+BURST = range(300, 316)
+CLERK = person("tanaka", INVESTOR, "act")
+
+
+@pytest.fixture
+async def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
+    """Portions have two trades. The broker's B11 differs from A11, and B22 has no other side yet."""
+    monkeypatch.setattr(workload, "FIRM_WORK_MAX", 16)
+    monkeypatch.setattr(turns, "PORTION_MAX", 2)
+    async with running(build_provider(tmp_path, agreeing={"own_figures_first": False})) as found:
+        await send(found.sp1, "broker", (11, 22), isin=SONY)
+        await send(found.sp1, "fix", (11,), isin=SONY, tax=21)
+        await found.sp1.arrives("rival", file(block("R0")))
+        await found.settled()
+        yield found
+
+
+async def send(node: Node, name: str, numbers: Iterable[int], **terms) -> None:
+    await asyncio.gather(*(node.arrives(name, side(name, number, **terms)) for number in numbers))
+
+
+async def begin_burst(node: Node) -> None:
+    """Leave the asset manager with a full outbox and unread messages."""
+    node.ledger.available = False
+    await send(node, "fix", BURST)
+    await asyncio.sleep(0.5)
+
+
+async def end_burst(scene: Scene) -> None:
+    scene.sp1.ledger.available = True
+    await scene.settled()
+
+
+def list_published(node: Node, *firms: str) -> list[str]:
+    query = "SELECT sender, expand(submission) ->> '$.messages[0].reference' FROM said ORDER BY position"
+    return [reference for sender, reference in node.rows(query) if sender in firms]
+
+
+def choose(node: Node, reference: str, act: str) -> dict[str, str]:
+    with seen(node) as view:
+        trade = load_trade_details(view, CLERK.rights, reference).trade.trade
+        [offer] = [one for one in find_available_actions(view, CLERK.rights, trade).offers if one.act == act]
+    return {"trade": trade, "offer": offer.name}
+
+
+@pytest.mark.parametrize("is_file", [False, True])
+async def test_another_firm_passes_a_burst_that_keeps_its_order(scene: Scene, *, is_file: bool):
+    node, names = scene.sp1, [f"A{number}" for number in BURST]
+    node.ledger.available = False
+    await (node.arrives("investor", file(*map(block, names))) if is_file else send(node, "fix", BURST))
+    await node.arrives("investor", file(block("LAST")))
+    await node.arrives("rival", file(block("R1")))
+    await end_burst(scene)
+    assert list_published(node, INVESTOR) == ["A11", *names, "LAST"]
+    both = list_published(node, INVESTOR, RIVAL)
+    assert both.index("R1") < both.index("A306")
+
+
+async def test_a_clerk_previews_and_resolves_a_break_during_the_burst(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(dry_run, "BACKLOG_MAX", 1)
+    await begin_burst(node := scene.sp1)
+    what = choose(node, "A11", "accept")
+    preview = ActionPreview.model_validate(
+        (await node.desk.handle_as(CLERK, "preview", {"": ("act", what)})).more[""]
+    )
+    assert preview.digest
+    assert (
+        await node.desk.handle_as(CLERK, "act", what | {PREVIEWED: preview.digest})
+    ).told is ActionStatus.DONE
+    await end_burst(scene)
+    assert len(list_instructions(node)) == 2
+    assert list_published(node, INVESTOR)[-10:] == [f"A{number}" for number in BURST[-10:]]
+
+
+@pytest.mark.parametrize(("number", "act"), [(22, "affirm"), (11, "accept")])
+async def test_an_action_waits_for_an_unread_message_about_its_trade(scene: Scene, number: int, act: str):
+    await begin_burst(node := scene.sp1)
+    await send(node, "fix", (number,), isin=SONY)
+    what = choose(node, f"B{number}", act)
+    assert (await node.desk.handle_as(CLERK, "act", what)).told is ActionStatus.BACKLOG
+    await end_burst(scene)
+    assert not node.rows("SELECT 1 FROM deed UNION SELECT 1 FROM raw WHERE client LIKE 'staff%'")
+
+
+async def test_an_affirmation_follows_a_short_backlog_by_itself(scene: Scene):
+    await begin_burst(node := scene.sp1)
+    clicked = asyncio.create_task(node.desk.handle_as(CLERK, "act", choose(node, "B22", "affirm")))
+    await asyncio.sleep(1)
+    await end_burst(scene)
+    assert (await clicked).told is ActionStatus.DONE
+    await scene.settled()
+    assert list_published(node, INVESTOR)[-2] == "A315"
+
+
+async def test_a_rejection_does_not_wait_for_a_ledger_that_stays_away(scene: Scene):
+    await begin_burst(node := scene.sp1)
+    await send(node, "fix", (33,), isin="WRONG")
+    await until(lambda: node.rows("SELECT 1 FROM refused"))
+
+
+async def test_a_transaction_releases_a_bounded_number_of_allocations(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch
+):
+    counts, apply = [0], Replica._apply
+
+    def counting(replica: Replica, connection, **named):
+        found = apply(replica, connection, **named)
+        counts.extend(
+            connection.execute("SELECT COUNT(*) FROM instruction WHERE institution = ?", (BROKER,)).fetchone()
+        )
+        return found
+
+    monkeypatch.setattr(Replica, "_apply", counting)
+    monkeypatch.setattr(workload, "FIRM_WORK_MAX", 1_000)
+    monkeypatch.setattr(workload, "RELEASED_MAX", 4)
+    await begin_burst(scene.sp1)
+    await send(scene.sp1, "broker", BURST)
+    await end_burst(scene)
+    assert counts[-1] == len(BURST)
+    assert max(after - before for before, after in pairwise(counts)) < 8
