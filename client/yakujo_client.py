@@ -671,6 +671,17 @@ class AuditStep(TypedDict):
     position: NotRequired[int]
 
 
+class Backlog(TypedDict):
+    """What the provider has received for a firm, and is still processing. An unread file counts once.
+
+    messages: the firm's own. answers: its custodians' and trust banks'. oldest: when the first was received.
+    """
+
+    messages: int
+    answers: int
+    oldest: str
+
+
 class Band(TypedDict):
     """What is charged from an amount on. Of rate, per_share and flat one or several, which add up.
 
@@ -3289,6 +3300,7 @@ class WorkQueue(TypedDict):
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
     the `offset` of the following items; None at the end. complete: false while archived days are being read.
     waiting: on request, the other trades that wait for somebody else. No count includes them.
+    backlog: set while more than a few received messages are being processed, or one has waited long.
     """
 
     institution: str
@@ -3301,6 +3313,7 @@ class WorkQueue(TypedDict):
     next: NotRequired[int]
     complete: bool
     waiting: list[QueueItem]
+    backlog: NotRequired[Backlog]
 
 
 class WrittenNote(TypedDict):

@@ -134,6 +134,15 @@ def list_unread(connection: sqlite3.Connection, client: str, limit: int) -> list
     return fetch_all(connection, declare(query, "raw"), client, limit)
 
 
+def count_unread(connection: sqlite3.Connection, clients: Iterable[str]) -> tuple[int, int | None]:
+    """Count the unread arrivals of some clients, and return when the first of them was received."""
+    query = """SELECT total, (SELECT received FROM raw WHERE id = first) FROM (
+        SELECT COUNT(*) AS total, MIN(raw.id) AS first
+        FROM json_each(?) CROSS JOIN raw ON state = 'stored' AND client = value)"""
+    [(count, received)] = fetch_all(connection, declare(query, "raw"), json.dumps(list(clients)))
+    return count, received
+
+
 def is_named_in_unread(connection: sqlite3.Connection, client: str, texts: Iterable[str]) -> bool:
     """Return whether an unread arrival of a client contains one of these texts."""
     query = """SELECT 1 FROM raw WHERE state = 'stored' AND client = ?

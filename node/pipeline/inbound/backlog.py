@@ -10,10 +10,34 @@ from typing import Final
 from node.consortium.setup.settings import ClientSettings
 from node.core.base.output_model import OutputModel
 from node.core.store import raw_table
-from node.core.store.store import settings_matching
+from node.core.store.store import fetch_all, settings_matching
 from node.pipeline.clients.staff import staff_name
 
 FILE_PROGRESS: Final = "file/"  # a setting for each client
+_QUEUED: Final = """
+    SELECT DISTINCT IIF(sender = broker, investor, broker), value ->> '$.terms.instrument.isin'
+    FROM outbox, json_each(CAST(body AS TEXT), '$.messages')
+    WHERE sender = ? AND kind = 'submission' AND value ->> '$.kind' <> 'reminder'"""
+
+
+class BacklogReader:
+    """Reads each firm's backlog once. It knows nothing of the firms that other providers serve."""
+
+    def __init__(self, connection: sqlite3.Connection, clients: Collection[ClientSettings]) -> None:
+        self._connection, self._clients = connection, clients
+        self._queued = dict[str, set[tuple[str, str | None]] | None]()  # None while messages are unread
+
+    def may_have_sent(self, firm: str, counterparty: str, isin: str | None = None) -> bool:
+        """Return whether a firm's backlog may hold a message for a counterparty. isin: None for any."""
+        if firm not in self._queued:
+            is_behind = filter_behind(self._connection, list_senders(self._clients, firm))
+            rows = [] if is_behind else fetch_all(self._connection, _QUEUED, firm)
+            self._queued[firm] = None if is_behind else {(other, code) for other, code in rows}
+        if (queued := self._queued[firm]) is None:
+            return True
+        if isin is None:
+            return any(other == counterparty for other, _ in queued)
+        return (counterparty, isin) in queued or (counterparty, None) in queued  # an affirmation names none
 
 
 class FileProgress(OutputModel):

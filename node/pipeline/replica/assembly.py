@@ -202,6 +202,7 @@ def build_handlers(
         checkpoints=CheckpointHandler(sp, register, BlockKey(sp, register, ring.signing)),
         submissions=submissions,
         results=results,
+        deliveries=deliveries,
         attesting=Attester(sp, register, secrets, ring),
         casework=casework,
         custodians=custodians,

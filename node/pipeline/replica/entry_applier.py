@@ -53,6 +53,7 @@ from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.match_workers.batch import NOTHING, store_rows
 from node.pipeline.match_workers.recording_connection import LeftToWriterError, Statement
+from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.announcements import forget_announcements
 from node.pipeline.replica.checkpoints import CheckpointHandler
@@ -101,6 +102,7 @@ class EntryHandlers:
     custodians: CustodianResponseHandler
     instructing: SettlementInstructor
     own: OwnDocumentHandler
+    deliveries: DeliveryRouter
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,7 @@ from canonical.submission import Submission
 from node.consortium.network_state.ledger_time import read_ledger_time, to_local_time
 from node.core.ledger.entry import TimeEntry
 from node.core.store.archive_table import count_entries
+from node.pipeline.inbound.backlog import BacklogReader
 from node.pipeline.publishing.outbox import queue_public, queue_submission
 from node.pipeline.replica.entry_applier import EntryHandlers
 
@@ -43,8 +44,9 @@ class DeadlineMonitor:
         """Queue the reminders that are due, and return whether there were new ones."""
         told, now = read_ledger_time(connection), epoch_microseconds()
         due = list(self._due(connection, told)) if told else []
-        new = [reminder for reminder in due if reminder not in self._said]
-        self._said = due  # already queued
+        backlog = BacklogReader(connection, self._handlers.deliveries.served.settings.clients)
+        new = [one for one in due if one not in self._said and not _is_premature(backlog, one)]
+        self._said = [one for one in due if one in self._said or one in new]  # already queued
         for reminder in new:
             self._send_reminder(connection, reminder)
         if not due and told < now and any(True for _ in self._due(connection, now)):
@@ -86,6 +88,12 @@ class DeadlineMonitor:
         queue_public(connection, TimeEntry())
         self._silent_until = now + int(self._pause * 1_000_000)
         self._pause = min(2 * self._pause, PAUSE_SECONDS_MAX)
+
+
+def _is_premature(backlog: BacklogReader, reminder: Reminder) -> bool:
+    """Return whether a reminder might ask a party for a message that this node has received."""
+    broker, investor = _parties(reminder)
+    return backlog.may_have_sent(broker, investor) or backlog.may_have_sent(investor, broker)
 
 
 def _parties(reminder: Reminder) -> tuple[str, str]:

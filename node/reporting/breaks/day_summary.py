@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
+from node.reporting.breaks.backlog import read_backlog
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.break_groups import group_breaks, suggest_correction
 from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
@@ -32,7 +33,6 @@ from node.reporting.breaks.models import (
 )
 from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
-from node.reporting.breaks.outbox_backlog import count_backlog
 from node.reporting.breaks.outcome import decide_outcome
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
@@ -87,7 +87,7 @@ def summarize_day(
         shown = {one.key for one in rejected}  # they may have arrived after the trade date
         items = [one for one in (queue.items if queue is not None else ()) if one.key not in shown]
         totals = _count_items(counts, len(trades), found, items, asked)
-        backlog = count_backlog(view, institution, at)
+        backlog = read_backlog(view, institution, at)
         return Today(
             institution=view.name_of(institution),
             institution_lei=institution,
@@ -95,7 +95,7 @@ def summarize_day(
             at=at,
             deadline=deadline,
             **totals._asdict(),
-            headline=_headline(totals, backlog, at, deadline, is_past=asked < now),
+            headline=_headline(totals, backlog.messages if backlog else 0, at, deadline, is_past=asked < now),
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
@@ -183,7 +183,7 @@ def _headline(
     *,
     is_past: bool,
 ) -> Words:
-    """Build the headline. messages: how many of the viewer's messages wait for the ledger."""
+    """Build the headline. messages: how many of the viewer's messages are still being processed."""
     trades, open_ones, needs_you, elsewhere = totals.trades, totals.open, totals.needs_you, totals.other_days
     parts = [
         format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)

@@ -103,6 +103,7 @@ class OpenTrade:
     corrects: tuple[str, ...] = ()
     repeats: tuple[str, ...] = ()
     is_crowded: bool = False  # see node.pipeline.trade_view.pairing.find_crowded
+    in_process: frozenset[Role] = frozenset()  # the sides whose next message the node may have already
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,6 +24,7 @@ from node.pipeline.history.trade_results import (
     gives_trade_state,
     iter_results,
 )
+from node.pipeline.inbound.backlog import BacklogReader
 from node.pipeline.trade_view.pairing import find_crowded, find_near_match, find_near_matches
 from node.pipeline.trade_view.shares import read_coverage, read_quantity
 from node.reporting.breaks.causes import BreakFinder
@@ -100,7 +101,8 @@ class OpenTradeReader:
         repeats = self._repeats.of(view, institution, listed)
         equal = self.follows(listed, _group_equal_trades)
         crowded = {name for group in equal for name in find_crowded(view.connection, group)}
-        changing = crowded.union(held, partners, refused, corrected, repeats)
+        in_process = dict(_list_in_process(view, listed))
+        changing = crowded.union(in_process, held, partners, refused, corrected, repeats)
         return [
             trade
             if (name := trade.id) not in changing
@@ -112,6 +114,7 @@ class OpenTradeReader:
                 corrects=corrected.get(name, ()),
                 repeats=repeats.get(name, ()),
                 is_crowded=name in crowded,
+                in_process=in_process.get(name, frozenset()),
             )
             for _, trade in found.values()
         ]
@@ -251,6 +254,20 @@ def _held(view: StoreReader, names: AbstractSet[str], at: datetime) -> Iterator[
                 held is UnreleasedReason.DISPUTED or at - from_microseconds(decided) > NODES_NEED
             ):
                 yield trade, held
+
+
+def _list_in_process(
+    view: StoreReader, listed: Sequence[IndexedTrade]
+) -> Iterator[tuple[str, frozenset[Role]]]:
+    """Yield the trades that may lack only what the node has received, each with the sides that sent it."""
+    backlog = BacklogReader(view.connection, view.settings.clients)
+    unreleased = {trade for trade, _ in outcome_table.list_unreleased(view.connection, disputed=False)}
+    for one in listed:
+        sides = {Role.BROKER: (one.broker, one.investor), Role.INVESTOR: (one.investor, one.broker)}
+        if one.id in unreleased:
+            yield one.id, frozenset(Role)
+        elif roles := [role for role, firms in sides.items() if backlog.may_have_sent(*firms, one.isin)]:
+            yield one.id, frozenset(roles)
 
 
 def _perhaps_meant(listed: Iterable[IndexedTrade]) -> tuple[IndexedTrade, ...]:

@@ -26,7 +26,7 @@ from node.reporting.breaks.outcome import classify_turn
 from node.reporting.breaks.position_items import compare_trades, list_due_questions
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder, gross_amount
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
-from node.reporting.breaks.reasons import REFUSING, Kind
+from node.reporting.breaks.reasons import REFUSING, UNSENT, Kind
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.settlement_fails import CHASED, SettlementIssue, fail_key, find_settlement_issues
 from node.reporting.breaks.trade_settlement import read_settlement
@@ -46,7 +46,7 @@ _CAUSES_BY_KIND: Final[Mapping[str, QueueCause]] = {
     Kind.REFUSED: QueueCause.REJECTED,
     Kind.REJECTED: QueueCause.REFUSED,
     Kind.OVER: QueueCause.FUNDS,
-    **dict.fromkeys((Kind.ONE_SIDED, Kind.SPLIT, Kind.FIGURES, Kind.WORD, Kind.OWN), QueueCause.UNSENT),
+    **dict.fromkeys(UNSENT, QueueCause.UNSENT),
     **dict.fromkeys((Kind.CANCEL_ASKED, Kind.AMEND_ASKED), QueueCause.CONSENT),
 }
 _CAUSES_BY_FIELD: Final = {
@@ -99,7 +99,7 @@ def _list_overdue(
 ) -> Iterator[QueueItem]:
     """Yield the trades that still wait for somebody else after their trade date and their deadline."""
     kind = cause.key.partition("-")[0]
-    if kind == Kind.HELD:  # the providers' alarms cover that
+    if kind in (Kind.HELD, Kind.PROCESSING):  # the providers' alarms cover that
         return
     title = words(
         "queue_overdue_unsent" if kind == Kind.ONE_SIDED else "queue_overdue_other", cause=cause.title

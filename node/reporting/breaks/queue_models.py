@@ -151,12 +151,24 @@ class QueueItem(OutputModel):
     revised_date: date | None = None
 
 
+class Backlog(OutputModel):
+    """What the provider has received for a firm, and is still processing. An unread file counts once.
+
+    messages: the firm's own. answers: its custodians' and trust banks'. oldest: when the first was received.
+    """
+
+    messages: int
+    answers: int
+    oldest: datetime
+
+
 class WorkQueue(OutputModel):
     """A firm's work queue: by deadline, then currency code, then the largest amount first.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
     the `offset` of the following items; None at the end. complete: false while archived days are being read.
     waiting: on request, the other trades that wait for somebody else. No count includes them.
+    backlog: set while more than a few received messages are being processed, or one has waited long.
     """
 
     institution: str
@@ -169,6 +181,7 @@ class WorkQueue(OutputModel):
     next: int | None = None
     complete: bool = True
     waiting: tuple[QueueItem, ...] = ()
+    backlog: Backlog | None = None
 
 
 class QueueFilter(OutputModel):

@@ -40,6 +40,7 @@ class Kind(StrEnum):
     TRUST_BANK = "trust_bank"  # both agree, and the trust bank has not affirmed
     CANCEL_ASKED = "cancel_asked"  # after match agreed
     AMEND_ASKED = "amend_asked"
+    PROCESSING = "processing"  # the missing message may be among those that the node is still processing
     HELD = "held"  # the nodes have not agreed on a result
     DISPUTED = "disputed"
 
@@ -73,12 +74,21 @@ class BreakReason:
     inconsistent: tuple[str | None, Difference] | None = None
 
 
+UNSENT = (Kind.ONE_SIDED, Kind.SPLIT, Kind.FIGURES, Kind.WORD, Kind.OWN)
+"""The reasons which say that a side has not sent something."""
 BOTH = frozenset(Role)
 NOBODY: frozenset[Role] = frozenset()
 
 
 def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify why a trade is open. reader: the viewing side, which alone knows its rejections."""
+    reason = _classify_released(trade, reader)
+    # A near match may be chance, while the true counterpart is still unread.
+    awaited = reason.acts if reason.kind in (*UNSENT, Kind.NEARLY) else NOBODY
+    return BreakReason(Kind.PROCESSING, NOBODY) if awaited & trade.in_process else reason
+
+
+def _classify_released(trade: OpenTrade, reader: Role) -> BreakReason:
     if trade.held is not None:
         return BreakReason(Kind.DISPUTED if trade.held is UnreleasedReason.DISPUTED else Kind.HELD, NOBODY)
     if trade.refusal is not None:

@@ -1,7 +1,7 @@
 """Run clients' store queries off the event loop, with fair turns and a time limit."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
 from adapters.links.http.call import current_client, http_error
@@ -9,6 +9,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.reader_pool import ReaderPool
 from node.core.store.store import STORE_FILE
+from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import KnownRules
 from node.web.api.processes import QueryProcessPool
 from node.web.api.query_slots import QuerySlots
@@ -23,6 +24,7 @@ class QueryRunner:
 
     at_once: the limit on concurrent queries per client, and on long ones in total. seconds_max: the time
     limit of a query. time_zone: the market's. rules: for all but slow queries.
+    clients: the current ones, for the same queries, if a reload can change them.
     """
 
     def __init__(
@@ -32,7 +34,10 @@ class QueryRunner:
         at_once: int,
         seconds_max: float,
         rules: KnownRules = dict,
+        *,
+        clients: Mapping[str, Client] | None = None,
     ) -> None:
+        self._clients = clients
         self._rules = rules
         self.settings = settings
         self._network = network
@@ -56,6 +61,9 @@ class QueryRunner:
 
     async def ask(self, question: StoreQuery[Answer]) -> Answer:
         """Run a query on one snapshot of the store. Raises RefusedError if it takes too long."""
+        if self._clients is not None:
+            served = tuple(one.settings for one in self._clients.values())
+            self._settings = self._settings.model_copy(update={"clients": served})
         return await self._answer(self._places, self._answered, question)
 
     async def ask_long(self, question: StoreQuery[Answer]) -> Answer:

@@ -86,7 +86,9 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
         return list(build_routes(backend, api.answer_seconds))
 
     rules = partial(register.agreed.known, but=frozenset())
-    return ApiService(settings, api, http, register.genesis, routes=routes, mailbox=mailbox, rules=rules)
+    return ApiService(
+        settings, api, http, register.genesis, routes=routes, mailbox=mailbox, rules=rules, clients=clients
+    )
 
 
 def build_routes(backend: ApiBackend, query_seconds: float) -> Iterator[Route]:
@@ -161,6 +163,7 @@ class ApiService(Reconfigurable):
         *,
         routes: Callable[[QueryRunner, QueryRunner, NodeMailbox], list[Route]],
         mailbox: Callable[[QueryRunner], NodeMailbox],
+        clients: Mapping[str, Client],
         rules: KnownRules = dict,
     ) -> None:
         self.replication = Replication()
@@ -168,7 +171,9 @@ class ApiService(Reconfigurable):
         self._on_error = partial(report_request_error, settings.data_folder)
         self._routes = routes
         self._make_mailbox = mailbox
-        self._questions = partial(QueryRunner, settings, network, api.questions, api.answer_seconds, rules)
+        self._questions = partial(
+            QueryRunner, settings, network, api.questions, api.answer_seconds, rules, clients=clients
+        )
         self._of_mailbox = partial(QueryRunner, settings, network, MAILBOX_QUESTIONS, MAILBOX_SECONDS)
         self._link: HttpLink | None = None
 

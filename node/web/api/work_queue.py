@@ -15,6 +15,7 @@ from node.core.store import outcome_table
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.trade_notes.case import TradeCase
 from node.reporting.breaks.assignments import find_assignments, is_in_force
+from node.reporting.breaks.backlog import read_backlog
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.cancelled_notices import list_cancelled_notice_items, list_rejected_request_items
 from node.reporting.breaks.dismissals import filter_dismissed
@@ -132,6 +133,7 @@ class WorkQueueReader:
             items=sort_items(items.values()),
             waiting=sort_items(waiting),
             complete=progress.is_whole and rejected.is_complete and self._revisions.is_complete,
+            backlog=read_backlog(view, institution, at),
         )
 
     def _list_guest_items(

@@ -74,6 +74,8 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "table": table,
         "timings": await _load_timings(sources, reader, table.shown.items, at.date()) if asked.tab else {},
         "lapses": await _load_lapses(sources, reader),
+        "backlog": queue.backlog,
+        "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
         "at": at,
         "zone": sources.time_zone,
     }

@@ -9,10 +9,13 @@ import pytest
 from busy_provider import SONY, build_provider, list_instructions, side
 from messages import block, file
 from network_setup import BROKER, INVESTOR, RIVAL
-from page_users import person
+from page_browser import served_page
+from page_users import let_in, person
+from page_views import sources_of
 from scene import Node, Scene, running, until
 from store_reader import seen
 
+from adapters.clock import epoch_microseconds
 from node.pipeline.inbound import turns
 from node.pipeline.preview import dry_run
 from node.pipeline.preview.models import ActionPreview
@@ -20,6 +23,7 @@ from node.pipeline.publishing import workload
 from node.pipeline.replica.replica import Replica
 from node.web.action_handlers.protocol import PREVIEWED, ActionStatus
 from node.web.api.trades import load_trade_details
+from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 from node.web.trade_actions.available_actions import find_available_actions
 
 BURST = range(300, 316)
@@ -144,3 +148,42 @@ async def test_a_transaction_releases_a_bounded_number_of_allocations(
     await end_burst(scene)
     assert counts[-1] == len(BURST)
     assert max(after - before for before, after in pairwise(counts)) < 8
+
+
+async def test_the_queue_shows_the_backlog_and_calls_no_received_trade_unsent(scene: Scene):
+    def read() -> tuple[list[str], int | None]:
+        with seen(node) as view:
+            queue = load_work_queue(view, CLERK.rights, WorkQueueQuery())
+        return sorted(one.cause for one in queue.items), queue.backlog and queue.backlog.messages
+
+    await send(node := scene.sp1, "broker", BURST)
+    await scene.settled()
+    assert read() == (["charges", *["unsent"] * 17], None)
+    await begin_burst(node)
+    assert read() == (["charges"], 16)
+    let_in(node.folder, CLERK)
+    async with sources_of(node) as sources, served_page(node.folder, *sources) as page:
+        await (browser := page.browser()).sign_in(page.sign_ins, CLERK.name)
+        assert "received and still being processed: 16." in (await browser.get("/")).text
+        assert "still being processed" in (await browser.get("/trades/B315")).text
+    await until(lambda: not node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
+    assert read() == (["charges", "unsent"], 16)  # all are read, and none is in the security of B22
+    await end_burst(scene)
+    assert read() == (["charges", "unsent"], None)
+
+
+async def test_a_reminder_asks_only_for_what_was_not_received(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    reminded = "SELECT DISTINCT trade FROM outcome WHERE outcome ->> '$.deadline' IS NOT NULL"
+    async with running(build_provider(tmp_path, deadlines={"remind_at": ["15:50"]})) as scene:
+        await send(node := scene.sp1, "broker", (11, 22))
+        await scene.settled()
+        with monkeypatch.context() as patch:
+            patch.setattr(turns, "_find_blocking_row", lambda *_: 1)
+            await send(node, "fix", (11,))
+            node.clock = lambda: epoch_microseconds() + 30 * 60 * 10**6
+            await asyncio.sleep(3)
+        await until(lambda: node.rows(reminded))
+        await scene.settled()
+        assert len(node.rows(reminded)) == 1

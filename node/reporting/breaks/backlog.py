@@ -1,0 +1,44 @@
+"""Count a firm's received messages that appear in no trade yet, as in a burst or an outage."""
+
+from datetime import datetime
+from typing import Final
+
+from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
+from node.core.store.raw_table import count_unread
+from node.core.store.statements import declare
+from node.core.store.store import fetch_all
+from node.pipeline.inbound.backlog import list_senders
+from node.reporting.breaks.queue_models import Backlog
+from node.reporting.inspection.store_reader import StoreReader
+
+# A few messages are always on their way, and are reported only if they wait.
+USUAL_SECONDS: Final = 10
+USUAL_COUNT: Final = 5
+
+# The outbox is in arrival order, so its first row has waited longest.
+_WAITING: Final = "FROM outbox WHERE kind = 'submission' AND sender = ?"
+_FIRST: Final = f"SELECT id {_WAITING} ORDER BY id LIMIT 1"
+_COUNT: Final = f"SELECT COUNT(*) {_WAITING}"
+_RECEIVED: Final = """
+    SELECT MIN(received) FROM outbox
+    JOIN submission ON source = json_extract(CAST(body AS TEXT), '$.source') JOIN raw ON raw.id = raw
+    WHERE outbox.id = ?
+"""
+
+
+def read_backlog(view: StoreReader, institution: str, at: datetime) -> Backlog | None:
+    """Return what an institution has unread or in the outbox; None if that is no more than usual."""
+    connection, clients = view.connection, view.settings.clients
+    own = list_senders(clients, institution)
+    third_parties = set(list_senders(clients, institution, with_third_parties=True)).difference(own)
+    (unread, received), (answers, answered) = (
+        count_unread(connection, own),
+        count_unread(connection, third_parties),
+    )
+    [(queued,)], times = fetch_all(connection, _COUNT, institution), [received, answered]
+    for (first,) in fetch_all(connection, _FIRST, institution):
+        times += fetch_all(connection, declare(_RECEIVED, "submission raw"), first)[0]
+    oldest = min(filter(None, times), default=to_microseconds(at))
+    if unread + queued + answers <= USUAL_COUNT and to_microseconds(at) - oldest <= USUAL_SECONDS * 1_000_000:
+        return None
+    return Backlog(messages=unread + queued, answers=answers, oldest=from_microseconds(oldest))
