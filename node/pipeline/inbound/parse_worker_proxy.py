@@ -9,6 +9,7 @@ from node.pipeline.inbound.parse_worker import ParsedItems, ParseRequest, Receiv
 from node.pipeline.outbound.deliveries import DeliveryRouter
 
 WORTH_ASKING = 4  # messages: fewer are parsed faster in this process
+_MESSAGE_BYTES = 2_000  # a larger arrival counts as several
 
 
 class ParseWorkerProxy:
@@ -25,7 +26,8 @@ class ParseWorkerProxy:
 
     async def read(self, batch: Sequence[ReceivedBytes]) -> Sequence[ParsedItems | None]:
         """Parse a batch in the worker; None for each message that the caller must parse itself."""
-        if self._reader is None or len(batch) < WORTH_ASKING:
+        count = sum(max(1, len(one.raw) // _MESSAGE_BYTES) for one in batch)
+        if self._reader is None or count < WORTH_ASKING:
             return [None] * len(batch)
         told = self._reader.start_count, self._deliveries.served
         news = told[1].settings if told != self._told else None

@@ -79,8 +79,7 @@ from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
 EVERYTHING = 2**63 - 1
 _RENEWAL_LAG_MAX = 30_000_000  # microseconds that ledger time may trail the renewal of a lease
-_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DISPATCH)
-_BY_WRITER = (EntryKind.STANDING, EntryKind.CUSTODIAN)
+_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DISPATCH, EntryKind.CUSTODIAN)
 
 log = structlog.get_logger(__name__)
 
@@ -227,7 +226,9 @@ class EntryApplier:
         store_rescan_range(connection, RescanRange(upto, left.upto))
         return upto < left.upto
 
-    def select_for_worker(self, sp: str, position: int, raw: bytes) -> tuple[SealedEntry, DaySecret] | None:
+    def select_for_worker(
+        self, connection: sqlite3.Connection, sp: str, position: int, raw: bytes
+    ) -> tuple[SealedEntry, DaySecret] | None:
         """Return an entry and its secret if a match worker can apply it, otherwise None.
 
         Raises LeftToWriterError if the writer has to apply the entry's whole batch.
@@ -239,12 +240,13 @@ class EntryApplier:
             return None
         if isinstance(entry, CheckpointEntry | TimeEntry | OriginEntry | HostEntry | UnknownEntry):
             return None
-        if not isinstance(entry, SealedEntry) or entry.kind in _BY_WRITER:
+        if not isinstance(entry, SealedEntry) or entry.kind is EntryKind.STANDING:
             raise LeftToWriterError(type(entry).__name__)
         if entry.kind is EntryKind.DISPATCH and handlers.custodians.may_change_instructions(sp, entry):
             raise LeftToWriterError("dispatches that change instructions")
-        secret = handlers.secrets.for_entry(entry)
-        if entry.kind in _BESIDE or secret is None:
+        if entry.kind is EntryKind.CUSTODIAN and handlers.custodians.is_notable(connection, sp, entry):
+            raise LeftToWriterError("a custodian's answer")
+        if entry.kind in _BESIDE or (secret := handlers.secrets.for_entry(entry)) is None:
             return None
         sides = (secret.broker, secret.investor)
         if not self._is_readable(sides):

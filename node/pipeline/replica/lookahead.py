@@ -18,7 +18,9 @@ from node.pipeline.match_workers.recording_connection import LeftToWriterError
 from node.pipeline.publishing.workload import estimate_attestation
 from node.pipeline.replica.entry_applier import EntryApplier
 
-WORTH_JUDGING = 8  # entries: the writer matches fewer faster by itself
+WORTH_JUDGING = 8  # entries and released allocations: the writer does less faster by itself
+_SMALL_TRADE_BYTES = 4 * SIZE_CLASS_MIN  # a larger entry counts as several
+_OF_TRADES = (bytes([EntryKind.SEALED]), bytes([EntryKind.ATTESTATION]))
 
 
 class LedgerCursor(NamedTuple):
@@ -70,13 +72,28 @@ def count_released(connection: sqlite3.Connection, secrets: DaySecrets, raw: byt
     return count
 
 
-def is_worth_delegating(batch: Sequence[tuple[int, bytes]]) -> bool:
-    """Return whether a batch has enough bytes to hold the fewest entries worth sending to workers."""
-    return sum(len(raw) for _, raw in batch) >= WORTH_JUDGING * SIZE_CLASS_MIN
+def is_worth_delegating(
+    connection: sqlite3.Connection, secrets: DaySecrets, batch: Sequence[tuple[int, bytes]]
+) -> bool:
+    """Return whether a batch has enough to match or to release for the workers."""
+    work = 0
+    for _, raw in batch:
+        with suppress(BlockInvalidError):
+            for one in parse_archived_block(raw).entries:
+                work += max(1, len(one) // _SMALL_TRADE_BYTES) if one[1:2] in _OF_TRADES else 0
+        if (
+            work >= WORTH_JUDGING
+            or (work := work + count_released(connection, secrets, raw)) >= WORTH_JUDGING
+        ):
+            return True
+    return False
 
 
 def look_ahead(
-    application: EntryApplier, before: LedgerCursor, batch: Sequence[tuple[int, bytes]]
+    connection: sqlite3.Connection,
+    application: EntryApplier,
+    before: LedgerCursor,
+    batch: Sequence[tuple[int, bytes]],
 ) -> WorkerInput | None:
     """Select a batch's entries for match workers; None if the writer should apply all of it."""
     register: NetworkState = application.register
@@ -90,10 +107,10 @@ def look_ahead(
             sequence, numbers[block.sp] = own, block.seq
             now = time.advance(block.sp, block.time, register.signing_keys)
             for position, entry in enumerate(block.entries, size):
-                if (told := application.select_for_worker(block.sp, position, entry)) is not None:
+                if (told := application.select_for_worker(connection, block.sp, position, entry)) is not None:
                     found.append((PositionedEntry(position, block.sp, now, told[0]), told[1]))
         except (BlockInvalidError, LeftToWriterError):
             return None
         size += len(block.entries)
     after = LedgerCursor(sequence, size, numbers, time)
-    return WorkerInput(found, application.state_token(), after) if len(found) >= WORTH_JUDGING else None
+    return WorkerInput(found, application.state_token(), after) if found else None

@@ -226,7 +226,8 @@ class Replica:
         return _Coming(batch, group.create_task(self._decided(ahead, is_stored=False), name="judging"))
 
     async def _ahead(self, batch: Blocks, before: LedgerCursor | None) -> WorkerInput | None:
-        if self._judges is None or not is_worth_delegating(batch):
+        is_worthwhile = partial(is_worth_delegating, secrets=self.application.secrets, batch=batch)
+        if self._judges is None or not self._store.read(is_worthwhile):
             return None
         return await self._store.write(partial(self._look_ahead, batch=batch, before=before))
 
@@ -239,7 +240,7 @@ class Replica:
         if before is None:
             at = read_ledger_head(connection)
             before = LedgerCursor(at.sequence, at.size, self._last_seq, self._time)
-        return look_ahead(self.application, before, batch)
+        return look_ahead(connection, self.application, before, batch)
 
     async def _decided(self, ahead: WorkerInput | None, *, is_stored: bool) -> WorkerResult | None:
         if self._judges is None or ahead is None:

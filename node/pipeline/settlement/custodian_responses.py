@@ -7,6 +7,7 @@ import datetime
 import sqlite3
 import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from decimal import Decimal
 from functools import partial
@@ -30,6 +31,7 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.profiles import find_profile
 from node.core.ledger.entry import EntryKind, SealedEntry
 from node.core.store import instruction_table
+from node.core.store.errors import ArchivedDayError
 from node.core.store.store import fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedCustodianResponse
@@ -142,6 +144,16 @@ class CustodianResponseHandler:
             return any(map(may_be_pairing, unpack_records(decrypt_entry(entry, secret, sp))))
         except (EncryptionError, zlib.error, CBORDecodeError):  # `take` reports it
             return True
+
+    def is_notable(self, connection: sqlite3.Connection, sp: str, entry: SealedEntry) -> bool:
+        """Return whether a settlement note may change what match workers read. A routine answer cannot."""
+        with suppress(ArchivedDayError, EncryptionError, ValueError):  # `take` reports these
+            if (secret := self._secrets.find(connection, entry.key_id)) is None:
+                return False
+            note = NOTE.validate_json(decrypt_entry(entry, secret, sp))
+            if isinstance(note, CustodianResponseNote):
+                return not is_routine(connection, secret.broker, note.answer)
+        return True
 
     def take(self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry) -> None:
         """Decrypt and apply a settlement note, if this node has its key. Raises EncryptionError."""
