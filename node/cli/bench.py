@@ -15,6 +15,7 @@ from node.core.base.logs import LogLevel, configure_logging
 from node.trials.bench.options import BenchOptions
 
 MEMBERS = (1, 3)
+CLOSE_MESSAGES = 4_000
 
 
 class BenchSubject(StrEnum):
@@ -137,6 +138,14 @@ Days = Annotated[
         min=11, max=2_500, help="For history: the business day that is compared with day 10. 100 by default."
     ),
 ]
+Close = Annotated[
+    bool,
+    typer.Option(
+        "--close",
+        help="For whole: one burst of 4,000 messages from four firms, with custodians' answers, on a store "
+        "of 50,000 older trades (many minutes, and gigabytes). See --messages, --older and --processes.",
+    ),
+]
 Quick = Annotated[
     bool, typer.Option("--quick", help="Run a smoke test with only a few messages, blocks or pairs.")
 ]
@@ -160,6 +169,7 @@ def bench(
     beside: Beside = None,
     processes: Processes = None,
     days: Days = None,
+    close: Close = False,
     quick: Quick = False,
     as_json: AsJson = False,
 ) -> None:
@@ -189,9 +199,8 @@ def bench(
     asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades, "days": days}
     asked |= {"table": table, "older": older, "funds": funds, "beside": beside, "processes": processes}
     given = {name: value for name, value in asked.items() if value is not None}
-    _check(subject, given)
-    is_comparison = subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given)
-    _measure("beside" if is_comparison else subject, BenchOptions(runs, quick, **given), as_json=as_json)
+    given |= {"messages": messages or CLOSE_MESSAGES} if close else {}
+    _measure(_choose(subject, given, close=close), BenchOptions(runs, quick, **given), as_json=as_json)
 
 
 _IN_TURNS: Final = {"beside", "older", "processes"}  # these compare two nodes
@@ -223,6 +232,18 @@ _ACCEPTED_BY: Final = {
     "table": ("soak",),
 }
 """For each option, the benchmarks that accept it."""
+
+
+def _choose(subject: BenchSubject, given: Mapping[str, Any], *, close: bool) -> str:
+    """Return the name of the benchmark to run. Raises SettingsError if the options do not fit it."""
+    if not close:
+        _check(subject, given)
+        return "beside" if subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given) else subject
+    if subject is not BenchSubject.WHOLE:
+        raise SettingsError(f"--close does not apply to {subject}, only to: whole")
+    if others := given.keys() - {"messages", "directory", *_IN_TURNS}:
+        raise SettingsError(f"--{min(others)} cannot be combined with --close")
+    return "close"
 
 
 def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:

@@ -24,3 +24,12 @@ def test_ten_funds_take_more_disk_than_one():
     assert min(ten.processor_milliseconds, ten.latency_milliseconds, ten.messages_per_second) > 0
     print_report(report, Console(file=(printed := io.StringIO())))
     assert "Funds: 10. Members: 1" in printed.getvalue()
+
+
+@pytest.mark.timeout(400)
+def test_a_close_is_instructed_and_settled():
+    """The benchmark itself fails unless every answer is stored, and every instruction has settled."""
+    report = run_benchmark("close", BenchOptions(quick=True))
+    assert 0 < report.costs[0].writer_percent < 100
+    print_report(report, Console(file=(printed := io.StringIO())))
+    assert "Trades: 10. Instructions: 46. Older trades: 10" in printed.getvalue()

@@ -212,3 +212,8 @@ def _mark(source: str, number: str, rows: str = "WHERE true") -> str:
         f"INSERT INTO slice_count (source, slice) SELECT '{source}', {number} >> {SLICE_BITS} {rows}"
         f" AND {number} IS NOT NULL ON CONFLICT DO UPDATE SET state = 'stale' WHERE state <> 'stale'"
     )
+
+
+def forget_copies(connection: sqlite3.Connection) -> None:
+    """Leave uncounted the rows with negative numbers, with which a benchmark fills its store."""
+    connection.execute("DELETE FROM slice_count WHERE slice < 0")

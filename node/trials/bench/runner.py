@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from node.core.base.garbage_collection import rare_collections
 from node.trials.bench.api import ApiBenchReport, measure_api
+from node.trials.bench.close import CloseReport, measure_close
 from node.trials.bench.comparison import (
     PROCESSES,
     BesideReport,
@@ -46,6 +47,7 @@ AnyReport = (
     | HistoryReport
     | SoakReport
     | WholePathReport
+    | CloseReport
 )
 
 
@@ -96,6 +98,9 @@ BENCHMARKS: Final = {
         measure_whole_path,
         WholePathReport,
         lambda o: (15 + o.runs * (5 + o.messages / 20)) * (2 if o.beside else 1),
+    ),
+    "close": Benchmark(
+        measure_close, CloseReport, lambda o: (120 + o.messages / 20) * (3 if o.beside else 1)
     ),
     "ledger": Benchmark(measure_ledger, LedgerReport, lambda o: 10 + 5 * o.runs),
     "matching": Benchmark(measure_matching, MatchingReport, lambda _: 240),

@@ -5,12 +5,17 @@ SQLite makes the copies. A recipe names the rows to copy and the columns that di
 
 import sqlite3
 from collections.abc import Mapping, Sequence
+from contextlib import closing
 from functools import partial
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from canonical.result import result_id
+from node.core.store.connections import connect
+from node.core.store.slice_counts import forget_copies
 from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all
+from node.core.store.write_lock import WriteLock
 from node.trials.bench.scene import DAY, SETTLEMENT_DAY
 
 COPIES_AT_ONCE: Final = 5_000
@@ -27,6 +32,21 @@ _TRADES: Final = """
 _NUMBERS: Final = """
     WITH RECURSIVE copy (n) AS (SELECT :first UNION ALL SELECT n + :stride FROM copy WHERE n < :last)
 """
+_KEYS_OF_LIFE: Final = {
+    "raw": "id origin",
+    "submission": "rowid source raw reference",
+    "said": "position source",
+    "decided": "position",
+    "attested": "position",
+    "reference": "reference position short",
+    "outcome": "rowid id position trade",
+    "delivery": "number id source",
+    "state": "rowid key",
+    "instruction": "rowid reference taken_back trade position_key",
+    "custodian_answer": "position about",
+}
+"""The tables of a trade's whole life, with the columns by which their rows are found."""
+_NUMBERS_PER_COPY: Final = 1_024
 
 
 class _Original(NamedTuple):
@@ -59,6 +79,33 @@ async def copy_trades(store: Store, older: int, today: int) -> None:
     await _copy(
         store, _trade_recipe(traded, f"date({traded}, '2 days')"), agreed, range(today, today + older)
     )
+
+
+def copy_settled_trade(store: Path, copies: int) -> None:
+    """Copy the rows of the only trade of a running node of any release, without its native messages.
+
+    The copies get negative numbers, so neither the trade index nor the counts of `status` take them for new.
+    """
+    with closing(connect(store)) as connection:
+        connection.execute("PRAGMA cache_size = -200000")
+        for table, keys in _KEYS_OF_LIFE.items():
+            types = {row[1]: row[2] for row in fetch_all(connection, f"PRAGMA table_info({table})")}
+            types |= {"rowid": "INTEGER"} if "rowid" in keys else {}
+            values = {name: "x''" if name == "bytes" else name for name in types}
+            for key in keys.split():
+                spread = f"iif({key} = '', '', printf('%08x', n * 2654435761 % 4294967296) || {key})"
+                values[key] = f"{key} - n * {_NUMBERS_PER_COPY}" if types[key] == "INTEGER" else spread
+            named = ", ".join(f"{name} AS {name}" for name in types)
+            keep = f"CREATE TEMP TABLE original AS SELECT {named} FROM {table}"  # noqa: S608 - this module's constants
+            connection.execute(declare(keep, table))
+            insert = f"""{_NUMBERS} INSERT INTO {table} ({", ".join(values)})
+                SELECT {", ".join(values.values())} FROM copy CROSS JOIN original"""  # noqa: S608 - the same
+            for first in range(1, copies + 1, COPIES_AT_ONCE):
+                span = {"first": first, "last": min(copies, first + COPIES_AT_ONCE - 1), "stride": 1}
+                with WriteLock(store.parent):
+                    connection.execute(declare(insert, table), span)
+                    forget_copies(connection)
+            connection.execute("DROP TABLE original")
 
 
 def _load_originals(connection: sqlite3.Connection) -> list[_Original]:

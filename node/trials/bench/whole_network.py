@@ -8,7 +8,7 @@ import asyncio
 import re
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack, closing
 from dataclasses import replace
 from functools import partial
@@ -53,7 +53,8 @@ class WholePathNetwork:
     def __init__(self, program: YakujoProgram, folder: Path, members: int) -> None:
         self.providers: dict[str, DemoProvider] = {}
         self._program, self._folder, self._members = program, folder, PROVIDERS[:members]
-        self._firms = (BROKER, replace(MANAGER_C, sp=self._members[-1]))
+        self._isins = list(SECURITIES.values())
+        self._firms: tuple[DemoFirm, ...] = (BROKER, replace(MANAGER_C, sp=self._members[-1]))
         self._sessions: list[DemoFixClient] = []
         self._out_folders: dict[str, Path] = {}
         self._due = Counter[tuple[str, str]]()  # by client and content; negative if it came too often
@@ -100,6 +101,9 @@ class WholePathNetwork:
                     node["processes"] = 1
         with self.providers[BROKER.sp].editing(f"clients/{BROKER.client}.toml") as broker:
             broker.update(copies={"allocation_instruction": "J", "investor_calculation": "J"})
+        self._add_banks()
+
+    def _add_banks(self) -> None:
         for firm in self._firms:
             self._add_bank(custodian_of(firm), _CUSTODIAN)
         trust_bank = replace(self._firms[1], client=TRUST_BANK.client)
@@ -122,15 +126,20 @@ class WholePathNetwork:
 
     async def trade(self, count: int, funds: int) -> float:
         """Send some trades at once, and return the seconds until the last delivery. Raises DemoError."""
-        trades = [self._plan_trade(funds) for _ in range(count)]
+        return await self._send(
+            [self._plan_trade(funds, self._firms[1], [*self._out_folders]) for _ in range(count)]
+        )
 
-        async def send(side: int) -> None:
-            for messages in trades:
-                await self._sessions[side].send(messages[side])
+    async def _send(self, trades: Sequence[Sequence[DemoPayload]]) -> float:
+        async def send(session: DemoFixClient) -> None:
+            for message in (
+                one for messages in trades for one in messages if one.client == session.firm.client
+            ):
+                await session.send(message)
 
-        began, sending = time.perf_counter(), [asyncio.create_task(send(side)) for side in (0, 1)]
+        began, sending = time.perf_counter(), [asyncio.create_task(send(one)) for one in self._sessions]
         try:
-            await self._wait(self._collect_files, "the deliveries", _FILES_POLL_SECONDS * min(count, 5))
+            await self._wait(self._collect_files, "the deliveries", _FILES_POLL_SECONDS * min(len(trades), 5))
         finally:
             for task in sending:
                 task.cancel()
@@ -143,20 +152,21 @@ class WholePathNetwork:
         self._due.clear()
         return seconds
 
-    def _plan_trade(self, funds: int) -> list[DemoPayload]:
+    def _plan_trade(self, funds: int, manager: DemoFirm, banks: Sequence[str]) -> list[DemoPayload]:
         """Return both sides' messages of the next trade, and note what it must cause."""
         self._trades += 1
         quantities = {
             fund.code: 100 * (10 + (self._trades + 37 * place) % 500)
-            for place, fund in enumerate(MANAGER_C.funds[:funds])
+            for place, fund in enumerate(manager.funds[:funds])
         }
         [dates] = list_trade_dates(current_time(TOKYO).date())
-        trade = build_trade(self._trades, quantities, (BROKER.bic, MANAGER_C.bic), dates)
+        trade = build_trade(self._trades, quantities, (BROKER.bic, manager.bic), dates)
+        trade = {**trade, "48": self._isins[self._trades % len(self._isins)]}
         allocations, messages = trade["78"], list[DemoPayload]()
         assert isinstance(allocations, list), "a repeating group"
-        for client in (BROKER.client, MANAGER_C.client, *self._out_folders):
+        for client in (BROKER.client, manager.client, *banks):
             self._due.update((client, str(fund["154"])) for fund in allocations)
-        for firm, kind, tag in ((BROKER, "AS", "755"), (MANAGER_C, "J", "70")):
+        for firm, kind, tag in ((BROKER, "AS", "755"), (manager, "J", "70")):
             self._due[firm.client, _AGREED] += 1
             reference = f"{kind}{self._trades:08}"
             fields: Fields = {**trade, **FIELDS_OF_KIND[kind], tag: reference}

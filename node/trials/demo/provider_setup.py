@@ -21,7 +21,6 @@ from node.core.keys.files import load_keys
 from node.core.keys.identity import create_identity
 from node.trials.demo.market import (
     FIRMS,
-    FIX_CLIENTS,
     MANAGER_E,
     MANAGER_F,
     MANAGER_G,
@@ -134,7 +133,7 @@ def build_client_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, A
 
 
 def _build_link(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
-    if firm.client in FIX_CLIENTS:
+    if firm.format == "fix":
         comp_ids = {"sender_comp_id": provider.sp.upper(), "target_comp_id": comp_id(firm)}
         return {"kind": "fix", **comp_ids, "port": provider.fix_port}
     if firm is MANAGER_F:
