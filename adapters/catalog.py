@@ -5,6 +5,7 @@ docs/reference/adding-a-format.md explains how to add one.
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -12,36 +13,24 @@ from adapters.format import FormatSettings
 from adapters.formats.canonical_json.settings import CanonicalSettings
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.settings import DelimitedSettings
-from adapters.formats.delimited.sketch import places as delimited_places
-from adapters.formats.delimited.sketch import sketch as delimited_sketch
 from adapters.formats.fix.settings import FixSettings
 from adapters.formats.fixed_width.layout import FixedWidthLayout
 from adapters.formats.fixed_width.settings import FixedWidthSettings
-from adapters.formats.fixed_width.sketch import places as fixed_width_places
-from adapters.formats.fixed_width.sketch import sketch as fixed_width_sketch
 from adapters.formats.iso20022.settings import Iso20022Settings
 from adapters.formats.json.layout import JsonLayout
 from adapters.formats.json.settings import JsonSettings
-from adapters.formats.json.sketch import sketch as json_sketch
 from adapters.formats.swift_mt.settings import SwiftMtSettings
 from adapters.formats.xml.layout import XmlLayout
 from adapters.formats.xml.settings import XmlSettings
-from adapters.formats.xml.sketch import sketch as xml_sketch
 from adapters.layout import LayoutEntry
 from adapters.link import Link, LinkSettings, RejectionHandler
-from adapters.links.amqp.link import build_amqp_link
 from adapters.links.amqp.settings import AmqpLinkSettings
 from adapters.links.copies.settings import CopiesLinkSettings
-from adapters.links.fix.link import build_fix_link
 from adapters.links.fix.settings import FixLinkSettings
-from adapters.links.folder.link import build_folder_link
 from adapters.links.folder.settings import FolderLinkSettings
 from adapters.links.http.settings import HttpLinkSettings
-from adapters.links.mqtt.link import build_mqtt_link
 from adapters.links.mqtt.settings import MqttLinkSettings
-from adapters.links.sftp.link import build_sftp_link
 from adapters.links.sftp.settings import SftpLinkSettings
-from adapters.links.sftp_server.link import build_sftp_server_link
 from adapters.links.sftp_server.settings import SftpServerSettings
 
 
@@ -57,6 +46,15 @@ class LinkEntry:
     make: Callable[[Mapping[str, Any], Path, RejectionHandler], Link] | None
 
 
+def _on_use(module: str, function: str) -> Callable[..., Any]:
+    """Import a function when it is called: every command reads the settings, but few open a link."""
+
+    def call(*arguments: Any, **named: Any) -> Any:
+        return getattr(import_module(module), function)(*arguments, **named)
+
+    return call
+
+
 FORMATS: dict[str, type[FormatSettings]] = {
     "canonical": CanonicalSettings,
     "delimited": DelimitedSettings,
@@ -69,20 +67,30 @@ FORMATS: dict[str, type[FormatSettings]] = {
 }
 
 LAYOUTS: dict[str, LayoutEntry] = {
-    "json": LayoutEntry(JsonLayout, None, json_sketch),
-    "xml": LayoutEntry(XmlLayout, None, xml_sketch),
-    "delimited": LayoutEntry(DelimitedLayout, delimited_places, delimited_sketch),
-    "fixed_width": LayoutEntry(FixedWidthLayout, fixed_width_places, fixed_width_sketch),
+    "json": LayoutEntry(JsonLayout, None, _on_use("adapters.formats.json.sketch", "sketch")),
+    "xml": LayoutEntry(XmlLayout, None, _on_use("adapters.formats.xml.sketch", "sketch")),
+    "delimited": LayoutEntry(
+        DelimitedLayout,
+        _on_use("adapters.formats.delimited.sketch", "places"),
+        _on_use("adapters.formats.delimited.sketch", "sketch"),
+    ),
+    "fixed_width": LayoutEntry(
+        FixedWidthLayout,
+        _on_use("adapters.formats.fixed_width.sketch", "places"),
+        _on_use("adapters.formats.fixed_width.sketch", "sketch"),
+    ),
 }
 """The formats whose structure a mapping defines under [layout], in the order tried on a sample."""
 
 LINKS: dict[str, LinkEntry] = {
-    "amqp": LinkEntry(AmqpLinkSettings, build_amqp_link),
+    "amqp": LinkEntry(AmqpLinkSettings, _on_use("adapters.links.amqp.link", "build_amqp_link")),
     "copies": LinkEntry(CopiesLinkSettings, None),
-    "fix": LinkEntry(FixLinkSettings, build_fix_link),
-    "folder": LinkEntry(FolderLinkSettings, build_folder_link),
+    "fix": LinkEntry(FixLinkSettings, _on_use("adapters.links.fix.link", "build_fix_link")),
+    "folder": LinkEntry(FolderLinkSettings, _on_use("adapters.links.folder.link", "build_folder_link")),
     "http": LinkEntry(HttpLinkSettings, None),
-    "mqtt": LinkEntry(MqttLinkSettings, build_mqtt_link),
-    "sftp": LinkEntry(SftpLinkSettings, build_sftp_link),
-    "sftp_server": LinkEntry(SftpServerSettings, build_sftp_server_link),
+    "mqtt": LinkEntry(MqttLinkSettings, _on_use("adapters.links.mqtt.link", "build_mqtt_link")),
+    "sftp": LinkEntry(SftpLinkSettings, _on_use("adapters.links.sftp.link", "build_sftp_link")),
+    "sftp_server": LinkEntry(
+        SftpServerSettings, _on_use("adapters.links.sftp_server.link", "build_sftp_server_link")
+    ),
 }

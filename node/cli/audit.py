@@ -24,7 +24,7 @@ from node.cli.options import (
     print_json,
 )
 from node.cli.progress_bar import progress_bar
-from node.cli.scrub import format_count
+from node.cli.prose import format_count
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE

@@ -30,7 +30,7 @@ from node.operations.governance.candidates import (
     wait_for_candidate,
 )
 from node.operations.recovery.invitation import accept_invitation, read_invitation, write_invitation
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.store_reader import open_reader
 
 ASK_SECONDS_MIN = 3.0

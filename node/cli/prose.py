@@ -21,3 +21,8 @@ def wrap_prose(text: str, width: int) -> str:
 def _wrap_line(line: str, width: int) -> list[str]:
     breaks = () if line.startswith(" ") else find_breaks(line, width)
     return [line[start:end].rstrip() for start, end in pairwise((0, *breaks, len(line)))]
+
+
+def format_count(count: int, one: str, many: str = "") -> str:
+    """Format a number with its noun. many: the plural, if it is irregular."""
+    return f"{count:,} {one if count == 1 else many or f'{one}s'}"

@@ -23,7 +23,7 @@ from node.operations.proofs.subjects import ProofSubject, find_subjects
 from node.operations.proofs.terms import TermsVerdict
 from node.operations.proofs.terms_export import prove_terms
 from node.reporting.inspection.store_reader import StoreReader, open_reader
-from node.reporting.inspection.trade_trace import TraceNotFoundError
+from node.reporting.inspection.typed_names import TraceNotFoundError
 
 PROOF, DISCLOSURE = ".tlog-proof", ".disclosure"
 

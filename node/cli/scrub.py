@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
 
 from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.cli.prose import format_count
 from node.consortium.network.loader import load_network
 from node.core.base.exit_codes import FOUND
 from node.core.store.store import STORE_FILE, read_store
@@ -75,11 +76,6 @@ def _bar(*, shown: bool) -> Iterator[Callable[[int, int], None]]:
     with Progress(*columns, console=Console(stderr=True), transient=True, disable=not shown) as bar:
         task = bar.add_task("blocks", total=None)
         yield lambda done, total: bar.update(task, completed=done, total=total)
-
-
-def format_count(count: int, one: str, many: str = "") -> str:
-    """Format a number with its noun. many: the plural, if it is irregular."""
-    return f"{count:,} {one if count == 1 else many or f'{one}s'}"
 
 
 def _print(console: Console, found: ScrubReport) -> None:

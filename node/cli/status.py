@@ -6,7 +6,7 @@ from rich.table import Table
 
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, AsJson, Folder, make_console, print_json
-from node.cli.scrub import format_count
+from node.cli.prose import format_count
 from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import load_valid_settings
 from node.core.base.exit_codes import FOUND, LACKS_CONTRACT

@@ -27,7 +27,6 @@ from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
 from node.reporting.breaks.models import Acts, OpenCause, Today, Words
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.api.work_queue import WorkQueueReader
 
 FILLING_MAX = 60.0  # seconds, to wait while an index is built
 REFERENCES_MAX = 3
@@ -75,6 +74,8 @@ def today(
         institutions = list_served_leis(view, institution)
         _load_signed_rules(view, institutions, language)
         for lei in institutions:
+            from node.web.api.work_queue import WorkQueueReader  # noqa: PLC0415 - slow to import
+
             queue = WorkQueueReader(lei).read(view, index, at, FILLING_MAX)
             found.append(summarize_day(view, index, lei, asked, at, seconds_max=FILLING_MAX, queue=queue))
         earlier = [index.open_before(one.institution_lei, one.day, 1) for one in found]

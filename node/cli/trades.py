@@ -19,8 +19,8 @@ from node.reporting.breaks.models import SettlementState
 from node.reporting.breaks.trade_settlement import read_settlement_state
 from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader, open_reader
-from node.reporting.inspection.trade_trace import escape_non_utf8
 from node.reporting.inspection.trades import TradeRow, list_trades
+from node.reporting.inspection.typed_names import escape_non_utf8
 
 SHOWN_MAX = 2
 WIDEST = 10_000  # characters, for a table of unrestricted width

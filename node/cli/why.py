@@ -32,7 +32,7 @@ from node.reporting.breaks.models import FigurePair, TradeExplanation
 from node.reporting.breaks.reasons import Kind
 from node.reporting.breaks.values import format_price, format_value
 from node.reporting.inspection.store_reader import StoreReader, open_reader
-from node.reporting.inspection.trade_trace import TraceNotFoundError, escape_non_utf8
+from node.reporting.inspection.typed_names import TraceNotFoundError, escape_non_utf8
 from node.reporting.trade_index.file import IndexUnusableError
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import CHARACTERS_MAX, SearchLimitError, SearchQuery

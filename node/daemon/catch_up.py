@@ -22,7 +22,8 @@ from node.daemon.takeover_hooks import record_handlers
 from node.operations.recovery.quarantine_steps import apply_quarantine
 from node.pipeline.publishing.host_state import HostSupersededError
 from node.pipeline.replica.assembly import build_replica
-from node.pipeline.replica.replica import LedgerHead, Replica, Watcher, read_ledger_head
+from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
+from node.pipeline.replica.replica import Replica, Watcher
 from node.pipeline.settlement.quarantine import read_quarantine
 
 ReadBlocks = Callable[[int], Iterator[tuple[int, bytes]]]

@@ -87,7 +87,8 @@ from node.pipeline.publishing.recovery_state import read_recovery
 from node.pipeline.replica.assembly import MakeHandlers, build_replica
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
-from node.pipeline.replica.replica import Replica, read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
+from node.pipeline.replica.replica import Replica
 from node.pipeline.settlement.quarantine import read_quarantine
 from node.reporting.audit.nightly import scrub_nightly
 from node.reporting.inspection.heartbeat import (

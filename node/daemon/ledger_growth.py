@@ -26,7 +26,7 @@ from node.core.ledger.ledger import LedgerUnavailableError
 from node.core.store.store import Store
 from node.daemon.route_tls import RouteTlsManager
 from node.operations.governance.candidates import ServerReport, report_address
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 
 POLL_SECONDS = 2.0
 

@@ -34,7 +34,8 @@ from node.operations.recovery.mirror import (
     abandon_claimed_mirror,
     mark_abandoned_mirrors,
 )
-from node.pipeline.replica.replica import QUEUE_BLOCKS_MAX, read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
+from node.pipeline.replica.replica import QUEUE_BLOCKS_MAX
 from node.reporting.inspection.mirror_status import find_mirror
 
 HEARTBEAT_SECONDS: Final = 2.0

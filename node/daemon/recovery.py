@@ -52,7 +52,8 @@ from node.operations.recovery.mirror import (
 from node.operations.recovery.rebuild import adopt_generation, propose_generation, sign_generation
 from node.operations.recovery.restore import StoreRestoreReport
 from node.operations.recovery.seen_servers import SEEN_FILE, SeenServers, record_seen_servers
-from node.pipeline.replica.replica import FOREIGN, Watcher, read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
+from node.pipeline.replica.replica import FOREIGN, Watcher
 from node.reporting.audit.scrub import scrub
 from node.reporting.audit.scrub_verifier import build_verifier
 from node.reporting.inspection.mirror_status import find_mirror

@@ -37,7 +37,7 @@ from node.operations.recovery.generation import (
 )
 from node.operations.recovery.stream_refill import may_create_stream, prepare_stream
 from node.pipeline.contracts.determinism import are_sources_checked, lint_versions
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.replicas import count_replicas
 
 CANDIDATE_WAIT_SECONDS = 24 * 3600.0  # an invited node cannot connect before a member types `admit`

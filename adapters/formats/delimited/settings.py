@@ -6,7 +6,6 @@ from typing import Any, Literal
 from typing_extensions import override
 
 from adapters.format import Format, FormatSettings
-from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 
 
@@ -18,4 +17,6 @@ class DelimitedSettings(FormatSettings):
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Build the codec for one file layout."""
+        from adapters.formats.delimited.format import DelimitedFormat  # noqa: PLC0415 - slow to import
+
         return DelimitedFormat(DelimitedLayout.model_validate({"name": message, **layout}))

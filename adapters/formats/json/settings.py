@@ -6,7 +6,6 @@ from typing import Any, Literal
 from typing_extensions import override
 
 from adapters.format import Format, FormatSettings
-from adapters.formats.json.format import JsonFormat
 from adapters.formats.json.layout import JsonLayout
 
 
@@ -18,4 +17,6 @@ class JsonSettings(FormatSettings):
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Build the codec for one document layout."""
+        from adapters.formats.json.format import JsonFormat  # noqa: PLC0415 - slow to import
+
         return JsonFormat(JsonLayout.model_validate({"name": message, **layout}))

@@ -11,7 +11,6 @@ from adapters.alliance.format import AllianceFormat
 from adapters.alliance.settings import AllianceSettings
 from adapters.format import Format, FormatSettings
 from adapters.formats.swift_mt import conditions
-from adapters.formats.swift_mt.format import SwiftMtFormat
 
 _MESSAGE_END = re.compile(rb"\r\n-\}(?!\{5:)")
 
@@ -82,4 +81,6 @@ class SwiftMtSettings(FormatSettings):
 @cache
 def _codec() -> Format:
     """Return the shared codec, which is stateless."""
+    from adapters.formats.swift_mt.format import SwiftMtFormat  # noqa: PLC0415 - slow to import
+
     return AllianceFormat(SwiftMtFormat())

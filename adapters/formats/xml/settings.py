@@ -6,7 +6,6 @@ from typing import Any, Literal
 from typing_extensions import override
 
 from adapters.format import Format, FormatSettings
-from adapters.formats.xml.format import XmlFormat
 from adapters.formats.xml.layout import XmlLayout
 
 
@@ -18,4 +17,6 @@ class XmlSettings(FormatSettings):
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Build the codec for one document layout."""
+        from adapters.formats.xml.format import XmlFormat  # noqa: PLC0415 - slow to import
+
         return XmlFormat(XmlLayout.model_validate({"name": message, **layout}))

@@ -13,7 +13,6 @@ from cryptography.x509 import (
     SubjectAlternativeName,
 )
 from cryptography.x509.oid import NameOID
-from OpenSSL import crypto
 
 from adapters.certificate_files import parse_private_key
 from adapters.clock import current_time
@@ -60,6 +59,8 @@ def subject_names(certificate: Certificate) -> list[str]:
 
 def is_signed_by(authorities: Sequence[Certificate], shown: Sequence[Certificate]) -> bool:
     """Return whether the certificate chain `shown`, leaf first, leads to one of the authorities."""
+    from OpenSSL import crypto  # noqa: PLC0415 - slow to import
+
     store = crypto.X509Store()
     store.set_flags(crypto.X509StoreFlags.PARTIAL_CHAIN)
     for authority in authorities:

@@ -10,6 +10,7 @@ import sqlite3
 from collections.abc import Callable, Iterable
 from zoneinfo import ZoneInfo
 
+from node.core.ledger.block import Block
 from node.core.store.store import save_setting, settings_matching
 
 TIME_MAX = 253_402_214_400_000_000  # the start of the last day of 9999, valid in any time zone
@@ -92,3 +93,8 @@ def to_local_time(microseconds: int, time_zone: str) -> datetime.datetime:
 def to_microseconds(at: datetime.datetime) -> int:
     """Convert a timezone-aware datetime to microseconds since 1970."""
     return (at - _EPOCH) // datetime.timedelta(microseconds=1)
+
+
+def get_block_day(block: Block, time_zone: str) -> datetime.date:
+    """Return a block's date by its author's timestamp, capped at the calendar's last day."""
+    return to_local_time(block.time, time_zone).date()

@@ -10,6 +10,8 @@ _OPENED = """SELECT json_extract(value, '$.opened') FROM outcome JOIN state ON k
     WHERE outcome.position"""
 """Where the trades were opened that have a result at a position; a condition on the position follows."""
 
+UNKNOWN = "unknown"  # depends on a destroyed day; a trade that the entry opened is unknown too
+
 
 def insert(
     connection: sqlite3.Connection, position: int, key_id: bytes, digest: str, contract: str, *, due: bool

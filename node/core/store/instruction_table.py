@@ -20,6 +20,9 @@ DELIVERED = f"""(
     WHERE id > instruction.reference || '-' AND id < instruction.reference || '.' AND NOT instr(id, '~')
 )"""  # noqa: S608 - a constant
 """SQL for whether the link has delivered a row of `instruction`; NULL unless this node dispatches it."""
+IN_TRANSIT = "in transit/"  # an alarm, and a setting whose value is the provider
+IS_IN_TRANSIT = f"EXISTS (SELECT 1 FROM setting WHERE name = '{IN_TRANSIT}' || instruction.reference)"  # noqa: S608 - a constant
+"""SQL condition on a row of `instruction`."""
 _TOUCH = "UPDATE instruction SET rowid = (SELECT MAX(rowid) + 1 FROM instruction) WHERE reference = ?"
 
 

@@ -33,7 +33,7 @@ from node.operations.backup.vault import (
 )
 from node.pipeline.clients.links import list_state_files
 from node.pipeline.clients.settings_files import files_named_in, named_files
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.quarantine import QUARANTINE_FILE
 from node.reporting.inspection.mirror_status import record_backup
 

@@ -19,7 +19,7 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.operations.governance.key_grants import KeyOfDay
 from node.pipeline.publishing.dispatch_batch import pack_records
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.decisions import build_cancelled
 from node.pipeline.settlement.dispatch_record import describe_past, encode_record
 from node.pipeline.settlement.inherited_instructions import find_inherited

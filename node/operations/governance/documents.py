@@ -27,7 +27,7 @@ from node.core.ledger.entry import DocumentEntry
 from node.core.rules.document import RulesDocument
 from node.core.rules.lint import describe_rule_errors
 from node.core.rules.needed_version import find_version_problem
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
 
 

@@ -7,7 +7,7 @@ from node.consortium.network.network_file import Institution, Member
 from node.consortium.network_state.replay import list_governance_acts, load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
 
 

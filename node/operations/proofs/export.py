@@ -36,7 +36,7 @@ from node.core.store import archive_table
 from node.core.store.store import StoreError, fetch_all
 from node.operations.proofs.check import ProofVerdict, verify
 from node.operations.proofs.proof import MemberKey, Proof, ProofFault, ProofInvalidError
-from node.reporting.inspection.trade_trace import TraceNotFoundError
+from node.reporting.inspection.typed_names import TraceNotFoundError
 
 SIZES_MAX = 1_000  # checkpoints examined after an entry: a few minutes of traffic
 TRIED_MAX = 5

@@ -18,7 +18,8 @@ from node.operations.governance.act_submission import ActSubmissionError
 from node.operations.governance.decisions import find_proposal
 from node.operations.proofs.attestation_lookup import find_attestations
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.trade_trace import NUMBER, TraceNotFoundError, escape_non_utf8, trace
+from node.reporting.inspection.trade_trace import NUMBER, trace
+from node.reporting.inspection.typed_names import TraceNotFoundError, escape_non_utf8
 
 
 class ProofSubject(NamedTuple):

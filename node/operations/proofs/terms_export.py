@@ -20,7 +20,8 @@ from node.operations.proofs.terms import ProvenAttestation, TermsProof, TermsVer
 from node.pipeline.history.agreed_encoding import read_digests
 from node.pipeline.history.agreed_trades import find_agreed
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.trade_trace import TraceNotFoundError, escape_non_utf8, trace
+from node.reporting.inspection.trade_trace import trace
+from node.reporting.inspection.typed_names import TraceNotFoundError, escape_non_utf8
 
 _STATEMENTS = """SELECT act FROM act WHERE fault IS NULL AND position < ?
     AND json_extract(act, '$.act') IN ('delegate', 'replace_identity')

@@ -23,7 +23,7 @@ from node.core.ledger.tree import (
 )
 from node.core.store.store import fetch_all
 from node.operations.recovery.generation import Generation, GenerationError
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 
 LEAVES_AT_ONCE = 10_000
 

@@ -39,7 +39,7 @@ from node.pipeline.history.after_restore import mark_delivered_so_far, mark_repe
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.publishing.recovery_state import Recovery, begin_recovery
 from node.pipeline.publishing.standby_updates import forget_queued_answers
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.possible_loss import record_possible_loss
 
 MARKER_FILE = "from-backup.json"  # in the data folder

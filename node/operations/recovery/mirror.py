@@ -36,7 +36,7 @@ from node.core.base.output_model import OutputModel
 from node.core.base.private_file import chown_to_folder_owner, make_private_folder, write_private
 from node.core.ledger.block import block_digest
 from node.core.store.store import fetch_all
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 
 CLAIM_FILE: Final = "mirror-claim.json"  # in the data folder, and in no backup
 _ABANDONED: Final = "mirror-abandoned-*.json"  # likewise, until that mirror is marked

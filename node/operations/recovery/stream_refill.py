@@ -27,7 +27,7 @@ from node.core.store.connections import unwrap_udf_errors
 from node.core.store.store import fetch_all, read_setting, read_store
 from node.operations.recovery.generation import Generation, GenerationStatement
 from node.pipeline.publishing.publisher import RESTORING
-from node.pipeline.replica.replica import LedgerHead, read_ledger_head
+from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
 
 WINDOW_BLOCKS = 64
 WINDOW_BYTES = 4 * 1024 * 1024

@@ -21,6 +21,8 @@ _DONE: Final = {
 }
 """By the name of an act."""
 
+STAFF_PREFIX = "staff of "  # cannot clash: client names have no spaces
+
 
 def build_action_origin(  # noqa: PLR0917 - together these identify the action
     trade: str, position: int, offer: str, time: int, asked: str, act: str, person: str
@@ -35,3 +37,8 @@ def describe_action_origin(origin: str) -> str | None:
     if len(parts) != _PARTS or parts[0] != _PAGE or parts[-2] not in _DONE:
         return None
     return f"{parts[-1]} {_DONE[parts[-2]]}"
+
+
+def staff_name(institution: str) -> str:
+    """Return the client name under which messages from an institution's staff are stored."""
+    return f"{STAFF_PREFIX}{institution}"

@@ -49,6 +49,7 @@ from node.consortium.network_state.guests import GuestDirectory
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
+from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
 from node.pipeline.history.own_references import with_own_references
 from node.pipeline.terms.as_stated import with_stated_values
 from node.pipeline.terms.counterparty_codes import get_addressee, with_counterparty_codes
@@ -475,12 +476,6 @@ class Client:
             except (YakujoError, ValueError) as error:
                 raise MappingError(f"client {self.name}, {message}: {error}") from error
         return self._codecs[message]
-
-
-def mappings_folder(settings: ClientSettings) -> Path:
-    """Return the folder of a client's mappings: the operator's own, or a shipped one."""
-    own = Path(settings.mappings)
-    return own if own.is_absolute() else shared_folder("mappings") / settings.mappings
 
 
 @cache

@@ -8,10 +8,10 @@ from pathlib import Path
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from adapters.secret_files import is_credential
-from node.consortium.setup.settings import NodeSettings
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import ClientSettings, NodeSettings
 from node.consortium.setup.toml_folder import toml_files
 from node.core.base.private_file import write_private
-from node.pipeline.clients.client import mappings_folder
 
 KNOWN_FILE = "settings.json"
 
@@ -93,3 +93,9 @@ def list_path_settings(part: object, name: str = "") -> Iterator[tuple[str, Path
             yield from list_path_settings(getattr(part, field), field)
     elif isinstance(part, Path):
         yield name, part
+
+
+def mappings_folder(settings: ClientSettings) -> Path:
+    """Return the folder of a client's mappings: the operator's own, or a shipped one."""
+    own = Path(settings.mappings)
+    return own if own.is_absolute() else shared_folder("mappings") / settings.mappings

@@ -21,6 +21,8 @@ from canonical.problems import Problem
 from canonical.settlement.quantity_type import KindStatement
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
+from node.pipeline.clients.action_origins import STAFF_PREFIX
+from node.pipeline.clients.action_origins import staff_name as staff_name  # noqa: PLC0414 - also imported from here
 from node.pipeline.clients.canonical_client import CanonicalClient
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadMapping, unpack_upload
@@ -28,12 +30,6 @@ from node.pipeline.terms.security_kind import KIND
 from node.pipeline.terms.upload_defaults import with_upload_defaults
 
 SHEETS_MAX = 50  # cached upload mappings
-_STAFF = "staff of "  # cannot clash: client names have no spaces
-
-
-def staff_name(institution: str) -> str:
-    """Return the client name under which messages from an institution's staff are stored."""
-    return f"{_STAFF}{institution}"
 
 
 def encode_staff_messages(messages: tuple[Message, ...]) -> bytes:
@@ -128,7 +124,7 @@ class ClientsWithStaff(Mapping[str, Client]):
     def __getitem__(self, name: str) -> Client:
         if name in self._clients:
             return self._clients[name]
-        if (lei := name.removeprefix(_STAFF)) == name or lei not in self._list_served():
+        if (lei := name.removeprefix(STAFF_PREFIX)) == name or lei not in self._list_served():
             raise KeyError(name)
         network, made = self._network(), self._made.get(lei)
         if made is None or made.institution != network.by_lei[lei]:

@@ -22,6 +22,7 @@ from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decided_table, decrypted_table, outcome_table
 from node.core.store.alarms import raise_alarm
+from node.core.store.decided_table import UNKNOWN
 from node.core.store.set_aside import WorkItem
 from node.pipeline.contracts.attestation import AttestationInvalidError, read_attestation
 from node.pipeline.contracts.deferral import is_deferred
@@ -32,7 +33,6 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.instructor import SettlementInstructor
 
 OPEN, PROVISIONAL, FINAL, DISPUTED = "open", "provisional", "final", "disputed"
-UNKNOWN = "unknown"  # depends on a destroyed day; a trade that the entry opened is unknown too
 
 
 class DaySecretLookup(Protocol):

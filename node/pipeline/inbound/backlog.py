@@ -11,7 +11,7 @@ from node.consortium.setup.settings import ClientSettings
 from node.core.base.output_model import OutputModel
 from node.core.store import raw_table
 from node.core.store.store import fetch_all, settings_matching
-from node.pipeline.clients.staff import staff_name
+from node.pipeline.clients.action_origins import staff_name
 
 FILE_PROGRESS: Final = "file/"  # a setting for each client
 _QUEUED: Final = """

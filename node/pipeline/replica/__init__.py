@@ -1,6 +1,6 @@
 """Apply the ledger to the store: every node checks, archives and applies each block in the same way.
 
-replica                                 reads blocks in order
+replica                                 reads blocks in order; ledger_head says how far
 entry_applier                           dispatches each entry to the handler of its kind
 governance, checkpoints, day_shredder   three handlers: governance acts, signed roots, destroyed days
 own_documents                           the handler of an institution's SSIs and funds

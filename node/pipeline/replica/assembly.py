@@ -50,9 +50,10 @@ from node.pipeline.replica.checkpoints import CheckpointHandler
 from node.pipeline.replica.day_shredder import DayShredder
 from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.replica.own_documents import OwnDocumentHandler
 from node.pipeline.replica.recovery_end import finish_recovery
-from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher, read_ledger_head
+from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.settlement.recovery import DispatchRecovery

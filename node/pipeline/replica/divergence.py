@@ -17,7 +17,7 @@ from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.ledger.tree import subtree_hash
 from node.core.store.alarms import active_alarms, reword_alarm
 from node.core.store.store import Store, fetch_all
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 
 LOOK_SECONDS = 2.0
 

@@ -15,7 +15,7 @@ import structlog
 from node.consortium.encryption.cipher import FIRST, DaySecret, EncryptionError, decrypt_entry
 from node.consortium.encryption.day_secrets import DaySecrets, PartyPair, secret_parties
 from node.consortium.encryption.document_store import DocumentStore, is_internal_document
-from node.consortium.network_state.ledger_time import to_local_time
+from node.consortium.network_state.ledger_time import get_block_day, to_local_time
 from node.consortium.network_state.rules_history import rules_alarm_key
 from node.consortium.network_state.state import NetworkState
 from node.core.base.log_throttle import ThrottledLog
@@ -495,8 +495,3 @@ class EntryApplier:
         then = EntryPlace(one.sp, one.position, one.block_first, day, one.time)
         with suppress(EncryptionError, AttestationInvalidError):  # skipped then, and now
             self._open(connection, then, one.entry, secret, late=late)
-
-
-def get_block_day(block: Block, time_zone: str) -> datetime.date:
-    """Return a block's date by its author's timestamp, capped at the calendar's last day."""
-    return to_local_time(block.time, time_zone).date()

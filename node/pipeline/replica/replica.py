@@ -10,7 +10,6 @@ import hashlib
 import sqlite3
 from collections.abc import Callable, Sequence
 from contextlib import aclosing
-from dataclasses import dataclass
 from functools import partial
 from typing import NamedTuple
 
@@ -23,10 +22,10 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.block import Block, BlockFault, BlockInvalidError, block_digest, open_block
 from node.core.ledger.host_epoch import SUPERSEDED, find_new_host, is_superseded
 from node.core.ledger.ledger import Ledger, LedgerGapError, LedgerUnavailableError
-from node.core.ledger.tree import EMPTY_ROOT, append, entry_leaf, root
+from node.core.ledger.tree import append, entry_leaf, root
 from node.core.store import archive_table
 from node.core.store.alarms import clear_alarm, sync_alarms
-from node.core.store.store import Store, read_setting, save_setting, settings_matching
+from node.core.store.store import Store, save_setting, settings_matching
 from node.pipeline.match_workers.batch import NOTHING
 from node.pipeline.match_workers.pool import MatchWorkerPool
 from node.pipeline.publishing import workload
@@ -35,6 +34,7 @@ from node.pipeline.publishing.publisher import BlockReceipt, BlockReceipts, Fore
 from node.pipeline.replica.entry_applier import EntryApplier
 from node.pipeline.replica.failed_entries import resume_waiting
 from node.pipeline.replica.invalid_blocks import InvalidBlockHandler
+from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
 from node.pipeline.replica.lookahead import (
     LedgerCursor,
     WorkerInput,
@@ -110,15 +110,6 @@ class CatchUpReporter:
                 seconds=round(seconds, 1),
                 blocks_per_second=round(blocks / seconds),
             )
-
-
-@dataclass(frozen=True, slots=True)
-class LedgerHead:
-    """The last applied block's sequence, the number of entries, and their Merkle root in hex."""
-
-    sequence: int
-    size: int
-    root: str
 
 
 class Replica:
@@ -390,15 +381,6 @@ class _Coming(NamedTuple):
         """Wait for the workers and discard their result, which depends on a discarded one."""
         await self.judged()
         return self._replace(judging=None)
-
-
-def read_ledger_head(connection: sqlite3.Connection) -> LedgerHead:
-    """Return how far the store has applied the ledger."""
-    text = read_setting(connection, "head")
-    if text is None:
-        return LedgerHead(0, 0, EMPTY_ROOT.hex())
-    sequence, size, found = text.split()
-    return LedgerHead(int(sequence), int(size), found)
 
 
 async def _feed(ledger: Ledger, after: int, queue: "asyncio.Queue[tuple[int, bytes]]") -> None:

@@ -5,11 +5,11 @@ ledger has that report, or a response. A firm with one provider needs no reports
 """
 
 import sqlite3
-from typing import Final
 
 from adapters.messages import CodedText
 from node.core.store import delivery_table, instruction_table
 from node.core.store.alarms import sync_alarms
+from node.core.store.instruction_table import IN_TRANSIT
 from node.core.store.store import drop_setting, read_setting, save_setting, settings_matching
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.dispatch_record import (
@@ -22,20 +22,16 @@ from node.pipeline.settlement.dispatch_record import (
 from node.pipeline.settlement.holds import BEHIND_INSTRUCTION, awaits_release, find_hold, list_held_messages
 from node.pipeline.settlement.records import find_instruction
 
-_IN_TRANSIT: Final = "in transit/"  # an alarm, and a setting whose value is the provider
-IS_IN_TRANSIT: Final = f"EXISTS (SELECT 1 FROM setting WHERE name = '{_IN_TRANSIT}' || instruction.reference)"  # noqa: S608 - a constant
-"""SQL condition on a row of `instruction`."""
-
 
 def start_transit(connection: sqlite3.Connection, reference: str, sp: str) -> None:
     """Note that an instruction waits for a provider's link."""
-    save_setting(connection, f"{_IN_TRANSIT}{reference}", sp)
+    save_setting(connection, f"{IN_TRANSIT}{reference}", sp)
 
 
 def end_transit(connection: sqlite3.Connection, reference: str, *, is_needless: bool) -> None:
     """End the wait for an instruction. is_needless: a copy that is still queued here must not leave."""
     if _find_carrier(connection, reference) is not None:
-        drop_setting(connection, f"{_IN_TRANSIT}{reference}")
+        drop_setting(connection, f"{IN_TRANSIT}{reference}")
         if is_needless:
             delivery_table.skip_repetition(connection, reference)
 
@@ -47,8 +43,8 @@ def would_overtake(connection: sqlite3.Connection, reference: str, sp: str) -> b
 
 def report_deliveries(connection: sqlite3.Connection, sp: str) -> None:
     """Report the instructions in transit that have left this provider's queue."""
-    carriers = settings_matching(connection, f"{_IN_TRANSIT}*")
-    if own := {name.removeprefix(_IN_TRANSIT) for name, carrier in carriers.items() if carrier == sp}:
+    carriers = settings_matching(connection, f"{IN_TRANSIT}*")
+    if own := {name.removeprefix(IN_TRANSIT) for name, carrier in carriers.items() if carrier == sp}:
         for reference in sorted(own - {queued for queued, _ in delivery_table.list_queued(connection)}):
             _publish_delivery(connection, reference)
             end_transit(connection, reference, is_needless=False)
@@ -78,18 +74,18 @@ def review_waiting(connection: sqlite3.Connection, deliveries: DeliveryRouter) -
             continue
         awaited = stored.instruction.reference
         for client in deliveries.find_recipients(connection, build_message(stored, reference)):
-            alarms[f"{_IN_TRANSIT}{client.name}/{awaited}"] = CodedText(
+            alarms[f"{IN_TRANSIT}{client.name}/{awaited}"] = CodedText(
                 "alarm_in_transit",
                 sp=_find_carrier(connection, awaited),
                 client=client.name,
                 reference=awaited,
             )
-    sync_alarms(connection, _IN_TRANSIT, alarms)
+    sync_alarms(connection, IN_TRANSIT, alarms)
     return ready
 
 
 def _find_carrier(connection: sqlite3.Connection, reference: str) -> str | None:
-    return read_setting(connection, f"{_IN_TRANSIT}{reference}")
+    return read_setting(connection, f"{IN_TRANSIT}{reference}")
 
 
 def _publish_delivery(connection: sqlite3.Connection, reference: str) -> None:

@@ -12,11 +12,10 @@ from canonical.encoding import canonical_bytes
 from canonical.settlement.answer import CustodianAnswer, Stage
 from canonical.settlement.instruction import Function
 from canonical.settlement.next_step import Standing
-from node.core.store.instruction_table import DELIVERED
+from node.core.store.instruction_table import DELIVERED, IS_IN_TRANSIT
 from node.core.store.outcome_table import HAS_LATER_RESULT
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.in_transit import IS_IN_TRANSIT
 from node.pipeline.settlement.records import InstructionRecord
 
 _IS_NOTABLE: Final = f"""({{0}} ->> '$.settled' IS NOT NULL OR EXISTS (

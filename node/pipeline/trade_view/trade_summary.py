@@ -17,9 +17,9 @@ from canonical.contracts.facade import Half, Trade, Values, block_values, trade_
 from canonical.message import Role
 from canonical.result import BlockState, Result, TradeStatus
 from canonical.trade import BondTerms, Side
+from node.core.store.decided_table import UNKNOWN
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.contracts.finality import UNKNOWN
 from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.cancelled_trades import PastStatement, list_last_statements
 from node.pipeline.history.own_references import find_booked_references

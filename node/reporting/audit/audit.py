@@ -23,7 +23,8 @@ from node.pipeline.contracts.versions import installed_contracts
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.replica.assembly import build_handlers
 from node.pipeline.replica.entry_applier import EntryApplier
-from node.pipeline.replica.replica import LedgerHead, Watcher
+from node.pipeline.replica.ledger_head import LedgerHead
+from node.pipeline.replica.replica import Watcher
 from node.reporting.audit.coverage import ReplayCoverage
 from node.reporting.audit.grants import ArchiveGrants
 from node.reporting.audit.keys import AuditKeys, no_keys

@@ -32,7 +32,8 @@ from node.core.ledger.tree import (
 from node.core.store import archive_table
 from node.core.store.archived_days import BLOCKS, ArchivedDayError, ArchivedDayReader
 from node.core.store.store import fetch_all
-from node.pipeline.replica.replica import Watcher, read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
+from node.pipeline.replica.replica import Watcher
 from node.reporting.audit.replay import is_signed_with, name_entry_kind
 from node.reporting.audit.report import AuditNotes, AuditReport
 from node.reporting.audit.scrub import BlockSpan, scrub_blocks, size_after

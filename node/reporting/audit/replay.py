@@ -22,7 +22,8 @@ from node.core.ledger.ledger import LedgerFinding, LedgerUnavailableError, PeerH
 from node.core.ledger.tree import root
 from node.core.store.store import fetch_all
 from node.pipeline.replica.entry_applier import EntryApplier
-from node.pipeline.replica.replica import CatchUpReporter, LedgerHead, Replica, Watcher, read_ledger_head
+from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
+from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
 from node.reporting.audit.report import AuditNotes
 from node.reporting.audit.stores import AuditedStore, ScratchStore, StoredBlock
 

@@ -29,7 +29,7 @@ from node.core.store.integrity import (
 )
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.replica.replica import LedgerHead, read_ledger_head
+from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
 from node.reporting.audit.locator_check import find_locator_faults
 
 FINDINGS_MAX = 1_000

@@ -7,12 +7,12 @@ from datetime import date
 
 from node.consortium.network.act import ActInvalidError, decode_act
 from node.consortium.network.network_file import Network
+from node.consortium.network_state.ledger_time import get_block_day
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.ledger.block import Block, open_block
 from node.core.ledger.entry import ActEntry, EntryInvalidError, decode_entry
 from node.core.ledger.tree import HASH_BYTES, TILE_HASHES, entry_leaf
 from node.core.store.store import fetch_all
-from node.pipeline.replica.entry_applier import get_block_day
 from node.reporting.audit.scrub import Follow, OpenBlock
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from adapters.mapping.file import MappingError, load_mapping
 from canonical.message import Kind
-from node.pipeline.clients.client import mappings_folder
+from node.pipeline.clients.settings_files import mappings_folder
 from node.reporting.inspection.store_reader import StoreReader
 
 MAPPINGS_MAX = 100  # cached

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 
 from adapters.errors import YakujoError
 from node.consortium.setup.data_folder import is_running
-from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.settings_files import digest_settings_files, read_loaded_settings
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -18,6 +17,8 @@ def list_config_errors(view: StoreReader, unreadable: Sequence[str]) -> tuple[st
     node = read_loaded_settings(settings.data_folder) if is_running(settings.data_folder) else None
     if node is not None and node.files == digest_settings_files(settings):
         return tuple(found)
+    from node.pipeline.clients.canonical_client import build_client  # noqa: PLC0415 - slow to import
+
     for client in settings.clients:
         try:
             build_client(client, view.register.now, settings.provider_bic)

@@ -9,7 +9,6 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any
 
-from adapters.errors import YakujoError
 from canonical.amounts import plain
 from canonical.result import Receipt, Rejection, Result, TradeStatus
 from canonical.settlement.identifiers import uti_of
@@ -30,7 +29,7 @@ from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.inbound.backlog import list_file_progress
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.half_outline import read_pair
 from node.pipeline.trade_view.pairing import find_near_matches
@@ -55,16 +54,13 @@ from node.reporting.inspection.trades import (
     find_trade_ids,
     read_trade_row,
 )
+from node.reporting.inspection.typed_names import TraceNotFoundError, escape_non_utf8
 from node.reporting.inspection.user_activity import list_trade_activity
 
 FOUND_BY_TEXT_MAX = 20
 _DIGEST = re.compile(r"[0-9a-f]{64}")
 _IN_WORDS = re.compile(rb"[0-9A-Za-z_-]")  # characters of a reference; a part number follows a slash
 NUMBER = re.compile(r"[0-9]{1,16}")  # an entry or arrival number that fits an SQLite integer
-
-
-class TraceNotFoundError(YakujoError):
-    """Raised when nothing in the store has the reference or id to trace."""
 
 
 def trace(view: StoreReader, asked: str) -> Trace:
@@ -199,11 +195,6 @@ def _not_read_yet(view: StoreReader) -> str:
     files = list_file_progress(view.connection)
     told = ", ".join(f"{file.name} ({file.stored:,} of {file.rows:,} rows)" for file in files)
     return f". It may be in a file that is still being read: {told}" if told else ""
-
-
-def escape_non_utf8(typed: str) -> str:
-    """Escape the non-UTF-8 bytes in user input, so that it can be passed to SQLite."""
-    return typed.encode(errors="backslashreplace").decode()
 
 
 def _named(view: StoreReader, asked: str) -> Iterator[str]:

@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from node.consortium.network.network_file import Network
-from node.pipeline.replica.replica import Watcher, read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
+from node.pipeline.replica.replica import Watcher
 from node.reporting.audit.audit import audit
 from node.reporting.audit.keys import AuditKeys
 from node.reporting.audit.report import AuditReport

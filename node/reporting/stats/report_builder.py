@@ -11,7 +11,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.replay import load_network_state
 from node.core.ledger.tree import TreeDamagedError, root
-from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.stats.final_counts import load_timeline
 from node.reporting.stats.outcome_counter import StatisticsError, count_outcomes
 from node.reporting.stats.report import (

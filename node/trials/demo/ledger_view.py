@@ -11,7 +11,7 @@ from node.core.ledger.tree import root
 from node.core.store.file import connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import StoreError, fetch_all
-from node.pipeline.replica.replica import LedgerHead, read_ledger_head
+from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
 from node.trials.demo.clients import DemoClient
 from node.trials.demo.market import FIX_CLIENTS, MANAGER_F, MANAGER_G
 from node.trials.demo.providers import DemoProvider
