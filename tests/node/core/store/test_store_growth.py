@@ -4,6 +4,8 @@ import sqlite3
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial, partialmethod, reduce
+from operator import and_, or_
 from pathlib import Path
 
 import pytest
@@ -17,31 +19,68 @@ from scene import Scene, running
 
 from node.core.store.connections import StoreConnection
 
-SMALL, LARGE = 4, 40  # trades
+SMALL, LARGE = 3, 57  # trades
 SLACK = 2 * (LARGE - SMALL)  # a scan takes at least three steps for each row
+
+
+class _CountedCursor:
+    """Runs a statement, and counts its steps only within its own calls, as others run between these."""
+
+    def __init__(self, connection: sqlite3.Connection, query: str, most: Counter[str]) -> None:
+        self._connection, self._query, self._most, self._steps = connection, query, most, 0
+
+    def start(self, execute, *values):
+        self._cursor = self._count(execute, self._connection, self._query, *values)
+        return self
+
+    def restart_for_each(self, rows):
+        for row in rows:
+            self._steps = 0
+            yield row
+
+    def __getattr__(self, name: str):
+        found = getattr(self._cursor, name)
+        return partial(self._count, found) if name.startswith("fetch") else found
+
+    def __iter__(self):
+        return self
+
+    def __next__(self):
+        return self._count(next, self._cursor)
+
+    def _count(self, call, *values):
+        self._connection.set_progress_handler(self._step, 1)
+        try:
+            return call(*values)
+        finally:
+            self._connection.set_progress_handler(None, 0)
+
+    def _step(self) -> None:
+        self._steps += 1
+        self._most[self._query] = max(self._most[self._query], self._steps)
+
+
+class IndexConnection(sqlite3.Connection):
+    """A connection to the page's index. SQLite's own class cannot be patched."""
 
 
 @contextmanager
 def count_steps() -> Iterator[Counter[str]]:
-    """Yield the most steps that one run of each statement has taken, on any connection to the store."""
-    most, execute = Counter[str](), StoreConnection.execute
+    """Yield the most steps that one run of each statement has taken, on the store or the page's index."""
+    most = Counter[str]()
 
-    def counting(connection: StoreConnection, query: str, *values: object) -> sqlite3.Cursor:
-        steps = 0
+    def run_once(connection, execute, query, *values):
+        return _CountedCursor(connection, query, most).start(execute, *values)
 
-        def step() -> None:
-            nonlocal steps
-            steps += 1
-            found[query] = max(found[query], steps)
+    def run_many(connection, execute, query, rows):
+        cursor = _CountedCursor(connection, query, most)
+        return cursor.start(execute, cursor.restart_for_each(list(rows)))
 
-        connection.set_progress_handler(step, 1)
-        return execute(connection, query, *values)
-
-    found = Counter[str]()
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(StoreConnection, "execute", counting)
+        for kind in (StoreConnection, IndexConnection):
+            patch.setattr(kind, "execute", partialmethod(run_once, kind.execute))
+            patch.setattr(kind, "executemany", partialmethod(run_many, kind.executemany))
         yield most
-    most.update(found)
 
 
 async def live(scene: Scene, browser: Browser, numbers: Iterable[int], day: int) -> None:
@@ -61,21 +100,32 @@ async def live(scene: Scene, browser: Browser, numbers: Iterable[int], day: int)
         await send((name, answer(text, code)) for name, text in list_instructions(node)[before:])
 
 
-async def test_no_statement_grows_with_the_store(tmp_path: Path):
+async def count_lives(scene: Scene, browser: Browser, days: Iterable[int]) -> list[Counter[str]]:
+    """Count the steps of one trade's life on each of some days."""
+    counts = []
+    for day in days:
+        with count_steps() as steps:
+            await live(scene, browser, [900 + day], day)
+        counts.append(steps)
+    return counts
+
+
+async def test_no_statement_grows_with_the_store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(sqlite3, "connect", partial(sqlite3.connect, factory=IndexConnection))
     async with running(build_provider(tmp_path)) as scene, sources_of(node := scene.sp1) as sources:
         let_in(node.folder, person("tanaka", INVESTOR, "act"))
         async with served_page(node.folder, *sources, asking_of(node.desk)) as page:
             await (browser := page.browser()).sign_in(page.sign_ins, "tanaka")
-            await live(scene, browser, range(100, 100 + SMALL), day=18)
-            with count_steps() as small:
-                await live(scene, browser, [901], day=19)
-            await live(scene, browser, range(100 + SMALL, 100 + LARGE), day=18)
-            with count_steps() as large:
-                await live(scene, browser, [902], day=20)
+            await live(scene, browser, range(100, 100 + SMALL), day=12)
+            small = await count_lives(scene, browser, (13, 16, 17))
+            await live(scene, browser, range(100 + SMALL, 100 + LARGE), day=12)
+            large = await count_lives(scene, browser, (18, 19, 20))
         assert node.rows("SELECT standing, COUNT(*) FROM instruction GROUP BY 1") == [
-            ("settled", 2 * LARGE + 4)
+            ("settled", 2 * (LARGE + 6))
         ]
-    assert any("custodian_answer AS said" in query for query in small)
+    # How many entries share a batch varies from life to life, but a scan shows in every life.
+    before, after = reduce(or_, small), reduce(and_, large)
+    assert any("custodian_answer AS said" in query for query in before)
     assert {
-        query: (steps, large[query]) for query, steps in small.items() if large[query] > steps + SLACK
+        query: (steps, after[query]) for query, steps in before.items() if after[query] > steps + SLACK
     } == {}
