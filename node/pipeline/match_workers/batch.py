@@ -13,7 +13,7 @@ from node.core.ledger.entry import SealedEntry
 from node.core.rules.document import RulesDocument
 from node.core.store.shared_ids import HalfId
 from node.pipeline.clients.served_clients import ServedSettings
-from node.pipeline.match_workers.recording_connection import Statement
+from node.pipeline.match_workers.recording_connection import STORED_LAST, Statement
 
 
 class MatchWorkerSetup(NamedTuple):
@@ -89,5 +89,6 @@ FORGET: Final = MatchBatch((), 0, (), {}, None)
 
 def store_rows(connection: sqlite3.Connection, rows: Sequence[Statement]) -> None:
     """Execute a match worker's recorded statements, table by table, keeping each table's order."""
-    for query, same in groupby(sorted(rows, key=itemgetter(0)), key=itemgetter(1)):
+    by_table = sorted(rows, key=lambda row: (row[0] == STORED_LAST, row[0]))
+    for query, same in groupby(by_table, key=itemgetter(1)):
         connection.executemany(query, [values for _, _, values in same])

@@ -30,7 +30,10 @@ from node.core.store.statements import (
 from node.pipeline.contracts.records import NO_RECORD, ONE_RECORD
 
 Statement: TypeAlias = tuple[str, str, tuple[Any, ...]]
-"""A write's table, query and parameters. It reads no other table, so the order of tables is free."""
+"""A write's table, query and parameters. Apart from STORED_LAST, it reads no other table."""
+
+STORED_LAST: Final = "delivery"
+"""The table that the writer stores after the others, because its writes may read their outcomes."""
 
 _READ_AGAIN: Final = (
     "said",
@@ -189,7 +192,7 @@ class _Query(NamedTuple):
 
 def _plan_write(known: _Query, statement: DeclaredStatement, use: TableUse, parameters: int) -> _Query:
     table = use.written
-    if (use.tables | statement.tables) != {table}:
+    if (use.tables | statement.tables) - {table, "outcome" if table == STORED_LAST else table}:
         raise LeftToWriterError(f"a write to {table} that reads another table")
     is_list = (use.action, table) == (sqlite3.SQLITE_DELETE, "state")  # only lists are ever deleted from it
     if table in _WRITTEN_ALONE or is_list:

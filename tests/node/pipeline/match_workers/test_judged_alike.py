@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from busy_provider import build_provider, list_instructions, side
 from forged_blocks import applied, day_secret, for_both, forged
 from inline_workers import judged_by
 from memory_ledger import MemoryLedger
@@ -26,6 +27,7 @@ from node.daemon.workers import NodeWorkers
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.contracts.attestation import build_attestation
 from node.pipeline.contracts.identity import contract_id
+from node.pipeline.match_workers.recording_connection import LeftToWriterError
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing import block_builder
 from node.pipeline.replica import lookahead
@@ -180,3 +182,22 @@ async def test_a_client_that_comes_while_a_judge_works(tmp_path: Path) -> None:
         known[0].serve({**served, "fix": build_client(hears, scene.sp2.network, "YKJOJPJT")})
         judge.may_tell.set()
         await until(lambda: scene.sp2.rows("SELECT 1 FROM delivery WHERE client = 'fix'"))
+
+
+async def test_workers_answer_and_instruct_for_fix_clients(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """A batch that a worker gives up is done twice, which no delivery shows."""
+    given_up, delivered = [], []
+    monkeypatch.setattr(LeftToWriterError, "__init__", lambda _, reason: given_up.append(reason))
+    for count in (0, 1):
+        provider = build_provider(tmp_path / str(count))
+        provider.sp1.make_workers = judged_by(count)
+        async with running(provider):
+            for number in (1, 2):
+                given_up.clear()  # a firm's first message of the day is the writer's
+                for name in ("broker", "fix"):
+                    await provider.sp1.arrives(name, side(name, number))
+                    await provider.settled()
+            delivered.append(provider.sp1.rows("SELECT client, kind, status FROM delivery ORDER BY 1, 2, 3"))
+            assert len(list_instructions(provider.sp1)) == 4
+    assert given_up == []
+    assert delivered[0] == delivered[1]
