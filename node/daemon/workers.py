@@ -10,7 +10,7 @@ from node.core.base.worker_process import Worker, WorkerProcess
 from node.pipeline.inbound import parse_worker
 from node.pipeline.match_workers import match_worker
 
-READS_BESIDE: Final = 3  # with at least this many worker processes, one is dedicated to parsing
+READS_BESIDE: Final = 2  # with at least this many worker processes, one is dedicated to parsing
 
 
 class NodeWorkers(NamedTuple):
@@ -31,7 +31,7 @@ MakeWorkers = Callable[[NodeSettings, Network], NodeWorkers]
 
 
 def build_workers(settings: NodeSettings, network: Network) -> NodeWorkers:
-    """Create the match workers and, from four processes on, one reader, which saves the writer less."""
+    """Create the match workers and, from three processes on, one reader."""
     others = settings.process_count - 1
     judged = match_worker.build_worker_setup(settings, network)
     reads = (

@@ -2,8 +2,9 @@
 
 import hashlib
 import json
+import re
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from typing import Any, Literal
@@ -143,11 +144,13 @@ def count_unread(connection: sqlite3.Connection, clients: Iterable[str]) -> tupl
     return count, received
 
 
-def is_named_in_unread(connection: sqlite3.Connection, client: str, texts: Iterable[str]) -> bool:
-    """Return whether an unread arrival of a client contains one of these texts."""
-    query = """SELECT 1 FROM raw WHERE state = 'stored' AND client = ?
-        AND EXISTS (SELECT 1 FROM json_each(?) WHERE instr(bytes, CAST(value AS BLOB))) LIMIT 1"""
-    return bool(fetch_all(connection, declare(query, "raw"), client, json.dumps(list(texts))))
+def is_named_in_unread(connection: sqlite3.Connection, client: str, texts: Collection[str]) -> bool:
+    """Return whether an unread arrival of a client contains one of these texts as a whole word."""
+    query = """SELECT bytes FROM raw WHERE state = 'stored' AND client = ?
+        AND EXISTS (SELECT 1 FROM json_each(?) WHERE instr(bytes, CAST(value AS BLOB)))"""
+    word = re.compile(rb"(?<!\w)(?:%b)(?!\w)" % b"|".join(re.escape(one.encode()) for one in texts))
+    with closing(connection.execute(declare(query, "raw"), (client, json.dumps(list(texts))))) as rows:
+        return any(word.search(raw) for (raw,) in rows)
 
 
 def load_batch(connection: sqlite3.Connection, raws: list[int]) -> list[StoredArrival]:

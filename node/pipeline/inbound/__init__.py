@@ -4,6 +4,7 @@ intake           takes stored bytes to the outbox or to a rejection
 turns            chooses whose messages are read next; backlog says whose are still unread
 processor        stores parsed messages; failed_messages sets aside those that raise an exception
 parse_worker     parses in a separate process; parse_worker_proxy calls it; see also fast_path
+long_arrivals    arrivals with many messages, a slice in each turn
 large_files      files with very many rows, a section at a time
 decisions        what a new message, resend, replacement or cancellation does in each state
 resends          recognises and answers resent messages, before all other steps

@@ -13,7 +13,7 @@ import hashlib
 import sqlite3
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 import structlog
@@ -41,15 +41,16 @@ from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.table import read_revision
 from node.pipeline.history.message_state import MessageState
 from node.pipeline.history.waiting_messages import list_arrivals
-from node.pipeline.inbound import long_tables
+from node.pipeline.inbound import long_arrivals
 from node.pipeline.inbound.failed_messages import (
     read_one_by_one,
 )
 from node.pipeline.inbound.large_files import LargeFileLoader
+from node.pipeline.inbound.long_arrivals import SliceCursor, is_slow_to_parse
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
-from node.pipeline.inbound.turns import IntakeTurns
+from node.pipeline.inbound.turns import IntakeTurns, Lane, Turn, find_lane
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unpublished
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
@@ -65,6 +66,13 @@ _ParsedBatch = Sequence[tuple[StoredArrival, Sequence[ReadItem]]]
 
 
 log = structlog.get_logger(__name__)
+
+
+@dataclass(slots=True)
+class _LongArrival:
+    raw: StoredArrival
+    items: asyncio.Task[Sequence[ReadItem]]
+    cursor: SliceCursor | None = None
 
 
 class MessageIntake:
@@ -95,6 +103,7 @@ class MessageIntake:
         self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
         self._turns = IntakeTurns(clients)
+        self._long = dict[Lane, _LongArrival]()
         self._reading = asyncio.Lock()
         self._held = set[str]()  # clients whose next arrival needs an archived day's file
         self._alarmed = set[str]()
@@ -204,6 +213,13 @@ class MessageIntake:
         self._alarmed |= {one.key.removeprefix(f"{ALARM_PREFIX}{_HELD}") for one in alarms}
         for client, count in await self._store.write(partial(count_unserved, clients=list(self._clients))):
             log.warning("messages_wait_for_unserved_client", client=client, count=count)
+        try:
+            await self._take_turns()
+        finally:
+            while self._long:
+                self._long.popitem()[1].items.cancel()
+
+    async def _take_turns(self) -> None:
         while True:
             self._arrived.clear()
             async with self._reading:
@@ -275,7 +291,7 @@ class MessageIntake:
             self._processor.reset_overdue()
             while any(item.client in self._clients for item in self._store.read(list_queued)):
                 if not await self._work_off():
-                    if not self._turns.is_waiting:
+                    if not self._turns.is_waiting and not self._long:
                         return
                     await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
 
@@ -289,40 +305,69 @@ class MessageIntake:
 
     @asynccontextmanager
     async def pause(self) -> AsyncIterator[None]:
-        """Pause processing within the context, so that clients can be changed."""
+        """Pause processing within the context, so that clients can be changed or messages retried.
+
+        Long arrivals are finished first: all messages of a file are read by the same settings.
+        """
         async with self._reading:
+            while self._long:
+                await self._store_slice(next(iter(self._long)), Turn([], [], 1))
             yield
         self._arrived.set()
 
     async def _work_off(self) -> bool:
-        """Process one batch of stored arrivals; return whether there was any."""
+        """Give each lane that is ready one turn; return whether anything was done."""
         clients = [name for name in self._clients if name not in self._held]
-        batch = await self._store.write(partial(self._turns.next_batch, clients=clients))
-        if batch:
-            sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
-            read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
-            if not any(self._is_long_table(*one) for one in read):
-                await self._process(self._processor.process_batch, read)
-                return True
-            for raw, items in (one for one in read if one[0].client not in self._held):
-                if self._is_long_table(raw, items):
-                    await self._process_in_slices(raw, items)
+        turn = await self._store.write(partial(self._turns.next_turn, clients=clients, begun=set(self._long)))
+        if turn.batch:
+            await self._begin_batch(turn.batch)
+        parsed = [lane for lane in turn.continued if self._long[lane].items.done()]
+        for lane in parsed:
+            await self._store_slice(lane, turn)
+        return bool(turn.batch or parsed)
+
+    async def _begin_batch(self, batch: list[StoredArrival]) -> None:
+        """Process each lane's arrivals up to its first long one, which goes on in later turns."""
+        retried = {one.client for one in self._store.read(list_queued)}  # a retry concerns a few messages
+        quick = [
+            raw
+            for raw in batch
+            if raw.client in retried or not is_slow_to_parse(self._clients[raw.client], raw)
+        ]
+        beside = await self._beside.read([ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in quick])
+        parsed = {raw.id: items for raw, items in await asyncio.to_thread(self._read, quick, beside)}
+        whole, long = list[tuple[StoredArrival, Sequence[ReadItem]]](), dict[Lane, StoredArrival]()
+        for raw in batch:
+            if (lane := find_lane(self._clients[raw.client])) not in long:
+                items = parsed.get(raw.id)
+                if items is not None and (len(items) <= long_arrivals.WHOLE_MAX or raw.client in retried):
+                    whole.append((raw, items))
                 else:
-                    await self._process(self._processor.process_batch, [(raw, items)])
-        return bool(batch)
+                    long[lane] = raw
+        if whole:
+            await self._process(self._processor.process_batch, whole)
+        for lane, raw in long.items():
+            if raw.client not in self._held:
+                self._long[lane] = _LongArrival(
+                    raw, asyncio.create_task(self._parse(raw, parsed.get(raw.id)))
+                )
+                self._long[lane].items.add_done_callback(lambda _: self._arrived.set())
 
-    def _is_long_table(self, raw: StoredArrival, items: Sequence[ReadItem]) -> bool:
-        """Tell whether an arrival is stored in slices. A retry concerns only some of its trades."""
-        if len(items) <= long_tables.SLICE_TRADES or not isinstance(self._clients[raw.client], TableClient):
-            return False
-        return all(one.client != raw.client for one in self._store.read(list_queued))
+    async def _parse(self, raw: StoredArrival, parsed: Sequence[ReadItem] | None) -> Sequence[ReadItem]:
+        return parsed or (await asyncio.to_thread(self._read, [raw], [None]))[0][1]
 
-    async def _process_in_slices(self, raw: StoredArrival, items: Sequence[ReadItem]) -> None:
-        for numbers in await self._store.write(partial(long_tables.list_slices, raw=raw.id, items=items)):
-            await self._process(partial(self._processor.process_slice, numbers=numbers), [(raw, items)])
-            if raw.client in self._held:
-                return
-        await self._write_with_records(partial(raw_table.set_state, raw=raw.id, state="ordered"))
+    async def _store_slice(self, lane: Lane, turn: Turn) -> None:
+        arrival = self._long[lane]
+        raw, items = arrival.raw, await asyncio.shield(arrival.items)
+        if (cursor := arrival.cursor) is None:
+            begin = partial(SliceCursor, raw=raw.id, sources=[item.source for item in items])
+            cursor = arrival.cursor = await self._store.write(begin)
+        size = turn.size_slice(lane, len(raw.raw) // max(1, len(items)))
+        del self._long[lane]  # if this is interrupted, only the store knows what was committed
+        await self._process(partial(self._processor.process_slice, cursor=cursor, size=size), [(raw, items)])
+        if raw.client not in self._held and not cursor.is_at_end:
+            cursor.advance()
+            self._long[lane] = arrival
 
     async def _process(self, job: Callable[..., None], read: _ParsedBatch) -> None:
         try:

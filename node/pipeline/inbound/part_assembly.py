@@ -24,6 +24,7 @@ from canonical.problems import Problem
 from canonical.submission import Submission
 from node.core.store import part_table
 from node.core.store.part_table import HeldPart, PartGroup, PartPosition
+from node.core.store.raw_table import is_unread
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_answer_source
 from node.pipeline.clients.fingerprints import fingerprint
@@ -228,7 +229,7 @@ class PartAssembler:
         self._seen = {key: since for key, since in self._seen.items() if (key[0], since) in waiting}
         for group, since in waiting:
             client, seconds = clients.get(group[0]), (now - since) / 1_000_000
-            if client is None:
+            if client is None or is_unread(connection, client.name):  # its other parts may await their turn
                 continue
             is_resent = group[2].startswith(RESENT)
             if self._is_due((group, False), since, seconds, HEAD_SECONDS):

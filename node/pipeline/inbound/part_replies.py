@@ -17,6 +17,7 @@ from node.pipeline.clients.direct_replies import (
     build_status_answer,
 )
 from node.pipeline.clients.message_parser import UnresolvedMessage
+from node.pipeline.inbound.steps.counterparty import build_reference_problem
 
 
 def reject_part(
@@ -76,3 +77,12 @@ def _blame_first_part(problem: Problem) -> Problem:
     """Reword a mismatch as the first part's fault, for when all other parts agree."""
     text = f"all others have {problem.value or 'nothing'}: all parts of a trade must have the same value"
     return problem.model_copy(update={"value": "", "text": text})
+
+
+def reject_unknown_reference(client: Client, item: UnresolvedMessage) -> DirectReply:
+    """Reject a message that names an unknown one, under its own reference if it has one."""
+    problem = build_reference_problem(client.mapping(item.name), item.decoded)
+    own = client.read(item.name, (item.decoded,), client.given(None, item.source))
+    reference = problem.value if own.reference in ("", item.source) else own.reference
+    said = MappingResult((), (problem,), reference, None, own.kinds)
+    return reject_part(client, item, said, (problem,))

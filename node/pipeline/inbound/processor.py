@@ -8,7 +8,6 @@ from functools import partial
 from typing import TypeAlias
 
 from adapters.clock import epoch_microseconds
-from adapters.mapping.mapping import MappingResult
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule
 from node.core.store import raw_table
@@ -50,16 +49,16 @@ from node.pipeline.inbound.failed_messages import (
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.keyed_changes import apply_keyed_rows
+from node.pipeline.inbound.long_arrivals import SliceCursor
 from node.pipeline.inbound.multipart import ANSWERED, HELD
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
-from node.pipeline.inbound.part_replies import reject_part
+from node.pipeline.inbound.part_replies import reject_unknown_reference
 from node.pipeline.inbound.replayed_messages import hold_for_operator, is_verdict_lost
 from node.pipeline.inbound.resends import ResendDetector, SentItem
 from node.pipeline.inbound.steps.correction import cancel_recorded, list_cancelled_rejections
 from node.pipeline.inbound.steps.counterparty import (
     blame_unknown_reference,
-    build_reference_problem,
     find_counterparty,
 )
 from node.pipeline.inbound.steps.earlier_formats import record_open_order
@@ -138,27 +137,37 @@ class MessageProcessor:
                 self._review(connection, raw, new, self._resends.join_changed, isolate=isolate)
             for raw, _ in read:
                 self._review(connection, raw, unknown[raw.id], self._gathering.review, isolate=isolate)
-            raw_table.release_held(connection, ANSWERED)
-            self.gate.end_batch(connection)
-            self._known, self._retried = {}, {}
+            self._end_batch(connection)
 
     def process_slice(
         self,
         connection: sqlite3.Connection,
         read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]],
-        numbers: Sequence[int],
+        cursor: SliceCursor,
+        size: int,
         *,
         isolate: bool = False,
     ) -> None:
-        """Store some of a long table's trades. Its arrival stays unread: see `long_tables`."""
-        [(raw, items)] = read
+        """Store the next messages of a long arrival, which stays unread until its last one."""
+        [(raw, items)], new = read, list[tuple[int, ReadItem]]()
         with closing(self._gathering):
-            self._known, self._retried = {}, {}
+            self._known, self._retried = cursor.known, {}
             self.gate.begin_batch(connection)
-            for number in numbers:
-                with self._isolated(connection, raw, {number: items[number]}) if isolate else nullcontext():
-                    self._screen(connection, raw, number, items[number])
-            self.gate.end_batch(connection)
+            for number in cursor.iter_slice(connection, size):
+                new.append((number, item := items[number]))
+                with self._isolated(connection, raw, {number: item}) if isolate else nullcontext():
+                    cursor.states.add(self._screen(connection, raw, number, item))
+            if cursor.is_at_end:
+                _save_state(connection, raw.id, cursor.states)
+            for step in (self._resends.join_changed, self._gathering.review):
+                self._review(connection, raw, new, step, isolate=isolate)
+            self.gate.end_slice(connection, raw.id, is_last=cursor.is_at_end)
+            self._end_batch(connection)
+
+    def _end_batch(self, connection: sqlite3.Connection) -> None:
+        raw_table.release_held(connection, ANSWERED)
+        self.gate.end_batch(connection)
+        self._known, self._retried = {}, {}
 
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
         """Process a new message, unless it is a resend or has to wait for a code or a person."""
@@ -406,7 +415,7 @@ class MessageProcessor:
                 asked = self._gathering.unaddressed_cancellation(client, item)
                 if asked and self._take_back(connection, client, raw, number, asked):
                     return ANSWERED
-                return self.process_item(connection, raw, number, _refusal_of_unknown_reference(client, item))
+                return self.process_item(connection, raw, number, reject_unknown_reference(client, item))
             read = self._parser().read(client, item.name, (found.decoded,), item.source, found.lei)
             return self._keep_all(connection, raw, list(read))
         if client.is_part(item.name, item.decoded):
@@ -484,12 +493,3 @@ def record_item(
     """Record a parsed message's client, mapping and processing state."""
     key = (item.source, raw.client)
     record_message(connection, *key, fate, mapping=item.name, echo=item.echo, raw=raw.id, reference=reference)
-
-
-def _refusal_of_unknown_reference(client: Client, item: UnresolvedMessage) -> DirectReply:
-    """Reject a message that names an unknown one, under its own reference if it has one."""
-    problem = build_reference_problem(client.mapping(item.name), item.decoded)
-    own = client.read(item.name, (item.decoded,), client.given(None, item.source))
-    reference = problem.value if own.reference in ("", item.source) else own.reference
-    said = MappingResult((), (problem,), reference, None, own.kinds)
-    return reject_part(client, item, said, (problem,))

@@ -19,7 +19,7 @@ from node.pipeline.clients.staff import staff_name
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import list_queued_sizes
 
-PORTION_MAX: Final = 16  # arrivals of a firm's systems or staff; an arrival is never split
+PORTION_MAX: Final = 16  # arrivals of a firm's systems or staff
 PORTION_BYTES_MAX: Final = 24_000
 ANSWERS_QUEUED_MAX: Final = 100
 STALLED_SECONDS: Final = 10.0
@@ -33,6 +33,20 @@ class Lane(NamedTuple):
     kind: Literal["systems", "staff", "third parties"]
 
 
+class Turn(NamedTuple):
+    """The arrivals to read, and the lanes whose long arrival goes on. scale: the factor for a portion."""
+
+    batch: list[StoredArrival]
+    continued: list[Lane]
+    scale: int
+
+    def size_slice(self, lane: Lane, message_bytes: int) -> int:
+        """Return how many messages of a long arrival make a portion, given their average size."""
+        if lane.kind == "third parties":
+            return ANSWERS_QUEUED_MAX
+        return max(1, min(PORTION_MAX, PORTION_BYTES_MAX // max(1, message_bytes))) * self.scale
+
+
 class IntakeTurns:
     """Gives the lanes their turns. is_waiting: one had to wait for the ledger at the last call."""
 
@@ -43,21 +57,27 @@ class IntakeTurns:
         self._last_turn = dict[Lane, int]()
         self._waiting = dict[Lane, tuple[int, float]]()  # its first row in the outbox, and since when
 
-    def next_batch(self, connection: sqlite3.Connection, clients: Collection[str]) -> list[StoredArrival]:
-        """Return a portion of each lane of these clients. The lane that has waited longest goes first."""
+    def next_turn(
+        self, connection: sqlite3.Connection, clients: Collection[str], begun: Collection[Lane]
+    ) -> Turn:
+        """Return a portion of each lane of these clients. The lane that has waited longest goes first.
+
+        begun: the lanes that are amid a long arrival.
+        """
         lanes = defaultdict[Lane, list[str]](list)
         for name in raw_table.filter_unread(connection, clients):
             if (client := self._clients.get(name)) is not None:
-                lanes[_find_lane(client)].append(name)
+                lanes[find_lane(client)].append(name)
         self._waiting = {lane: since for lane, since in self._waiting.items() if lane in lanes}
         scale = workload.read_portion_scale(connection) if lanes else 1
         ready = [lane for lane in lanes if self._has_room(connection, lane, scale)]
         self.is_waiting = len(ready) < len(lanes)
         ready.sort(key=lambda lane: self._last_turn.get(lane, 0))
-        chosen = {raw: lane for lane in ready for raw in _list_portion(connection, lane, lanes[lane], scale)}
+        fresh = [lane for lane in ready if lane not in begun]
+        chosen = {raw: lane for lane in fresh for raw in _list_portion(connection, lane, lanes[lane], scale)}
         batch = raw_table.load_batch(connection, list(chosen)) if chosen else []
         self._last_turn |= {chosen[one.id]: next(self._turns) for one in batch}
-        return sorted(batch, key=lambda one: one.id)
+        return Turn(sorted(batch, key=lambda one: one.id), [lane for lane in ready if lane in begun], scale)
 
     def _has_room(self, connection: sqlite3.Connection, lane: Lane, scale: int) -> bool:
         if (first := _find_blocking_row(connection, lane, scale)) is None:
@@ -68,7 +88,8 @@ class IntakeTurns:
         return monotonic() - self._waiting[lane][1] >= STALLED_SECONDS
 
 
-def _find_lane(client: Client) -> Lane:
+def find_lane(client: Client) -> Lane:
+    """Return the lane in which a client's arrivals wait."""
     firm = client.institution.lei
     if client.name == staff_name(firm):
         return Lane(firm, "staff")

@@ -37,11 +37,16 @@ def collect_ready(
     for raw, oldest, newest in delivery_table.files_with_answers(connection, client.name):
         due = oldest / 1e6 + seconds - now
         quiet = newest / 1e6 + QUIET_SECONDS - now
-        if due > 0 and (quiet > 0 or delivery_table.lacks_answers(connection, raw)):
+        if due > 0 and (quiet > 0 or _is_incomplete(connection, client, raw)):
             again.append(min(due, max(quiet, QUIET_SECONDS)))
         else:
             found += _file(connection, client, raw)
     return found, min(again, default=None)
+
+
+def _is_incomplete(connection: sqlite3.Connection, client: Client, raw: int) -> bool:
+    """Return whether a file has messages that are not read yet, or that have only a receipt."""
+    return raw_table.is_unread(connection, client.name, raw) or delivery_table.lacks_answers(connection, raw)
 
 
 def _file(connection: sqlite3.Connection, client: Client, raw: int) -> list[OutgoingBundle]:

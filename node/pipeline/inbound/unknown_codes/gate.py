@@ -101,6 +101,13 @@ class WaitingGate:
             for raw, lei in self._unrecorded.items():
                 self.journal.record_arrival(connection, lei, raw)
 
+    def end_slice(self, connection: sqlite3.Connection, raw: int, *, is_last: bool) -> None:
+        """Have a long arrival recorded only after its last slice, because a record holds all its bytes."""
+        if not is_last:
+            self._unrecorded.pop(raw, None)
+        elif waiting := waiting_messages.list_in_arrival(connection, raw):
+            self._unrecorded[raw] = waiting[0].institution
+
     def is_concerned(self, connection: sqlite3.Connection, client: Client, item: object) -> bool:
         """Return whether a message needs screening."""
         if client.settings.drop_copy or not client.settings.link.answers:

@@ -9,7 +9,7 @@ from scene import running, two_nodes
 
 from canonical.submission import SUBMISSION
 from node.operations.recovery.backup_start import restore_node_store
-from node.pipeline.inbound import long_tables
+from node.pipeline.inbound import long_arrivals, turns
 
 HEADER = "Ref,Row,Action,Qty,Commission,消費税,Client,Fund,Side,Price,ISIN,Currency,Trade Date,Settle Date"
 TERMS = f"1000,100,{INVESTOR},F1,Buy,2800,JP3633400001,JPY,2026-11-20,2026-11-25"
@@ -29,7 +29,8 @@ def table(*rows: str) -> bytes:
 
 
 async def test_each_trade_is_sent_once_and_its_fills_survive_a_restore(tmp_path, monkeypatch):
-    monkeypatch.setattr(long_tables, "SLICE_TRADES", 2)
+    monkeypatch.setattr(long_arrivals, "WHOLE_MAX", 2)
+    monkeypatch.setattr(turns.Turn, "size_slice", lambda *_: 2)
     (tmp_path / "trades.toml").write_text(MAPPING)
     for name in ("result", "refusal"):
         (tmp_path / f"{name}.toml").write_text(f'extends = "delimited/{name}"\n')

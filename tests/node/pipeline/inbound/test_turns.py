@@ -16,7 +16,7 @@ from scene import Node, Scene, running, until
 from store_reader import seen
 
 from adapters.clock import epoch_microseconds
-from node.pipeline.inbound import turns
+from node.pipeline.inbound import long_arrivals, turns
 from node.pipeline.preview import dry_run
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.publishing import workload
@@ -187,3 +187,39 @@ async def test_a_reminder_asks_only_for_what_was_not_received(
         await until(lambda: node.rows(reminded))
         await scene.settled()
         assert len(node.rows(reminded)) == 1
+
+
+async def begin_long_file(node: Node, monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Leave the asset manager amid a file, with another behind it. Return the references of both."""
+    monkeypatch.setattr(long_arrivals, "WHOLE_MAX", 4)
+    names, node.ledger.available = [f"A11{number}" for number in BURST], False
+    await asyncio.gather(*(node.arrives("investor", file(*map(block, some))) for some in (names, ["LAST"])))
+    await asyncio.sleep(0.5)
+    assert len(node.rows("SELECT 1 FROM raw WHERE state = 'stored'")) == 2
+    return [*names, "LAST"]
+
+
+@pytest.mark.parametrize("is_slow_to_parse", [False, True])
+async def test_a_clerk_passes_the_rest_of_a_long_file(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, *, is_slow_to_parse: bool
+):
+    if is_slow_to_parse:
+        monkeypatch.setattr(long_arrivals, "BATCH_BYTES_MAX", 500)
+    names = await begin_long_file(node := scene.sp1, monkeypatch)
+    assert (await node.desk.handle_as(CLERK, "act", choose(node, "A11", "accept"))).told is ActionStatus.DONE
+    await end_burst(scene)
+    published = list_published(node, INVESTOR)
+    assert published[-10:] == names[-10:]
+    assert [one for one in published if one in names] == names
+    assert len(list_instructions(node)) == 2
+
+
+async def test_a_restart_amid_a_long_file_sends_each_trade_once(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch
+):
+    names = await begin_long_file(node := scene.sp1, monkeypatch)
+    await node.stop()
+    node.ledger.available = True
+    await node.start()
+    await scene.settled()
+    assert list_published(node, INVESTOR) == ["A11", *names]
