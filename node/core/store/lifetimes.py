@@ -255,7 +255,7 @@ SETTINGS: Final = {
     "unapproved details": Setting("pipeline.inbound.steps.unapproved_details", is_local=True),
     "exposed_clients": _unsalvaged("pipeline.clients.exposed_clients", _SET_AT_START),
     "quarantine": _unsalvaged("pipeline.settlement.quarantine", _SET_AT_START),
-    "file/": _unsalvaged("pipeline.inbound.large_files", "it only shows the progress of a large file"),
+    "file/": _unsalvaged("pipeline.inbound.backlog", "it only shows the progress of a large file"),
     "restoring": _unsalvaged("pipeline.publishing.host_state", _SET_BY_RESTORE),
     "following": _unsalvaged("pipeline.publishing.host_state", "the ledger says which host is active"),
     "deliveries count since": _unsalvaged("pipeline.settlement.silent_custodians", _SET_BY_RESTORE),
@@ -296,7 +296,7 @@ SETTINGS: Final = {
     # Settlement.
     "contradicted/": Setting("pipeline.settlement.contradictions"),
     "markets without ssi/": Setting("pipeline.settlement.ssi_market", is_local=True),
-    "in transit/": Setting("pipeline.settlement.in_transit"),
+    "in transit/": Setting("core.store.instruction_table"),
     "instructs until/": Setting("pipeline.settlement.instructing_range"),
     "records dispatches/": Setting("pipeline.settlement.due_messages"),
 }

@@ -120,7 +120,7 @@ class ScratchStore(Store):
 
     def __init__(self, path: Path, connection: sqlite3.Connection) -> None:
         super().__init__(path)
-        self.connection = connection
+        self.connection = self._reader = connection
 
     async def write(self, job: Job[Result]) -> Result:
         """Run `job` in a transaction and return its result. If it raises, the store is unusable."""

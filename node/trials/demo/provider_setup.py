@@ -133,7 +133,7 @@ def build_client_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, A
 
 
 def _build_link(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
-    if firm.format == "fix":
+    if firm.format == BROKER.format:
         comp_ids = {"sender_comp_id": provider.sp.upper(), "target_comp_id": comp_id(firm)}
         return {"kind": "fix", **comp_ids, "port": provider.fix_port}
     if firm is MANAGER_F:
