@@ -1532,10 +1532,14 @@ class FurtherAct(TypedDict):
 
 
 class Guest(TypedDict):
-    """A guest's private record. id: its pseudonym. lei, bic, codes: of the real firm."""
+    """A guest's private record. id: its pseudonym. lei, bic, codes: of the real firm.
+
+    The sponsor's own codes have its LEI as their issuer. closed: it has no users and takes no new trades.
+    """
 
     addresses: list[str]
     bic: NotRequired[str]
+    closed: NotRequired[bool]
     codes: list[LocalCode]
     id: str
     lei: NotRequired[str]
@@ -1554,10 +1558,11 @@ class GuestFund(TypedDict):
 
 
 class GuestRequest(TypedDict):
-    """A new guest, or a change of the one whose id, LEI or BIC is `id`. Omitted fields stay as they are.
+    """A new guest, or a change of the one whose id, LEI, BIC or code is `id`. Omitted fields stay.
 
-    A guest needs a name, and an LEI or a BIC. codes: others by which your messages name it. addresses: of
-    its users. funds, ssis: to add or replace. successor: the member that it has become.
+    A guest needs a name, and a code, an LEI or a BIC. codes: for your own, give your LEI as the issuer.
+    addresses: of its users. funds, ssis: to add or replace. successor: the member that it has become.
+    closed: true signs its users out and rejects new trades.
     """
 
     id: NotRequired[str | None]
@@ -1569,6 +1574,7 @@ class GuestRequest(TypedDict):
     funds: NotRequired[list[GuestFund]]
     ssis: NotRequired[list[StandingDetail]]
     successor: NotRequired[SentSuccessor | None]
+    closed: NotRequired[bool | None]
 
 
 class GuestRequests(TypedDict):

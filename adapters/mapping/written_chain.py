@@ -8,7 +8,6 @@ from stdnum import bic as stdnum_bic
 from adapters.mapping.paths import Tree
 from adapters.mapping.settlement_parties import PARTY_CODE
 from canonical.chain import ChainParty, ChainRole
-from canonical.identifiers import Party
 from canonical.message import Role
 from canonical.settlement.participants import is_bic
 
@@ -18,9 +17,9 @@ _ISSUER_CHARACTERS: Final = 4
 _FIX_ROLES: Final = {ChainRole.INTERMEDIARY: "29", ChainRole.CUSTODIAN: "28", ChainRole.OWNER: "27"}
 
 
-def name_owner(chain: Sequence[ChainParty], firm: Party) -> list[ChainParty]:
+def name_owner(chain: Sequence[ChainParty], firm: str) -> list[ChainParty]:
     """Name the trading firm as the owner, unless the chain has another."""
-    return [*chain[:-1], chain[-1].model_copy(update={"party": chain[-1].party or firm.bic or firm.lei})]
+    return [*chain[:-1], chain[-1].model_copy(update={"party": chain[-1].party or firm or None})]
 
 
 def write_mt_chain(fields: Tree, chain: Sequence[ChainParty], *, is_buyer: bool) -> None:
@@ -39,13 +38,13 @@ def write_mt_chain(fields: Tree, chain: Sequence[ChainParty], *, is_buyer: bool)
     fields["SETDET"]["SETPRTY"] = [*written, *(one for one in entries if one.keys().isdisjoint(qualifiers))]
 
 
-def refer_to_database(details: Tree, firm: Party, *, is_buyer: bool) -> Tree:
+def refer_to_database(details: Tree, firm: str, *, is_buyer: bool) -> Tree:
     """Let a SETDET without agent or place refer to its receiver's SSIs of a firm, as rule E91 demands."""
     entries, (agent, *_, owner) = details.get("SETPRTY", []), MT_RECEIVERS if is_buyer else MT_DELIVERERS
     named = {name for entry in entries for name in entry}
     if {"95PSET", agent} <= named:
         return details
-    added = [] if owner in named else [{owner: _name_in_mt(firm.bic or firm.lei or "")}]
+    added = [] if owner in named else [{owner: _name_in_mt(firm)}]
     return {"22DBNM": {"code": "INTE"}} | details | {"SETPRTY": [*added, *entries]}
 
 

@@ -89,15 +89,20 @@ class Institution(Canonical):
     @property
     def names(self) -> tuple[str, ...]:
         """The name as it is stated, followed by its Japanese and its English part if it has both."""
-        local, _, english = self.name.partition(" / ")
-        is_bilingual = _JAPANESE.search(local) and english.strip() and not _JAPANESE.search(english)
-        return (self.name, local.strip(), english.strip()) if is_bilingual else (self.name,)
+        return split_name(self.name)
 
     def name_in(self, language: str | None) -> str:
         """Return the name for readers of a language, "en" or "ja"; for None, as it is stated."""
         if language is None:
             return self.name
         return self.names[-1] if language == "en" else self.names[:2][-1]
+
+
+def split_name(name: str) -> tuple[str, ...]:
+    """Return a firm's name, followed by its parts if it has the form "Japanese / English"."""
+    local, _, english = name.partition(" / ")
+    is_bilingual = _JAPANESE.search(local) and english.strip() and not _JAPANESE.search(english)
+    return (name, local.strip(), english.strip()) if is_bilingual else (name,)
 
 
 class Relationship(Canonical):

@@ -54,6 +54,7 @@ from node.pipeline.history.own_references import with_own_references
 from node.pipeline.terms.as_stated import with_stated_values
 from node.pipeline.terms.counterparty_codes import get_addressee, with_counterparty_codes
 from node.pipeline.writers.answer_prices import dump_differences, with_client_prices
+from node.pipeline.writers.firm_names import add_guest_names
 from node.pipeline.writers.instruction_address import address_instruction, describe_recipient, select_mappings
 from node.pipeline.writers.instruction_writer import Condition, check_profiles, write_instruction
 from node.pipeline.writers.native_copies import adjust_written, prepare_copy
@@ -453,6 +454,7 @@ class Client:
         shown = prepare_copy(self.format.kind, value) if isinstance(value, Said) else value
         tree = with_stated_values(self.format.kind, shown.model_dump(mode="python", exclude_none=True))
         tree = with_client_prices(tree, extra, self.settings.price_units)
+        add_guest_names(tree, value, self.settings.counterparties)
         for number, name in enumerate(names):
             if COPY in extra:
                 beside[COPY] = f"{extra[COPY]}-{number}"

@@ -1,4 +1,4 @@
-"""Reject trades with a counterparty that has left the network or ended the relationship."""
+"""Reject trades with a counterparty that has left the network, ended the relationship or been closed."""
 
 from collections.abc import Sequence
 
@@ -31,6 +31,8 @@ def check_counterparty(state: NetworkState, messages: Sequence[Message], sender:
         ):
             day = guest.successor.from_trade_date.isoformat()
             text = CodedText("sponsor_succeeded", day=day, firm=guest.name, lei=guest.successor.lei)
+        elif guest and guest.closed and not message.replaces:
+            text = CodedText("sponsor_closed", firm=guest.name)
         if text:
             return (build_problem(field=field, value=other, rule=Rule.NOT_ALLOWED, text=text, path=field),)
     return ()

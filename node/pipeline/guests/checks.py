@@ -1,5 +1,6 @@
 """Validate additions and changes of guests against the current records."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from adapters.messages import CodedText
@@ -56,6 +57,36 @@ def check_updates(
             taken[code] = guest.name
         kept[guest.id] = guest
         yield from ((index, *one) for one in faults)
+    firms = [*kept.values(), *(state.public.by_lei[lei] for lei in sorted(partners))]
+    yield from _check_plain_codes(updates, firms)
+
+
+def _check_plain_codes(
+    updates: Sequence[GuestUpdate], firms: Sequence[Guest | Institution]
+) -> Iterator[tuple[int, str, CodedText]]:
+    """Reject a code that counts without its issuer, if another firm has the same text as any identifier."""
+    holders = defaultdict[str, list[Guest | Institution]](list)
+    for firm in firms:
+        for text in _list_codes(firm).values():
+            holders[fold_code(text)].append(firm)
+    for index, update in enumerate(updates):
+        guest, earlier = update.guest, _list_codes(update.before) if update.before else {}
+        for key, text in _list_codes(guest).items():
+            rivals = (
+                one
+                for one in holders[fold_code(text)]
+                if one is not guest and (isinstance(one, Guest) or key not in earlier)
+                if _is_plain_code(guest, text) or _is_plain_code(one, text)
+            )
+            if (rival := next(rivals, None)) and key not in _list_codes(rival):  # else it is reported already
+                yield index, key[0], CodedText("sponsor_code_taken", value=text, firm=rival.name)
+
+
+def _is_plain_code(firm: Guest | Institution, text: str) -> bool:
+    if not isinstance(firm, Guest):
+        return False
+    codes = firm.own_codes if firm.lei or firm.bic else [firm.code, *firm.own_codes]
+    return fold_code(text) in map(fold_code, codes)
 
 
 def _list_codes(firm: Guest | Institution) -> dict[tuple[str, ...], str]:

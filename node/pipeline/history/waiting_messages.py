@@ -8,7 +8,7 @@ from typing import Literal
 
 from pydantic import BaseModel
 
-from canonical.identifiers import Party
+from canonical.identifiers import FundAccount, Party
 from canonical.message import Kind, Role
 from node.core.store.part_table import PartGroup
 from node.core.store.statements import declare
@@ -41,6 +41,7 @@ class MessageOutline(BaseModel, frozen=True):
     kinds: tuple[Kind, ...]
     counterparty: str = ""
     party: Party | None = None  # of a sponsor's message: the counterparty as stated, which may be unknown
+    accounts: tuple[FundAccount, ...] = ()  # the funds of that counterparty, if it is unknown
     trade_date: date | None = None
     target: str = ""
     cited: tuple[str, ...] = ()

@@ -134,8 +134,8 @@ class MasterDataLookup:
         """Return the LEI of the counterparty that a code or a whole name identifies; empty for none."""
         if text not in self._parties:
             similar = (firm for own, firm in self._codes.items() if fold_code(own) == fold_code(text))
-            code = self._codes.get(text) or _only(similar) or text.upper()
-            by_code = _only(one.lei for one in self.partners if code in _codes(one))
+            code = fold_code(self._codes.get(text) or _only(similar) or text)
+            by_code = _only(one.lei for one in self.partners if code in map(fold_code, _codes(one)))
             name = _without_legal_form(text)
             by_name = _only(one.lei for one in self.partners if name in map(_without_legal_form, one.names))
             self._parties[text] = by_code or by_name

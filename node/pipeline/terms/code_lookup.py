@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from copy import copy
 from datetime import date
+from itertools import product
 from typing import Any, NamedTuple, TypeVar
 
 from pydantic import ValidationError
@@ -86,7 +87,9 @@ class MasterDataIndex:
         firms = self.network.by_lei
         named: list[tuple[Institution | Guest, Institution]] = [(i, i) for i in self.network.institutions]
         self.same_firms: dict[str, Party] = {}  # a guest and the member that it has become, both ways
+        self._by_own_code: dict[str, Institution] = {}
         for one in (one for one in guests if one.id in firms and firms[one.id].delegations):
+            self._by_own_code |= {fold_code(code): firms[one.get_firm(trade_date)] for code in one.own_codes}
             named += ((firms[one.id], firms[one.id]), (one, firms[one.get_firm(trade_date)]))
             if (member := one.successor.lei if one.successor else one.lei or "") in firms:
                 self.same_firms |= {one.id: self._parties[member], member: self._parties[one.id]}
@@ -249,7 +252,20 @@ class MasterDataIndex:
             yield "bic", party.bic, self._firm(party.bic)
         if party.local is not None:
             key = fold_code(party.local.code), fold_code(party.local.issuer)
-            yield "local", party.local.code, self._by_code.get(party.local) or self._by_plain_code.get(key)
+            found = self._by_code.get(party.local) or self._by_plain_code.get(key)
+            guest = self._by_own_code.get(key[0])
+            yield "local", party.local.code, guest or found
+            if guest and found and found is not guest and found.lei in self.partners(self.sender):
+                yield "local", party.local.code, found  # a later counterparty has the same code: reject
+
+    def move_guest_code(self, document: dict[str, Any]) -> None:
+        """Read the sender's code for a guest as a code, where its form or field made it a BIC or an LEI."""
+        for role, name in product(Role, ("bic", "lei")) if self._by_own_code else ():
+            party = document.get(role.value, {})
+            code = str(party.get(name, ""))
+            is_taken = "local" in party or code in self._by_lei or self._firm(code)
+            if fold_code(code) in self._by_own_code and not is_taken:
+                party["local"] = {"code": party.pop(name), "issuer": self.sender}
 
     def _firm(self, bic: str) -> Institution | None:
         """Find an institution by BIC. A branch that is not enrolled resolves to its head office."""

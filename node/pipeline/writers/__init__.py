@@ -5,5 +5,6 @@ instruction_values, instruction_address  the values and addresses that its mappi
 read_back, settlement_read_back          compare the written instruction with the agreed trade
 standard_instructions                    reads an instruction by the standard's own field names
 native_copies, native_settlement         adjust a copy to its standard, and add settlement chains
+firm_names                               names a guest by its name or its sponsor's code
 answer_prices                            gives prices the client's own unit
 """

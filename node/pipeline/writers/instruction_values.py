@@ -13,7 +13,9 @@ from canonical.settlement.breakdown import break_down
 from canonical.settlement.instruction import QuantityType, SettlementInstruction
 from canonical.settlement.participants import SCHEMES, Participant, identify_agent
 from canonical.settlement.standing_details import is_same_place
+from node.consortium.network.guest import GuestParty
 from node.consortium.setup.profiles import SettlementProfile
+from node.pipeline.writers.firm_names import name_firm
 from node.pipeline.writers.standard_instructions import find_reader
 
 _PARTS: Final = ("gross", "commission", "consumption_tax", "accrued")
@@ -93,6 +95,6 @@ def _parties(instruction: SettlementInstruction, profile: SettlementProfile) -> 
         found = {"bic": agent}
     if other.agent and firm.bic and is_same_place(other.agent, firm.bic):
         found["agent_account"] = other.account
-    elif other.account:
-        found |= {"client_account": other.account, "client_name": None if firm.bic else firm.lei}
+    elif other.account or isinstance(firm, GuestParty):
+        found |= {"client_account": other.account, "client_name": None if firm.bic else name_firm(firm)}
     return {name: value for name, value in found.items() if value}

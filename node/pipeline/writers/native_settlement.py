@@ -28,6 +28,7 @@ from canonical.settlement.instruction import Movement, SettlementInstruction
 from canonical.settlement.participants import find_custodian
 from canonical.trade import Settlement, Side
 from node.pipeline.compatibility.known_settlement import has_chains_or_conditions
+from node.pipeline.writers.firm_names import name_firm
 
 _WRITERS: Final = {"swift_mt": write_mt_chain, "iso20022": write_iso_chain}
 _INSTRUCTIONS: Final = ("MT541", "MT543", "sese.023")
@@ -52,7 +53,7 @@ def complete_instruction(
     if kind not in _WRITERS or not is_standard_instruction(native):
         return native
     fields: Tree = native.fields
-    firm, is_buyer = instruction.counterparty, instruction.movement is Movement.DELIVER
+    firm, is_buyer = name_firm(instruction.counterparty), instruction.movement is Movement.DELIVER
     if instruction.other is not None and instruction.other.chain is not None:
         fields = deepcopy(fields)
         _WRITERS[kind](fields, name_owner(instruction.other.chain, firm), is_buyer=is_buyer)
@@ -98,7 +99,8 @@ def complete_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -
 def _complete_fund(kind: str, message: Stating, level: Tree, details: Settlement) -> None:
     for role in Role:
         if stated := getattr(getattr(details, role.value), "chain", None):
-            chain = [_fit_account(one) for one in name_owner(stated, getattr(message, role.value))]
+            firm = name_firm(getattr(message, role.value))
+            chain = [_fit_account(one) for one in name_owner(stated, firm)]
             if kind in _WRITERS:
                 is_buyer = (role is Role.INVESTOR) is (message.terms.side is Side.BUY)
                 _WRITERS[kind](level, chain, is_buyer=is_buyer)

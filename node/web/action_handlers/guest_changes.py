@@ -24,7 +24,7 @@ from node.core.ledger.entry import DocumentEntry
 from node.pipeline.clients.people_records import PeopleStep
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import FundDirectory
-from node.pipeline.funds.records import Fund
+from node.pipeline.funds.records import Fund, fold_code
 from node.pipeline.guests.checks import check_sponsor, check_updates
 from node.pipeline.guests.records import (
     GuestDecision,
@@ -44,7 +44,7 @@ from node.web.action_handlers.protocol import ActionResponse, ActionStatus, Hand
 from node.web.action_handlers.ssi_changes import may_change, write_document
 from node.web.users.user import User
 
-_OF_RECORD: Final = frozenset({"name", "lei", "bic", "codes", "addresses", "successor"})
+_OF_RECORD: Final = frozenset({"name", "lei", "bic", "codes", "addresses", "successor", "closed"})
 
 
 class GuestFund(OutputModel):
@@ -57,13 +57,14 @@ class GuestFund(OutputModel):
 
 
 class GuestRequest(OutputModel):
-    """A new guest, or a change of the one whose id, LEI or BIC is `id`. Omitted fields stay as they are.
+    """A new guest, or a change of the one whose id, LEI, BIC or code is `id`. Omitted fields stay.
 
-    A guest needs a name, and an LEI or a BIC. codes: others by which your messages name it. addresses: of
-    its users. funds, ssis: to add or replace. successor: the member that it has become.
+    A guest needs a name, and a code, an LEI or a BIC. codes: for your own, give your LEI as the issuer.
+    addresses: of its users. funds, ssis: to add or replace. successor: the member that it has become.
+    closed: true signs its users out and rejects new trades.
     """
 
-    id: Annotated[str, Field(max_length=20)] | None = None
+    id: Annotated[str, Field(max_length=34)] | None = None
     name: Name = ""
     lei: Lei | None = None
     bic: Bic | None = None
@@ -72,6 +73,7 @@ class GuestRequest(OutputModel):
     funds: tuple[GuestFund, ...] = ()
     ssis: tuple[StandingDetail, ...] = ()
     successor: Successor | None = None
+    closed: bool | None = None
 
 
 class GuestRequests(OutputModel):
@@ -180,7 +182,7 @@ def draft_guests(view: StoreReader, sponsor: str, requests: Sequence[GuestReques
     known = {
         code: one
         for one in view.register.guests.of_sponsor(sponsor)
-        for code in (one.id, one.lei, one.bic)
+        for code in (one.id, one.lei, one.bic, one.code, *one.own_codes)
         if code
     }
     pending = list_guest_changes(view.connection, sponsor, pending_only=True)
@@ -197,11 +199,9 @@ def draft_guests(view: StoreReader, sponsor: str, requests: Sequence[GuestReques
         if request.id and before is None:
             errors.append((at, "id", CodedText("guests_wrong_id")))
             continue
-        new = {
-            "id": proposed.get(request.lei or request.bic or "") or new_guest_id(sponsor),
-            "sponsor": sponsor,
-        }
-        stated = request.model_dump(include=set(request.model_fields_set & _OF_RECORD))
+        code = request.lei or request.bic or next((one.code for one in request.codes), "")
+        new = {"id": proposed.get(code) or new_guest_id(sponsor), "sponsor": sponsor}
+        stated = _dump_stated(view, sponsor, request)
         try:
             guest = Guest.model_validate((before.model_dump() if before else new) | stated)
             funds = tuple(_merge_funds(view, guest, request.funds))
@@ -216,9 +216,20 @@ def draft_guests(view: StoreReader, sponsor: str, requests: Sequence[GuestReques
     return GuestDraft(changed, errors if errors or changed else [(None, "", CodedText("guests_unchanged"))])
 
 
+def _dump_stated(view: StoreReader, sponsor: str, request: GuestRequest) -> dict[str, Any]:
+    """Return the stated fields of the record. An issuer that names the sponsor becomes its LEI."""
+    stated = request.model_dump(include=set(request.model_fields_set & _OF_RECORD))
+    firm = view.register.public.by_lei[sponsor]
+    names = {fold_code(one) for name in (firm.bic or "", *firm.names) for one in (name, *name.split()[:1])}
+    for code in stated.get("codes", ()):
+        if fold_code(code["issuer"]) in names:
+            code["issuer"] = sponsor
+    return stated | ({"closed": None} if request.closed is False else {})
+
+
 def list_wrong_fields(error: ValidationError) -> list[str]:
-    """Name the invalid fields of a guest. An error of the whole is that it has neither LEI nor BIC."""
-    names = (str(one["loc"][0]) if one["loc"] else "lei" for one in error.errors())
+    """Name the invalid fields of a guest. An error of the whole is that it has no identifier."""
+    names = (str(one["loc"][0]) if one["loc"] else "codes" for one in error.errors())
     return list(dict.fromkeys(name if name in _OF_RECORD else "funds" for name in names))
 
 
@@ -234,7 +245,12 @@ def list_errors(
         for at, one in enumerate(updates)
         if any(code.issuer.lower() in ("bic", "lei") for code in one.guest.codes)
     )
-    return [*check_updates(view.register, sponsor, updates), *split, *codes]
+    names = (
+        (at, "name", CodedText("guests_no_latin_name"))
+        for at, one in enumerate(updates)
+        if not (one.guest.lei or one.guest.bic or one.guest.latin_name)
+    )
+    return [*check_updates(view.register, sponsor, updates), *split, *codes, *names]
 
 
 def _check_dates(view: StoreReader, update: GuestUpdate) -> Iterator[CodedText]:

@@ -7,7 +7,7 @@ from typing import Final
 
 from adapters.messages import render
 from canonical.result import Rejection
-from node.consortium.network.guest import Guest
+from node.consortium.network.guest import Guest, format_codes
 from node.core.base.identity import CLIENT_LOGIN
 from node.core.base.output_model import OutputModel
 from node.core.store.archived_days import skip_if_unreadable
@@ -151,7 +151,8 @@ def format_guest(guest: Guest) -> dict[str, str]:
         "name": guest.name,
         "lei": guest.lei or "",
         "bic": guest.bic or "",
-        "codes": ", ".join(f"{one.issuer}:{one.code}" for one in guest.codes),
+        "codes": format_codes(guest.codes, guest.sponsor),
+        "closed": "✓" if guest.closed else "",
         "addresses": ", ".join(guest.addresses),
         "successor": successor.lei if successor else "",
         "successor_date": successor.from_trade_date.isoformat() if successor else "",

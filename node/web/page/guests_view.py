@@ -11,16 +11,20 @@ from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error, see_other
 from adapters.messages import CodedText, render
+from canonical.identifiers import FundAccount
 from canonical.message import Role
-from node.consortium.network.guest import GUESTS_MAX, Guest
+from node.consortium.network.guest import GUESTS_MAX, Guest, format_stated_party
 from node.consortium.setup.cards import SetupError
 from node.core.base.list_files import FAULTS_MAX, ListRow
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import FundDirectory
+from node.pipeline.funds.records import format_code
 from node.pipeline.guests.checks import check_sponsor
+from node.pipeline.history.waiting_messages import UnknownCode, list_waiting
 from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_input import COLUMNS, format_ssi
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.unknown_codes import list_awaited_codes
 from node.web.action_handlers.guest_changes import GuestRequest, draft_guests, list_errors
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import BYTES_MAX, PAGE_PATH, load_guests
@@ -37,7 +41,7 @@ from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
 
 ROWS_MAX: Final = 40  # of the form; a spreadsheet takes more
-_FIRM: Final = ("id", *FIRM_FIELDS, *SUCCESSOR_FIELDS)
+_FIRM: Final = ("id", "closed", *FIRM_FIELDS, *SUCCESSOR_FIELDS)
 
 _Show = Callable[[StoreReader, Viewer, Form], ViewResult]
 
@@ -78,15 +82,13 @@ class GuestPages:
 
     def _open_form(self, view: StoreReader, reader: Viewer, query: Form) -> ViewResult:
         """Fill the form with a guest's record, or with the codes of a message that waits."""
-        scheme, code = query.get("scheme", ""), query.get("code", "")
-        typed = (
-            {scheme: code}
-            if scheme in ("lei", "bic")
-            else {"codes": code and f"{scheme.removeprefix('local:')}:{code}"}
-        )
-        typed |= {"account-1": query.get("fund", "")}
-        if guest := _find_own(view, reader, query):
-            typed |= {"id": guest.id, "seen": _hash_record(guest), **format_guest(guest)}
+        guest, sponsor = _find_own(view, reader, query), reader.rights.institution
+        if guest:
+            typed = {"id": guest.id, "seen": _hash_record(guest), **format_guest(guest)}
+            funds = [query["fund"], *_list_awaited_funds(view, guest)] if query.get("fund") else []
+        else:
+            typed, funds = _read_waiting(view, sponsor, query.get("scheme", ""), query.get("code", ""))
+        typed |= {f"account-{line}": one for line, one in enumerate(dict.fromkeys(funds or [""]), 1)}
         return self._show_form(view, reader, typed, {})
 
     def _show_form(
@@ -140,7 +142,8 @@ class GuestPages:
         guest = _find_own(view, reader, form)
         if guest and form.get("seen") not in (None, _hash_record(guest)):  # it would undo the other change
             return self._show_form(view, reader, form, {"": render(reader.language, "sponsor_outdated")})
-        request = parse_guest({name: form[name].strip() for name in _FIRM if name in form}, _read_rows(form))
+        firm = {name: form[name].strip() for name in _FIRM if name in form}
+        request = parse_guest(reader.rights.institution, firm, _read_rows(form))
         if isinstance(request, GuestRequest):
             faults = draft_guests(view, reader.rights.institution, [request]).errors
             if not faults:
@@ -158,7 +161,9 @@ class GuestPages:
         sponsor, say = reader.rights.institution, get_translator(reader.language)
         try:
             known = view.register.guests.of_sponsor(sponsor)
-            found = read_guest_file(file.file or "-", file.content, known, self._today, say)
+            found = read_guest_file(
+                sponsor, file.file or "-", file.content, known, today=self._today, say=say
+            )
         except SetupError as error:
             return _show_list(view, reader, {}, str(error).splitlines())
         lines, requests = list(found), list(found.values())
@@ -176,6 +181,29 @@ class GuestPages:
         what = {"change": form.get("change", ""), "approves": form.get("approves") == "Y"}
         status, _ = await self.node.ask(reader.person.name, "answer guests", what | read_previewed(form))
         return see_other(f"{PAGE_PATH}?told={status}")
+
+
+def _read_waiting(
+    view: StoreReader, sponsor: str, scheme: str, code: str
+) -> tuple[dict[str, str], list[str]]:
+    """Return the identifiers and funds that the messages state which wait for an unknown counterparty."""
+    awaited = UnknownCode(kind="counterparty", code=code, scheme=scheme)
+    typed, funds = dict[str, str](), list[str]()
+    for one in list_waiting(view.connection, sponsor):
+        if awaited in one.codes and one.outline.party:
+            typed |= {
+                name: text for name, text in format_stated_party(one.outline.party, sponsor).items() if text
+            }
+            funds += map(format_code, one.outline.accounts)
+    return typed, funds
+
+
+def _list_awaited_funds(view: StoreReader, guest: Guest) -> list[str]:
+    return [
+        format_code(FundAccount.model_validate(one.model_dump(include={"code", "scheme"})))
+        for one in list_awaited_codes(view, guest.sponsor)
+        if one.kind == "fund" and one.investor == guest.id
+    ]
 
 
 def _find_own(view: StoreReader, reader: Viewer, values: Form) -> Guest | None:

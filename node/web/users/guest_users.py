@@ -24,7 +24,7 @@ def list_guest_users(guests: Iterable[Guest]) -> Iterator[RosterEntry]:
     roles = frozenset({PageRole.ACT})
     for guest in guests:
         rights = get_access_rights(StaffMember(roles, guest.id))
-        for address in guest.addresses:
+        for address in guest.open_addresses:
             name = build_guest_login(address, guest.id)
             yield RosterEntry(person=User(name=name, full_name=address, rights=rights, roles=roles))
 

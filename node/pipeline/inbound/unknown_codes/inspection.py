@@ -11,7 +11,7 @@ from adapters.mapping.mapping import MEANT, MappingResult
 from adapters.messages import code_of
 from canonical.contracts.facade import relationship
 from canonical.guest_ids import is_guest_id
-from canonical.identifiers import LinkKind, Party
+from canonical.identifiers import FundAccount, LinkKind, Party
 from canonical.message import Kind, Role, whole_reference
 from canonical.problems import Problem, Rule
 from node.core.store.part_table import list_held
@@ -194,7 +194,8 @@ class MessageInspector:
         codes = tuple(dict.fromkeys(_list_codes(problems, documents, investor)))
         lacks_security = any(one.kind == "security" for one in codes)
         if party is not None and self.is_sponsor(client):
-            outline = outline.model_copy(update={"party": party})
+            accounts = list_accounts(documents) if other is None and own.role is Role.BROKER else ()
+            outline = outline.model_copy(update={"party": party, "accounts": accounts})
             # A guest's admission may fall between parsing and this inspection: the next check finds it.
             is_early = is_guest_id(outline.counterparty) and any(
                 one.rule is Rule.UNKNOWN_PARTY and self._may_be_added(client, one) for one in problems
@@ -266,6 +267,12 @@ def _build_outline(said: MappingResult, documents: Sequence[_Document], counterp
 
 def _list_funds(documents: Sequence[_Document]) -> list[_Document]:
     return [fund for one in documents for name in _FUND_LISTS for fund in one.get(name, ())]
+
+
+def list_accounts(documents: Sequence[_Document]) -> tuple[FundAccount, ...]:
+    """List the distinct funds that mapped messages state."""
+    stated = (try_validate(FundAccount, one.get("account")) for one in _list_funds(documents))
+    return tuple(dict.fromkeys(filter(None, stated)))
 
 
 def _list_links(documents: Sequence[_Document]) -> tuple[str, ...]:

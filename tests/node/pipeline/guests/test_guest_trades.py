@@ -43,11 +43,11 @@ async def test_a_trade_with_a_guest_is_instructed_and_other_members_learn_no_nam
         assert [one for one in (NAME, LEI, BIC, "G-700") if one.encode() in public] == []
 
 
-async def test_a_guest_broker_is_named_by_its_lei_and_its_uti_is_the_sponsors(tmp_path):
+async def test_a_guest_broker_goes_by_its_name_and_its_uti_is_the_sponsors(tmp_path):
     async with hosting(tmp_path, new_guest(INVESTOR, bic=None)) as host:
         by_lei = rewrite(allocation(), "BRKAJPJT|447=B", f"{LEI}|447=N")
         await host.send(fix=by_lei, broker=one_fund_trade.report(PRICE, NET))
-        assert host.instructed(r"(?:SELL|DEAG)//(\S+)") == [LEI, "GCUSJPJT"]
+        assert host.instructed(r"(?:SELL|DEAG)//([\w ]+)") == ["Hinoki Capital", "GCUSJPJT"]
         assert host.instructed(r"TRRF//(\w{20})") == [INVESTOR]
         assert [one.raw for one in host.node.link.sent if b"GUEST" in one.raw] == []
 

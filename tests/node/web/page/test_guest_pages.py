@@ -444,7 +444,7 @@ async def test_a_spreadsheet_adds_all_its_guests_or_none(provider: Provider):
     )
     for old, new, cause in (
         ("UMEEJPJT", "UME", "Line 4, bic"),
-        ("UMEEJPJT", "", "Line 4, lei"),
+        ("UMEEJPJT", "", "Line 4, codes"),
         ("UMEEJPJT", "ASMGJPJT", "Line 4, bic"),
         ("\n,SAKU", "\nOther,SAKU", "Line 3, name"),
         ("S2", "", "line 3: the fund is empty"),

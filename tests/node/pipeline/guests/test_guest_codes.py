@@ -1,0 +1,48 @@
+"""A name and the sponsor's own code identify a guest, in its messages, copies and instructions."""
+
+import pytest
+from guest_scene import BIC, LEI, NAME, load_state, new_guest
+from guest_trades import allocation, hosting, report, rewrite
+from network_setup import BROKER, INVESTOR
+
+from canonical.identifiers import LocalCode
+from node.pipeline.guests.checks import check_updates
+from node.pipeline.guests.updates import GuestUpdate
+from node.pipeline.writers.firm_names import name_firm
+
+
+def coded_guest(code: str = "KAEDE", sponsor: str = BROKER, issuer: str = "", **fields) -> GuestUpdate:
+    codes = (LocalCode(code=code, issuer=issuer or sponsor),)
+    return new_guest(sponsor, **{"lei": None, "bic": None, "codes": codes, **fields})
+
+
+def report_to(party: str = "KAEDE|447=D", **head: str) -> bytes:
+    return rewrite(report(**head), f"{BIC}|447=B", party)
+
+
+@pytest.mark.parametrize(("lei", "party"), [(LEI, "kaede|447=D"), (None, "KAEDE|447=B")])
+async def test_the_custodian_gets_the_name_and_the_sponsor_its_code(tmp_path, lei, party):
+    async with hosting(tmp_path, coded_guest(lei=lei)) as host:
+        await host.send(broker=report_to(party), fix=allocation())
+        assert host.instructed(r":(95.::BUYR//[\w ]+)") == [f"95Q::BUYR//{NAME}"]
+        sent = [one.raw.replace(b"\x01", b"|") for one in host.node.link.sent]
+        [copy] = [one for one in sent if b"|35=J|" in one]
+        assert b"|448=KAEDE|447=D|452=9|" in copy
+        assert not [one for one in sent if b"GUEST" in one]
+        assert host.find("KAEDE") == (1, {NAME})
+        assert "GUEST" not in str(await host.call("list_trades"))
+
+
+async def test_a_code_names_one_counterparty_of_each_sponsor(tmp_path):
+    async with hosting(tmp_path, coded_guest()) as host:
+        state = load_state(host.node)
+    for taken in (coded_guest("ｋａｅｄｅ"), coded_guest(issuer="TSE", bic=BIC), coded_guest("ASMGJPJT")):
+        assert [text.code for *_, text in check_updates(state, BROKER, [taken])] == ["sponsor_code_taken"]
+    assert not list(check_updates(state, INVESTOR, [coded_guest(sponsor=INVESTOR)]))
+
+
+@pytest.mark.parametrize(
+    ("name", "written"), [("楓投信 / Kaede Asset", "Kaede Asset"), ("楓投信", LEI), ("BLUECAPS", "Bluecaps")]
+)
+def test_an_instructed_name_is_legible_and_no_bic(name, written):
+    assert name_firm(coded_guest(name=name, lei=LEI).guest.party) == written
