@@ -20,6 +20,7 @@ from node.core.base.private_file import write_private
 from node.core.keys.files import load_keys
 from node.core.keys.identity import create_identity
 from node.trials.demo.market import (
+    BROKER,
     FIRMS,
     MANAGER_E,
     MANAGER_F,
