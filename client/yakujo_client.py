@@ -232,7 +232,9 @@ AuditOutcome = Literal[
 ]
 Awaited = Literal["trust_bank"]
 Bands = Literal["whole", "marginal"]
-BulkAction = Literal["accept", "pair", "withdraw", "dispute", "consent", "refuse", "recalculate"]
+BulkAction = Literal[
+    "accept", "pair", "reinstruct", "withdraw", "dispute", "consent", "refuse", "recalculate"
+]
 By = Literal["quantity", "gross"]
 Capacity = Literal[
     "agency", "agent_for_member", "individual", "principal", "proprietary", "riskless_principal"
@@ -1923,6 +1925,7 @@ class PreviewedInstruction(TypedDict):
     With settled, nothing is sent: this quantity and amount have settled, and the action reverses neither.
     With uninstructed, nothing is sent either: this much is agreed beyond what has settled.
     account: the safekeeping account. reasons: for a hold or a discrepancy, in English and Japanese.
+    place: of settlement. counterparty_agent, counterparty_account: the other end of the delivery.
     digest: of its terms and parties, and of its custodians' settings and mappings.
     """
 
@@ -1931,6 +1934,9 @@ class PreviewedInstruction(TypedDict):
     custodians: list[str]
     fund: str
     account: str
+    place: NotRequired[str]
+    counterparty_agent: NotRequired[str]
+    counterparty_account: NotRequired[str]
     movement: Literal["receive", "deliver"]
     isin: str
     quantity: str

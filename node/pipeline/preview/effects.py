@@ -201,6 +201,9 @@ def _describe(one: SettlementInstruction, route: str = "", /, **decision: object
     terms = {
         "fund": one.account.code,
         "account": one.own_account,
+        "place": one.place,
+        "counterparty_agent": one.other and (one.other.agent or one.other.participant),
+        "counterparty_account": one.other and one.other.account,
         "movement": one.movement.value,
         "isin": one.terms.instrument.isin or "",
         "quantity": one.quantity,

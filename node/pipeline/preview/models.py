@@ -51,6 +51,7 @@ class PreviewedInstruction(OutputModel):
     With settled, nothing is sent: this quantity and amount have settled, and the action reverses neither.
     With uninstructed, nothing is sent either: this much is agreed beyond what has settled.
     account: the safekeeping account. reasons: for a hold or a discrepancy, in English and Japanese.
+    place: of settlement. counterparty_agent, counterparty_account: the other end of the delivery.
     digest: of its terms and parties, and of its custodians' settings and mappings.
     """
 
@@ -59,6 +60,9 @@ class PreviewedInstruction(OutputModel):
     custodians: tuple[str, ...] = ()
     fund: str
     account: str
+    place: str | None = None
+    counterparty_agent: str | None = None
+    counterparty_account: str | None = None
     movement: Literal["receive", "deliver"]
     isin: str
     quantity: Decimal

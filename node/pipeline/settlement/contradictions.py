@@ -6,6 +6,7 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from canonical.base import Term
+from canonical.message import Role
 from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.next_step import Standing
@@ -13,9 +14,10 @@ from canonical.settlement.standing_details import StandingDetail
 from node.core.store import decrypted_table, instruction_table
 from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
+from node.pipeline.settlement.guest_details import is_sponsors_deviation
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.ssi import SsiUpdate, find_former_ssis, find_ssis
-from node.pipeline.settlement.ssi_enrichment import choose_ssi
+from node.pipeline.settlement.ssi_enrichment import choose_ssi, find_guest_ssi
 
 
 class Contradiction(Term):
@@ -23,7 +25,8 @@ class Contradiction(Term):
 
     SSI = "ssi"
     MESSAGE = "message"  # with a condition or a party that the instruction lacks
-    GUEST = "guest"  # its SSI, or a message about its details
+    GUEST = "guest"  # a message about its details
+    GUEST_SSI = "guest_ssi"
 
 
 _PREFIX: Final = "contradicted/"
@@ -120,12 +123,23 @@ def list_contradictions(connection: sqlite3.Connection, reference: str) -> tuple
 
 
 class OutdatedInstruction(NamedTuple):
-    """An instruction that follows a former SSI. ssi: the present one; None if it was removed."""
+    """An instruction that follows a former SSI of its owner, of the owner's guest, or of both.
+
+    ssi, guest_ssi: the present ones; None if that SSI is unchanged or was removed.
+    """
 
     trade: str
     instruction: SettlementInstruction
     ssi: StandingDetail | None
     is_sent: bool
+    is_of_guest: bool = False
+    guest_ssi: StandingDetail | None = None
+
+    @property
+    def replacements(self) -> dict[Role, StandingDetail]:
+        """The changed SSIs, by the side whose details they hold."""
+        sides = ((role, self.ssi if role is self.instruction.role else self.guest_ssi) for role in Role)
+        return {role: ssi for role, ssi in sides if ssi is not None}
 
 
 def list_contradicted(connection: sqlite3.Connection, lei: str, since: date) -> list[OutdatedInstruction]:
@@ -141,7 +155,11 @@ def select_outdated(
     """Yield the instructions that are live although their SSI has changed, or held because of that."""
     for record in (one for one in records if one.standing is Standing.INSTRUCTED):
         one, findings = record.instruction, record.hold.list_findings() if record.hold else ()
-        is_held = any(finding.code == OUTDATED_SSI for finding in findings)
-        if is_held or Contradiction.SSI in list_contradictions(connection, one.reference):
+        sources = list_contradictions(connection, one.reference)
+        is_own = Contradiction.SSI in sources or any(finding.code == OUTDATED_SSI for finding in findings)
+        is_of_guest = Contradiction.GUEST_SSI in sources or any(map(is_sponsors_deviation, findings))
+        if is_own or is_of_guest:
             book = find_ssis(connection, record.institution, one.account.code)
-            yield OutdatedInstruction(record.trade, one, choose_ssi(book, one), not is_held)
+            ssi = choose_ssi(book, one) if is_own else None
+            guest_ssi = find_guest_ssi(connection, one) if is_of_guest else None
+            yield OutdatedInstruction(record.trade, one, ssi, not findings, is_of_guest, guest_ssi)

@@ -20,7 +20,7 @@ from node.pipeline.settlement.contradictions import (
     mark_contradicted,
     was_sent,
 )
-from node.pipeline.settlement.guest_details import check_guest_details
+from node.pipeline.settlement.guest_details import check_guest_details, has_outdated_guest_ssi
 from node.pipeline.settlement.holds import awaits_release
 from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.records import InstructionRecord
@@ -67,7 +67,9 @@ def review_parties(
     if was_sent(connection, last):
         mark_contradicted(connection, reference, Contradiction.MESSAGE, applies=is_lacking)
         if is_with_guest(recorded):
-            differs = any(check_guest_details(connection, fund, recorded))
+            is_outdated = has_outdated_guest_ssi(connection, fund, recorded)
+            mark_contradicted(connection, reference, Contradiction.GUEST_SSI, applies=is_outdated)
+            differs = not is_outdated and any(check_guest_details(connection, fund, recorded))
             mark_contradicted(connection, reference, Contradiction.GUEST, applies=differs)
         return last
     has_cause = is_lacking or find_stated_custodian(recorded) is None

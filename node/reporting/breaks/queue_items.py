@@ -186,8 +186,8 @@ def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakVie
     issues = [one for one in found if one.acts is not Acts.THEY or one.finding is not None or one.is_held]
     if found and not issues and builder.has_day_ended(trade, trade.settlement_date):
         issues = list(find(is_late=True))  # the instruction has failed, and the other side must be chased
-    ssi = describe_fail("fail_contradicted_ssi")
-    issues = [one for one in issues if one.said != ssi]  # ssi_items lists each of these instructions
+    ssi = describe_fail("fail_contradicted_ssi"), describe_fail("fail_contradicted_guest_ssi")
+    issues = [one for one in issues if one.said not in ssi]  # ssi_items lists each of these instructions
     if issues and list_due_questions(builder, trade.id):  # each has an item of its own
         issues = [
             one

@@ -17,6 +17,8 @@ from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 
+SSI_GROUP = "settlement-ssi"
+
 
 def list_ssi_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
     """Yield the items, except while a change of their trade awaits consent. To dismiss one is to keep it."""
@@ -25,16 +27,17 @@ def list_ssi_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
         trade = read_indexed_trade(connection, one.trade, lei)
         if trade is not None and trade.status is TradeStatus.MATCH_AGREED:
             key, instruction = build_keep_key(one), one.instruction
+            source = "guest_ssi" if one.is_of_guest else "ssi"
             yield builder.for_trade(
                 trade,
                 QueueCause.SETTLEMENT,
                 key=key,
                 dismissible=key,
-                group="settlement-ssi",
-                title=words("fail_contradicted_ssi"),
-                step=words("fail_contradicted_ssi_step"),
+                group=SSI_GROUP,
+                title=words(f"fail_contradicted_{source}"),
+                step=words(f"fail_contradicted_{source}_step"),
                 summary=words(
-                    "ssi_contradicts", fund=instruction.account.code, reference=instruction.reference
+                    f"{source}_contradicts", fund=instruction.account.code, reference=instruction.reference
                 ),
                 amount=f"{instruction.net.amount:f}",
                 currency=instruction.net.currency,
@@ -83,4 +86,5 @@ def list_unkept(connection: sqlite3.Connection, lei: str, trade: str) -> tuple[O
 
 def build_keep_key(one: OutdatedInstruction) -> str:
     """Return the key by which a user keeps an instruction. A further change of its SSI asks again."""
-    return build_item_key("ssi", one.instruction.reference, digest(one.ssi) if one.ssi else "")
+    ssis = (one.ssi, one.guest_ssi) if one.is_of_guest else (one.ssi,)
+    return build_item_key("ssi", one.instruction.reference, *(digest(ssi) if ssi else "" for ssi in ssis))

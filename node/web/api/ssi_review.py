@@ -10,8 +10,10 @@ from canonical.settlement.next_step import Standing
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen
 from node.core.base.list_files import ListRow
 from node.core.base.output_model import OutputModel
+from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.contradictions import differs_from_ssi, was_sent
+from node.pipeline.settlement.guest_details import differs_from_guest_ssi
 from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
 from node.pipeline.settlement.ssi_input import KEYS, VALUES, format_ssi
@@ -72,10 +74,11 @@ class SsiReview(OutputModel):
 
 
 class SsiReviewer:
-    """Merges and reviews changes to one firm's SSIs, on one snapshot of the store."""
+    """Merges and reviews changes to one firm's or guest's SSIs, on one snapshot of the store."""
 
     def __init__(self, view: StoreReader, lei: str, today: date) -> None:
         self._view, self._lei, self._today = view, lei, today
+        self._owner = view.register.public.sponsors.get(lei, lei)  # of the instructions
         self.current = list_ssis(view.connection, lei)
         self.funds = SsiFunds(view.register, lei)
         self.has_chains = supports_chains(view.connection, view.register, lei)
@@ -92,7 +95,8 @@ class SsiReviewer:
         after, affected = SsiBook((*self.current, *changes)), list[AffectedTrade]()
         if changes:
             affected += sorted(self._list_instructions(after), key=lambda one: one.state != "live")
-            affected += self._list_trades(after)
+            if self._owner == self._lei:  # a guest's messages carry no SSI
+                affected += self._list_trades(after)
         differences = tuple(self._compare(one, after) for one in changes)
         suspect = (value for one in differences for value in one.fields if _is_suspect(value))
         return SsiReview(
@@ -116,9 +120,10 @@ class SsiReviewer:
 
     @cached_property
     def _live(self) -> ChangeImpact:
-        return find_impact(self._view, ChangeScope(parties={self._lei}), self._lei)
+        return find_impact(self._view, ChangeScope(parties={self._lei}), self._owner)
 
     def _list_instructions(self, after: SsiBook) -> Iterator[AffectedTrade]:
+        differs = differs_from_ssi if self._owner == self._lei else differs_from_guest_ssi
         for record in self._live.instructions:
             one = record.instruction
             fund, day = one.account.code, one.terms.settlement_date
@@ -126,7 +131,7 @@ class SsiReviewer:
             if old == new or record.standing not in (Standing.INCOMPLETE, Standing.INSTRUCTED):
                 continue
             is_sent = was_sent(self._view.connection, record)
-            if not is_sent or (differs_from_ssi(one, new) and day >= self._today - timedelta(days=1)):
+            if not is_sent or (differs(one, new) and day >= self._today - timedelta(days=1)):
                 yield AffectedTrade(
                     state="live" if is_sent else "held",
                     trade=record.trade,
@@ -157,6 +162,13 @@ class SsiReviewer:
                 (trade, sorted({key.partition(":")[2] for one in sides for key in one.nets}) or [""])
             )
         return found
+
+
+def review_guest_ssis(view: StoreReader, updates: Iterable[GuestUpdate], today: date) -> Iterator[SsiReview]:
+    """Review the changed SSIs of each admitted guest. A new guest has no trades yet."""
+    for one in updates:
+        if one.details and one.guest.id in view.register.public.sponsors:
+            yield SsiReviewer(view, one.guest.id, today).review(one.details)
 
 
 def _is_suspect(value: SsiValue) -> bool:

@@ -17,6 +17,7 @@ from node.pipeline.clients.permissions import Permission
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.ssi_items import SSI_GROUP
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import (
@@ -212,12 +213,17 @@ class _BulkForms:
         self, call: HttpRequest, reader: Viewer, form: Form, names: Sequence[str], fault: str = ""
     ) -> HttpResponse:
         action = self._authorize(call, form)
+        keys, trades, others = _repeated(call, "item"), dict.fromkeys(names), list[LeftOutRow]()
+        items = {one.key: one for one in (await load_queue(self.sources, reader)).items} if keys else {}
+        for item in map(items.get, keys):
+            if item and item.trade and (item.group, action) == (SSI_GROUP, BulkAction.REINSTRUCT):
+                trades[item.trade.id] = None  # the queue has an item for each of its instructions
+            else:
+                others.append(_leave_out(item))
         page = await self.sources.ask(
-            lambda store, _: _build_screen(store, reader, action, names), reader.language
+            lambda store, _: _build_screen(store, reader, action, list(trades)), reader.language
         )
-        if keys := _repeated(call, "item"):
-            items = {one.key: one for one in (await load_queue(self.sources, reader)).items}
-            page = replace(page, left_out=(*page.left_out, *(_leave_out(items.get(key)) for key in keys)))
+        page = replace(page, left_out=(*page.left_out, *others))
         previews = await self._preview(reader, page)
         settled = {
             trade

@@ -9,6 +9,7 @@ from http import HTTPStatus
 from typing import Final
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error, see_other
 from adapters.messages import CodedText, render
 from canonical.identifiers import FundAccount
@@ -28,6 +29,7 @@ from node.reporting.inspection.unknown_codes import list_awaited_codes
 from node.web.action_handlers.guest_changes import GuestRequest, draft_guests, list_errors
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import BYTES_MAX, PAGE_PATH, load_guests
+from node.web.api.ssi_review import review_guest_ssis
 from node.web.audit_trail.guests import format_guest, list_guest_entries
 from node.web.page.access import Form, PageAccess
 from node.web.page.audit_view import format_change
@@ -236,11 +238,13 @@ def _show_list(view: StoreReader, reader: Viewer, query: Form, errors: Sequence[
 
 
 def _show_change(view: StoreReader, reader: Viewer, query: Form) -> ViewResult:
+    today = current_time().astimezone(view.zone).date()
     sponsor, person = reader.rights.institution, reader.person
     for change, entry in list_guest_entries(view, sponsor):
         if (change.id, change.state) == (query.get("id"), "pending"):
             values = {
                 "change": change,
+                "reviews": list(review_guest_ssis(view, change.proposal.updates, today)),
                 "lines": [format_change(one, get_translator(reader.language)) for one in entry.changes],
                 "errors": [
                     _translate(text, reader)

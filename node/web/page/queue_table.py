@@ -21,6 +21,7 @@ from node.core.base.identity import is_same_person
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.break_groups import DAYS
 from node.reporting.breaks.queue_models import QueueCause, QueueFilter, QueueItem, WorkQueue
+from node.reporting.breaks.ssi_items import SSI_GROUP
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
@@ -249,6 +250,7 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str, *, is_w
         if item.trade is not None and item.key == item.trade.id:
             usual = _BULK_ACTIONS.get(item.cause, "accept withdraw dispute")
             actions += ["withdraw"] if is_waiting else usual.split()
+        actions += ["reinstruct"] if item.group == SSI_GROUP else []
         actions += ["dismiss"] if item.dismissible else []
     actions += ["assign"] if person.may(Permission.ACT) and not is_waiting else []
     link = _link(item, back, can_approve=can_approve)

@@ -31,6 +31,7 @@ class BulkAction(StrEnum):
 
     ACCEPT = "accept"
     PAIR = "pair"
+    REINSTRUCT = "reinstruct"
     WITHDRAW = "withdraw"
     DISPUTE = "dispute"
     CONSENT = "consent"
@@ -41,6 +42,7 @@ class BulkAction(StrEnum):
 _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is available is taken
     BulkAction.ACCEPT: (*ACCEPTING, Act.PAIR),
     BulkAction.PAIR: (Act.PAIR,),
+    BulkAction.REINSTRUCT: (Act.REINSTRUCT,),
     BulkAction.WITHDRAW: (Act.WITHDRAW,),
     BulkAction.DISPUTE: (Act.DISPUTE,),
     BulkAction.CONSENT: (Act.CONSENT, Act.CANCEL),
@@ -174,6 +176,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
     reasons = {
         Exclusion.SETTLED: recalculates and due is not None and due.is_settled,
         Exclusion.CHANGE_PENDING: bool(standing.asked or standing.requested),
+        Exclusion.NOT_POSSIBLE: action is BulkAction.REINSTRUCT,
         Exclusion.UNCHANGED: recalculates and due is None,
         Exclusion.NEEDS_AMENDMENT: recalculates,
         Exclusion.NOT_SENT: action is BulkAction.WITHDRAW and not standing.has_sent,

@@ -142,11 +142,15 @@ def _list_details(fund: AgreedFund, sender: Role, new: Mapping[str, str]) -> dic
 
 
 def _snapshot_of_details(offer: TradeAction, *, is_new: bool) -> _Snapshot:
-    """Return the firm's settlement details as they are instructed, or as its SSIs have them."""
+    """Return the outdated settlement details as they are instructed, or as the SSIs have them."""
     found: _Snapshot = {}
-    for _, old, ssi, _ in offer.outdated:
-        source = ssi if is_new and ssi is not None else old
-        details = {"place": source.place or old.place, old.role.value: source.own or old.own}
+    for one in offer.outdated:
+        old, details = one.instruction, dict[str, object]()
+        for role, ssi in one.replacements.items():
+            place, side = old.place, old.own if role is old.role else old.other
+            if is_new:
+                place, side = ssi.place or place, ssi.own or side
+            details |= {"place": place, role.value: side}
         found[account_key(old.account), 0] = dict(flatten_settlement(Settlement.model_validate(details)))
     return found
 

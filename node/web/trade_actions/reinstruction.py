@@ -1,7 +1,8 @@
 """Build "cancel and instruct again": an amendment that gives an agreed trade's funds their present SSIs.
 
 The counterparty's instruction names the same accounts, so it has to consent, and both are then replaced. The
-amendment states the agreed figures, which may not be those that the firm first sent.
+amendment states the agreed figures, which may not be those that the firm first sent. A sponsor
+states its guest's changed SSI in the same way.
 """
 
 from collections.abc import Iterator, Mapping
@@ -31,7 +32,7 @@ _OF_PARTIES = (AnnotationKind.DETAIL, AnnotationKind.CHAIN, AnnotationKind.CUSTO
 
 def build_reinstructions(state: PartyTradeState) -> Iterator[TradeAction]:
     """Yield an action for each of the firm's submissions that is the latest about an outdated fund."""
-    left = {one.instruction.account.code: one for one in state.outdated if one.ssi is not None}
+    left = {one.instruction.account.code: one for one in state.outdated if one.replacements}
     if not left or state.agreed is None or state.asked or state.requested:
         return
     groups = [
@@ -42,6 +43,7 @@ def build_reinstructions(state: PartyTradeState) -> Iterator[TradeAction]:
         codes = {part.account.code for one in group for part in list_parts(one)}
         if (
             not has_funds
+            and all(one.ssi for one in left.values())
             and len(left) == len(state.agreed.funds)
             and len({one.ssi for one in left.values()}) == 1
         ):
@@ -49,8 +51,11 @@ def build_reinstructions(state: PartyTradeState) -> Iterator[TradeAction]:
         outdated = tuple(left.pop(code) for code in sorted(codes & left.keys()))
         if not outdated:
             continue
-        ssis = {one.instruction.account.code if has_funds else "": one.ssi for one in outdated if one.ssi}
-        messages = tuple(_with_ssis(one, state.role, ssis) for one in _restate(group, state.agreed))
+        messages = _restate(group, state.agreed)
+        by_fund = {one.instruction.account.code if has_funds else "": one.replacements for one in outdated}
+        for role in Role if has_funds else (state.role,):
+            if ssis := {code: sides[role] for code, sides in by_fund.items() if role in sides}:
+                messages = tuple(_with_ssis(one, role, ssis) for one in messages)
         if all(map(is_valid_message, messages)):
             yield TradeAction(
                 Act.REINSTRUCT, assign_references(state, Act.REINSTRUCT, (messages,)), outdated=outdated
@@ -80,7 +85,7 @@ def _restate(group: Group, agreed: AgreedTrade) -> Group:
 
 
 def _with_ssis(message: Message, role: Role, ssis: Mapping[str, StandingDetail]) -> Message:
-    """Replace the author's own details. ssis: by fund code, which is empty for a notice."""
+    """Replace one side's details. ssis: by fund code, which is empty for a notice."""
     codes = [one.account.code for one in list_parts(message)] or [""]
     settlements = list_settlements(message)
     for number, old in enumerate(one or Settlement() for one in tuple(settlements)):

@@ -34,7 +34,7 @@ async def test_an_affirmation_gets_the_ssi_and_only_a_correction_replaces_the_in
         assert host.instructed() == APPROVED
         await approve_other(host)
         assert host.instructed() == APPROVED
-        assert read_status(host).contradicted_by == ("guest",)
+        assert read_status(host).contradicted_by == ("guest_ssi",)
         correction = report(state_details(*OTHER), head="755=A2|71=1|795=A1|796=1")
         await host.send(broker=correction, fix=affirmed("A2"))
         assert host.instructed(r":23G:(\S+)") == ["NEWM", "CANC"]
