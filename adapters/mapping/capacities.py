@@ -88,6 +88,14 @@ def has_capacity(message: Confirmation) -> bool:
     return bool(message.capacities) or not is_agency
 
 
+def name_capacities(message: Confirmation, fund: FundFigures) -> tuple[str, ...]:
+    """Name a fund's stated capacities, or those of all funds if the message does not divide them."""
+    if _MIXED in read_annotations(message):
+        return Capacity.PRINCIPAL.value, Capacity.AGENCY.value
+    shares = message.capacities and (select_capacities(message, (fund,)) or message.capacities)
+    return tuple(one.capacity.value for one in shares or ())
+
+
 def write_capacity(fields: Tree, message: Confirmation, fund: FundFigures) -> None:
     """State a fund's capacity in its AK, MT515, MT518 or setr.027."""
     implied = (

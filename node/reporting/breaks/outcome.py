@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from canonical.amounts import plain
+from canonical.guest_ids import is_guest_id
 from canonical.message import Kind
 from canonical.result import TradeStatus
 from node.pipeline.history.trade_results import find_last
@@ -140,6 +141,11 @@ def _describe_end(builder: QueueItemBuilder, trade: IndexedTrade) -> Words:
     if trade.status is TradeStatus.MATCH_AGREED and trade.settlement_date.weekday() >= SATURDAY:
         return words("agreed_for_weekend", day=trade.settlement_date.isoformat())
     reader, ended = role_in(trade, builder.institution), words(f"ended_{trade.status}")
+    if is_guest_id(builder.institution) and trade.status in (
+        TradeStatus.MATCH_AGREED,
+        TradeStatus.CANCEL_AGREED,
+    ):
+        return words(f"outcome_guest_{trade.status}", ended=ended)  # it instructs its custodian itself
     last = find_last(builder.view.connection, trade.id) if trade.status is TradeStatus.CANCELLED else None
     if last is not None and last.cancelled_by is OTHER[reader]:
         own = (one for one in last.block.sources if one.author is reader)

@@ -5,6 +5,7 @@ status                 `yakujo status`, with members (and their clocks) and hear
 replicas               the ledger's replica count, by this node's files
 released_state         a trade's block and funds according to its released results
 trades, trade_trace    `yakujo trade list` and `yakujo trade history`; see also typed_names
+confirmations          the confirmations of an agreed trade, for the page and guests' receipts
 securities             `yakujo data securities`
 key_list               `yakujo keys list`
 """

@@ -16,7 +16,14 @@ from node.web.users.guest_users import build_sponsor_login, is_at_guest
 from node.web.users.roster import Roster
 
 _TRADE: Final = ("/trades/{name}", "/trades/{name}/act", "/trades/{name}/check")
-_LISTS: Final = ("/trades", "/trades.csv", "/funds.csv", "/funds.xlsx")
+_LISTS: Final = (
+    "/confirmations",
+    "/confirmations.csv",
+    "/trades",
+    "/trades.csv",
+    "/funds.csv",
+    "/funds.xlsx",
+)
 _SEND: Final = ("/send", "/send/{name}", "/send/{name}/answers", "/send/{name}/now", "/template.xlsx")
 _LAYOUTS: Final = ("/layouts", "/layouts/{name}/reset")
 _TODAY: Final = ("/", "/ended", "/changes", "/bulk", "/bulk/send", "/dismiss", "/assign", "/sign-out")

@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest
 from canonical.amounts import plain
+from canonical.guest_ids import is_guest_id
 from canonical.message import Role
 from canonical.result import Difference, TradeStatus
 from canonical.settlement.conditions import flatten_settlement
@@ -29,6 +30,7 @@ from node.reporting.breaks.break_texts import describe_deal
 from node.reporting.breaks.models import Acts, TradeExplanation, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.reasons import Kind
+from node.reporting.inspection.confirmations import list_confirmations, list_confirmed_funds
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
@@ -199,7 +201,7 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
     own = trade.broker_references if reader is Role.BROKER else trade.investor_references
     sheets = tuple(compare_funds(shown, calculation, reader))
     settling = list_settlement_statuses(store.connection, rights.institution, trade.trade) if is_whole else ()
-    instructed = dict(_list_instructed_details(store, rights.institution, trade.trade)) if settling else {}
+    instructed = dict(_list_instructed_details(store, rights.institution, trade.trade)) if is_whole else {}
     lacking = {field for fund in settling for field in fund.lacks if Permission.ACT in rights.allowed}
     is_two_sided = all(said.values()) or any(row.differs for one in sheets for row in one.rows)
     return TradeScreen(
@@ -231,9 +233,14 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
 def _list_instructed_details(
     store: StoreReader, institution: str, trade: str
 ) -> Iterator[tuple[str, dict[str, str]]]:
-    """Yield each fund's place, agents and accounts as instructed. An amendment need not repeat them."""
-    for records in load_instructions(store.connection, institution, trade).values():
-        one = records[-1].instruction
+    """Yield each fund's place, agents and accounts as instructed. An amendment need not repeat them.
+
+    A guest has no instructions, and sees the details of its confirmation.
+    """
+    found = [one[-1].instruction for one in load_instructions(store.connection, institution, trade).values()]
+    for last in list_confirmations(store, institution, trade)[-1:] if is_guest_id(institution) else ():
+        found += (fund.delivery for fund in list_confirmed_funds(store, institution, last))
+    for one in found:
         details = {"place": one.place, one.role.value: one.own, OTHER[one.role].value: one.other}
         yield one.account.code, dict(flatten_settlement(Settlement.model_validate(details)))
 

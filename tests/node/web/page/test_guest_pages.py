@@ -350,6 +350,7 @@ async def test_every_route_as_another_guest_and_another_sponsor(provider: Provid
                 "",
                 "ended",
                 *("trades", "trades.csv", "funds.csv", "funds.xlsx"),
+                *("confirmations", "confirmations.csv"),
                 "send",
                 "template.xlsx",
                 "layouts",
