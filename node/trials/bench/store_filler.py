@@ -4,6 +4,7 @@ SQLite makes the copies. A recipe names the rows to copy and the columns that di
 """
 
 import sqlite3
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import closing
 from functools import partial
@@ -47,6 +48,8 @@ _KEYS_OF_LIFE: Final = {
 }
 """The tables of a trade's whole life, with the columns by which their rows are found."""
 _NUMBERS_PER_COPY: Final = 1_024
+_LIVES_AT_ONCE: Final = 500
+_PAUSE_SECONDS: Final = 0.01  # a running node stops if it cannot get the write lock for some seconds
 
 
 class _Original(NamedTuple):
@@ -88,6 +91,7 @@ def copy_settled_trade(store: Path, copies: int) -> None:
     """
     with closing(connect(store)) as connection:
         connection.execute("PRAGMA cache_size = -200000")
+        connection.execute("PRAGMA synchronous = OFF")
         for table, keys in _KEYS_OF_LIFE.items():
             types = {row[1]: row[2] for row in fetch_all(connection, f"PRAGMA table_info({table})")}
             types |= {"rowid": "INTEGER"} if "rowid" in keys else {}
@@ -100,11 +104,12 @@ def copy_settled_trade(store: Path, copies: int) -> None:
             connection.execute(declare(keep, table))
             insert = f"""{_NUMBERS} INSERT INTO {table} ({", ".join(values)})
                 SELECT {", ".join(values.values())} FROM copy CROSS JOIN original"""  # noqa: S608 - the same
-            for first in range(1, copies + 1, COPIES_AT_ONCE):
-                span = {"first": first, "last": min(copies, first + COPIES_AT_ONCE - 1), "stride": 1}
+            for first in range(1, copies + 1, _LIVES_AT_ONCE):
+                span = {"first": first, "last": min(copies, first + _LIVES_AT_ONCE - 1), "stride": 1}
                 with WriteLock(store.parent):
                     connection.execute(declare(insert, table), span)
                     forget_copies(connection)
+                time.sleep(_PAUSE_SECONDS)
             connection.execute("DROP TABLE original")
 
 
