@@ -1,6 +1,6 @@
 """Mail to guests' users: sign-in links, notices that trades wait, and notices of changed addresses.
 
-Only a link that its user has asked for holds a secret, and no mail has a figure. Each is in both languages.
+A requested link works in any browser, a notice's link only in a known one. Each mail is in both languages.
 """
 
 import asyncio
@@ -32,6 +32,7 @@ from node.web.users.roster import SIGN_INS
 from node.web.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 
 PATH: Final = "/guest"
+SPONSOR, NOTICE = "from", "notice"  # the parameters of mailed links
 LINKS: Final = 3  # for one mail address at once, and then one as each expires
 REQUESTS, REQUEST_SECONDS = 10, 60.0  # from one IP address at once, and the time until a further one
 LOOK_SECONDS: Final = 60.0
@@ -79,12 +80,19 @@ class GuestMail:
             return False
         self._by_peer.count(peer)
         wanted, guests = address.strip().casefold(), self._sessions.roster.guests.values()
-        found = [(guest, one) for guest in guests for one in guest.addresses if one.casefold() == wanted]
+        found = [(guest, one) for guest in guests for one in guest.open_addresses if one.casefold() == wanted]
         if found and not self._by_address.wait(wanted):
             self._by_address.count(wanted)
             for one in found:
                 self._requests.put_nowait(one)
         return True
+
+    async def name_sponsor(self, lei: str, language: str) -> str:
+        """Return the name of the sponsor that a link names, or else of the only one; empty without either."""
+        sponsors = {one.sponsor for one in self._sessions.roster.guests.values()}
+        if len(meant := sponsors & {lei} or sponsors) != 1:
+            return ""
+        return await self._sources.ask(lambda view, _: view.name_of(min(meant)), language)
 
     async def send_links(self) -> None:
         """Mail the requested links until cancelled."""
@@ -97,7 +105,9 @@ class GuestMail:
             secret = self._sessions.create_link(build_guest_login(address, guest.id))
             for pause in (0, *LINK_PAUSES) if secret else ():
                 await asyncio.sleep(pause)
-                if await self._send(guest, address, "link", f"{SIGN_IN_PATH}/{secret}"):
+                if await self._send(
+                    guest, address, "link", f"{SIGN_IN_PATH}/{secret}?{SPONSOR}={guest.sponsor}"
+                ):
                     return
 
     async def keep_notifying(self) -> None:
@@ -109,13 +119,14 @@ class GuestMail:
 
     async def notify(self) -> None:
         """Mail the notices that are due. One that fails stays due, unless it is rejected for good."""
+        await asyncio.to_thread(self._sessions.delete_expired_notices)
         guests = list(self._sessions.roster.guests.values())
         changed = await self._sources.ask(lambda view, _: _list_address_changes(view, guests))
         for (guest, address), topics in changed.items():
             await self._notify(guest, address, "changed", frozenset(topics), 0)
-        for guest in (one for one in guests if one.addresses):
+        for guest in (one for one in guests if one.open_addresses):
             waiting = await self._sources.ask(partial(_list_waiting, guest))
-            for address in guest.addresses:
+            for address in guest.open_addresses:
                 await self._notify(guest, address, "waiting", waiting, QUIET_SECONDS)
 
     async def _notify(
@@ -125,9 +136,21 @@ class GuestMail:
         last = self._sent.get(key, _Sent())
         if topics - last.topics and now - last.at >= pause:
             with _logged():
-                if await self._send(guest, address, kind, PATH):
+                if await self._send_notice(guest, address, kind):
                     self._sent[key] = _Sent(now, topics)
                     write_private(self._file, _SENT.dump_json(self._sent))
+
+    async def _send_notice(self, guest: Guest, address: str, kind: str) -> bool:
+        if kind != "waiting":
+            return await self._send(guest, address, kind, PATH)
+        if (secret := self._sessions.create_notice(build_guest_login(address, guest.id))) is None:
+            return False
+        is_sent = await self._send(
+            guest, address, kind, f"{PATH}?{SPONSOR}={guest.sponsor}&{NOTICE}={secret}"
+        )
+        if not is_sent:
+            self._sessions.delete_notice(secret)
+        return is_sent
 
     async def _send(self, guest: Guest, address: str, kind: str, path: str) -> bool:
         """Send a mail once; return False if it is to be retried."""

@@ -7,30 +7,36 @@ from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 from typing import Any
+from urllib.parse import urlencode
 
 import structlog
 
 from adapters.clock import epoch_microseconds
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
+from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.settlement.quarantine import read_quarantine
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page import guest_mail
 from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
+from node.web.page.guest_mail import NOTICE, SPONSOR
 from node.web.page.node_client import OFFLINE, ActionClient
 from node.web.page.renderer import render_page
 from node.web.page.views import Viewer
 from node.web.users.files import fold_name
-from node.web.users.guest_users import is_at_guest
+from node.web.users.guest_users import is_at_guest, split_login
 from node.web.users.login_throttle import LoginThrottledError, PasswordLogin, TotpNotEnrolledError
 from node.web.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, ScryptCost, hash_password
 from node.web.users.proxy import AuthProxy
 from node.web.users.second_factor import TotpStore, build_provisioning_uri, new_secret, render_qr_code
 from node.web.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions, Way
+from node.web.users.user import User
 
 SECOND_FACTOR_PATH = "/second-factor"
 JOIN_PATH = "/join"
+_GUESTS_FIRST = "/"
+_RELOADED = "reloaded"
 _TO_FIRST = see_other("/")
 
 log = structlog.get_logger(__name__)
@@ -62,7 +68,7 @@ class SignInPages:
             Route("GET", once, self._ask_once, is_open=True),
             Route("POST", once, self._by_address, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
             Route("GET", guest_mail.PATH, self._ask_for_address, is_open=True),
-            Route("POST", guest_mail.PATH, self._mail_link, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
+            Route("POST", guest_mail.PATH, self._by_mail, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
             Route("GET", JOIN_PATH, self._ask_for_codes, is_open=True),
             Route(
                 "POST", JOIN_PATH, partial(self._join, asking), FORM_BYTES_MAX, is_open=True, bodies=(FORM,)
@@ -132,8 +138,10 @@ class SignInPages:
         """Show a form, so that previews do not use up the link. A guest clicks: mail scanners run scripts."""
         person = self._sign_ins.find_link_user(call.names["secret"])
         if person is None:
-            return self._refuse_link(call)
-        return self._shown(call, "sign_in_once.html", person=person, is_mailed=is_at_guest(person))
+            return await self._refuse_link(call)
+        is_guest = is_at_guest(person)
+        sponsor = await self._name_sponsor(call, person) if is_guest else ""
+        return self._shown(call, "sign_in_once.html", person=person, needs_click=is_guest, sponsor=sponsor)
 
     async def _by_address(self, call: HttpRequest) -> HttpResponse:
         if self._guard.parse_form(call) is None:
@@ -142,27 +150,76 @@ class SignInPages:
         cookie = self._sign_ins.redeem_link(call.names["secret"])
         if cookie is None or person is None:
             self._note_refusal(call, "the one-time address was used before, or is too old", None)
-            return self._refuse_link(call)
+            return await self._refuse_link(call)
+        first = _GUESTS_FIRST if SPONSOR in call.query else "/"
         needs_app = self._sign_ins.roster.entries[person.name].second_factor
         return self._welcomed(
-            call, person.name, Way.ADDRESS, cookie, SECOND_FACTOR_PATH if needs_app else "/"
+            call, person.name, Way.ADDRESS, cookie, SECOND_FACTOR_PATH if needs_app else first
         )
 
-    def _refuse_link(self, call: HttpRequest) -> HttpResponse:
+    async def _refuse_link(self, call: HttpRequest) -> HttpResponse:
+        if self._mail and SPONSOR in call.query:
+            return await self._show_guest_form(call, "guests_link_expired", HTTPStatus.GONE)
         said = "guests_link_used" if self._mail else "address_used"
         return self._form(call, "/", said=said, status=HTTPStatus.GONE)
 
     async def _ask_for_address(self, call: HttpRequest) -> HttpResponse:
-        return self._shown(call, "guest_sign_in.html", said="" if self._mail else "guests_no_mail")
+        if self._mail and NOTICE in call.query:
+            return await self._open_notice(call)
+        return await self._show_guest_form(call, "" if self._mail else "guests_no_mail")
 
-    async def _mail_link(self, call: HttpRequest) -> HttpResponse:
-        """Mail a one-time link to a guest's user."""
-        form, show = self._guard.parse_form(call), partial(self._shown, call, "guest_sign_in.html")
+    async def _open_notice(self, call: HttpRequest) -> HttpResponse:
+        """Show a known browser the form that signs it in, and any other the ordinary sign-in."""
+        browser = self._guard.browser_cookie(call.headers)
+        if not browser and _RELOADED not in call.query:  # a click in webmail brings no SameSite=Strict cookie
+            again = f"{guest_mail.PATH}?{urlencode({**call.query, _RELOADED: 1})}"
+            return redirect_page(again, self._guard.choose_language(call.headers, None))
+        if person := self._sign_ins.find_notice_user(call.query[NOTICE], browser):
+            sponsor = await self._name_sponsor(call, person)
+            return self._shown(call, "sign_in_once.html", person=person, needs_click=False, sponsor=sponsor)
+        guest = self._find_guest(self._sign_ins.find_user(self._guard.session_cookie(call.headers)))
+        if guest is not None and guest.sponsor == call.query.get(SPONSOR):
+            return see_other(_GUESTS_FIRST)  # the session lets the user in, not the link
+        return await self._show_guest_form(call, "guests_notice_refused")
+
+    async def _by_notice(self, call: HttpRequest) -> HttpResponse:
+        secret = call.query[NOTICE]
+        person = self._sign_ins.find_notice_user(secret, self._guard.browser_cookie(call.headers))
+        if (
+            person is not None
+            and self._sign_ins.delete_notice(secret)
+            and (cookie := self._sign_ins.begin(person.name, Way.ADDRESS))
+        ):
+            return self._welcomed(call, person.name, Way.ADDRESS, cookie, _GUESTS_FIRST)
+        self._note_refusal(call, "the notice's link is used or too old, or the browser is unknown", None)
+        return await self._show_guest_form(call, "guests_notice_refused", HTTPStatus.FORBIDDEN)
+
+    async def _by_mail(self, call: HttpRequest) -> HttpResponse:
+        """Sign a guest's user in by a notice, or mail a one-time link."""
+        form, show = self._guard.parse_form(call), partial(self._show_guest_form, call)
         if form is None or self._mail is None:
-            return show(said="guests_no_mail" if form else "form_too_old", status=HTTPStatus.FORBIDDEN)
+            return await show("guests_no_mail" if form else "form_too_old", HTTPStatus.FORBIDDEN)
+        if NOTICE in call.query:
+            return await self._by_notice(call)
         if not self._mail.request_link(form.get("address", ""), self._address(call)):
-            return show(said="guests_wait", status=HTTPStatus.TOO_MANY_REQUESTS)
-        return show(said="guests_link_sent")
+            return await show("guests_wait", HTTPStatus.TOO_MANY_REQUESTS)
+        return await show("guests_link_sent")
+
+    async def _show_guest_form(
+        self, call: HttpRequest, said: str, status: int = HTTPStatus.OK
+    ) -> HttpResponse:
+        sponsor, action = await self._name_sponsor(call), _build_guest_path(call.query.get(SPONSOR, ""))
+        return self._shown(
+            call, "guest_sign_in.html", status=status, said=said, sponsor=sponsor, action=action
+        )
+
+    async def _name_sponsor(self, call: HttpRequest, person: User | None = None) -> str:
+        lei = guest.sponsor if (guest := self._find_guest(person)) else call.query.get(SPONSOR, "")
+        language = self._guard.choose_language(call.headers, None)
+        return await self._mail.name_sponsor(lei, language) if self._mail else ""
+
+    def _find_guest(self, person: User | None) -> Guest | None:
+        return self._sign_ins.roster.guests.get(person.rights.institution) if person else None
 
     async def _ask_for_codes(self, call: HttpRequest) -> HttpResponse:
         return self._shown(call, "join.html", cause="", typed={})
@@ -242,7 +299,9 @@ class SignInPages:
         if (proxy := self._guard.proxy) is not None and proxy.user_name(call.headers, call.peer):
             return self._leave_proxy(call, proxy)
         ended = self._guard.session_cookie_header(call.headers, "")
-        return see_other(guest_mail.PATH if reader.guest else SIGN_IN_PATH, cookies=(ended,))
+        return see_other(
+            _build_guest_path(reader.guest.sponsor) if reader.guest else SIGN_IN_PATH, cookies=(ended,)
+        )
 
     def _leave_proxy(self, call: HttpRequest, proxy: AuthProxy) -> HttpResponse:
         """Delete the cookie and go to the proxy's sign-out; if it has none, say its session remains.
@@ -258,6 +317,8 @@ class SignInPages:
         log.info("page_signed_in", person=name, way=way.value, peer=self._address(call))
         self._sign_ins.end(self._guard.session_cookie(call.headers))
         cookies: tuple[str, ...] = (self._guard.session_cookie_header(call.headers, cookie),)
+        if split_login(name)[1]:  # each sign-in renews a guest's browser, on which its notices depend
+            self._sign_ins.forget_browser(self._guard.browser_cookie(call.headers))
         if not self._sign_ins.is_known_browser(self._guard.browser_cookie(call.headers), name):
             browser = self._sign_ins.remember_browser(name) or ""
             cookies += (self._guard.browser_cookie_header(call.headers, browser, BROWSER_SECONDS),)
@@ -313,3 +374,8 @@ class SignInPages:
 
     def _address(self, call: HttpRequest) -> str:
         return self._guard.rate_limit_key(call.headers, call.peer)
+
+
+def _build_guest_path(sponsor: str) -> str:
+    """Return the path of the guests' sign-in form that names a sponsor, given by its LEI."""
+    return f"{guest_mail.PATH}?{urlencode({SPONSOR: sponsor})}" if sponsor else guest_mail.PATH

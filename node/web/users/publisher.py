@@ -17,6 +17,7 @@ from node.pipeline.clients.people_records import (
     list_people_records,
 )
 from node.web.users.roster import Roster
+from node.web.users.sessions import PageSessions
 
 _PAUSE_SECONDS: Final = 0.1
 _RETRY_SECONDS: Final = 5.0
@@ -42,8 +43,11 @@ async def publish_people(
             records = [one for one in store.read(list_people_records) if _applies(one, served)]
             guests = {lei: one for lei in served if (one := state.guests.get(lei))}
             try:
+                has_changed = any(guests.get(lei) != one for lei, one in roster.guests.items())
                 roster.replace_guests(guests)
                 roster.replace_records(records)
+                if has_changed:
+                    PageSessions(settings.data_folder).revoke_removed()
             except OSError as error:
                 log.error("page_users_not_updated", reason=error.strerror)  # noqa: TRY400 - the cause is known
                 await asyncio.sleep(_RETRY_SECONDS)

@@ -20,6 +20,7 @@ from node.consortium.setup.page_settings import PageSettings
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
 from node.pipeline.settlement.quarantine import read_quarantine
+from node.web.users.guest_users import split_login
 from node.web.users.roster import SIGN_INS, Roster
 from node.web.users.roster_entry import Entries, RosterEntry
 from node.web.users.second_factor import TotpStore
@@ -27,6 +28,7 @@ from node.web.users.user import User
 
 SIGN_IN_PATH = "/sign-in"  # a one-time sign-in link appends its secret to this path
 ADDRESS_SECONDS = 600.0
+NOTICE_SECONDS = 7 * 86_400.0  # a notice may be read after a long weekend
 BROWSER_SECONDS = 90 * 86_400.0
 SEEN_SECONDS = 60.0  # resolution of a session's last-seen time
 
@@ -80,12 +82,17 @@ class PageSessions:
         self._begun = data_folder / SIGN_INS / "begun"
         self._browsers = data_folder / SIGN_INS / "browsers"
         self._addresses = data_folder / SIGN_INS / "addresses"
+        self._notices = data_folder / SIGN_INS / "notices"
 
     def update_roster(self, entries: Entries) -> None:
         """Replace the roster, and sign out users who were removed or whose rights changed."""
         TotpStore(self.data_folder).delete_reassigned(self.roster.entries, entries)
         self.roster.replace_entries(entries)
-        for folder in (self._begun, self._addresses, self._browsers):
+        self.revoke_removed()
+
+    def revoke_removed(self) -> None:
+        """Delete the records of removed or changed users, so that adding a user again revives none."""
+        for folder in (self._begun, self._addresses, self._browsers, self._notices):
             for file in _files(folder):
                 if self._entry(_read(file)) is None:
                     file.unlink(missing_ok=True)
@@ -141,10 +148,44 @@ class PageSessions:
         return self._keep(self._browsers, entry, Way.PASSWORD)
 
     def is_known_browser(self, browser: str, name: str) -> bool:
-        """Return whether the user has signed in before from the browser with this cookie."""
+        """Return whether the user has signed in before from the browser with this cookie.
+
+        A mail address that serves several guests counts as one user.
+        """
         kept = _read(self._browsers / _digest(browser))
-        is_recent = kept is not None and self._clock() - kept.at < BROWSER_SECONDS
-        return is_recent and kept is not None and kept.person == name and self._entry(kept) is not None
+        if kept is None or self._clock() - kept.at >= BROWSER_SECONDS or self._entry(kept) is None:
+            return False
+        (known, known_guest), (address, guest) = split_login(kept.person), split_login(name)
+        return known == address and bool(known_guest) == bool(guest)
+
+    def forget_browser(self, browser: str) -> None:
+        """Stop recognising the browser with this cookie."""
+        (self._browsers / _digest(browser)).unlink(missing_ok=True)
+
+    def create_notice(self, name: str) -> str | None:
+        """Create the secret of a mailed notice's link; None if the user is not on the roster."""
+        entry = self.roster.entries.get(name)
+        return self._keep(self._notices, entry, Way.ADDRESS) if entry else None
+
+    def find_notice_user(self, secret: str, browser: str) -> User | None:
+        """Return the user whom a notice signs in: only in a browser that the user has used before."""
+        kept = _read(self._notices / _digest(secret))
+        entry = self._entry(kept)
+        if kept is None or entry is None or not 0 <= self._clock() - kept.at < NOTICE_SECONDS:
+            return None
+        return entry.person if self.is_known_browser(browser, kept.person) else None
+
+    def delete_notice(self, secret: str) -> bool:
+        """Use up a notice's link; return False if another request got there first."""
+        try:
+            (self._notices / _digest(secret)).unlink()
+        except FileNotFoundError:
+            return False
+        return True
+
+    def delete_expired_notices(self) -> None:
+        """Delete the notices that nobody has used in time."""
+        self._forget(self._notices, NOTICE_SECONDS)
 
     def create_link(self, name: str) -> str | None:
         """Create the secret of a short-lived one-time sign-in link; None if not on the roster."""

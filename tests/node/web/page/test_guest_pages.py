@@ -278,7 +278,7 @@ async def test_a_guest_signs_in_by_mail_until_its_address_is_replaced(provider: 
     for _ in range(2):
         await provider.mail.notify()
     [notice] = provider.mailbox(ADDRESS)
-    assert not re.search(r"\d|sign-in/", notice.replace("http://127.0.0.1:1/guest", ""))
+    assert not re.search(r"\d|sign-in/", re.sub(r"http://127.0.0.1:1/guest\S+", "", notice))
     user = provider.page.browser()
     await user.get("/guest")
     answers = [
