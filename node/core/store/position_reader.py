@@ -133,3 +133,15 @@ def find_cancelled_quantity(connection: sqlite3.Connection, lei: str, trade: str
         ORDER BY number DESC LIMIT 1"""
     rows = fetch_all(connection, declare(query, "instruction", text=2), lei, trade, account)
     return Decimal(rows[0][0] if rows else 0)
+
+
+def list_position_trades(connection: sqlite3.Connection, lei: str, trade: str) -> set[str]:
+    """Return a firm's other trades with an uncancelled instruction under a position key of this trade."""
+    query = "SELECT DISTINCT position_key FROM instruction WHERE trade = ? AND institution = ?"
+    keys = declare(query, "instruction", text=1)
+    others = declare(f"SELECT trade {_OTHERS} AND standing <> 'cancelled'", "instruction", text=1)
+    return {
+        other
+        for (key,) in fetch_all(connection, keys, trade, lei)
+        for (other,) in fetch_all(connection, others, key, trade)
+    }

@@ -382,7 +382,7 @@ class DryRun:
         elif kind == "custodian":
             self._custodians.apply_note(*entry)
         elif kind == "word":
-            self._casework.store_note(*entry)
+            self._instructor.apply_question(self.connection, self._casework.store_note(*entry))
         elif is_decision(action := self._casework.store_decrypted_action(*entry)):
             self._instructor.apply_decision(self.connection, action)
 

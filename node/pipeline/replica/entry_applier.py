@@ -385,7 +385,8 @@ class EntryApplier:
             self._handlers.results.record_attestation(connection, *where, plaintext, secret)
             return
         if entry.kind is EntryKind.WORD:
-            self._handlers.casework.store_note(connection, *where, plaintext, secret)
+            note = self._handlers.casework.store_note(connection, *where, plaintext, secret)
+            self._handlers.instructing.apply_question(connection, note)
             return
         if entry.kind is EntryKind.STANDING:
             self._destroyed_days.check(connection, *where, plaintext, secret)

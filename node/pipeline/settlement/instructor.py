@@ -31,6 +31,7 @@ from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.history.generations import salt_reference
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import is_queued, queue_public
+from node.pipeline.settlement.advance_answers import answer_from_record
 from node.pipeline.settlement.attempts import attempt_instruction, attempt_message, name_attempt
 from node.pipeline.settlement.checks import BasisReader, InstructionChecks
 from node.pipeline.settlement.contradictions import list_unsettled_trades, review_ssi_change
@@ -65,6 +66,7 @@ from node.pipeline.settlement.quarantine import QUARANTINE
 from node.pipeline.settlement.records import find_instruction, load_instructions
 from node.pipeline.settlement.silent_custodians import confirm_delivered
 from node.pipeline.settlement.ssi import SsiUpdate
+from node.pipeline.trade_notes.clearance import Clearance
 from node.pipeline.trade_notes.user_action import UserAction
 
 _DUE_AT_ONCE = 500  # messages in one transaction
@@ -115,6 +117,13 @@ class SettlementInstructor:
         if not self._deliveries.is_restoring():
             publish_decision(connection, action)
         self.advance(connection, action.institution, action.trade)
+
+    def apply_question(self, connection: sqlite3.Connection, note: Clearance | None) -> None:
+        """Answer a question from the ledger, if a firm of this node has answered it in advance."""
+        if note is None or self._deliveries.is_restoring():
+            return
+        if note.addressee in self._register.served_by(self._deliveries.sp):
+            answer_from_record(connection, note)
 
     def advance(self, connection: sqlite3.Connection, lei: str, trade: str, only: str | None = None) -> None:
         """Issue the instructions or cancellations now due for one party's side of a trade.

@@ -25,8 +25,8 @@ class CaseworkRecorder:
 
     def store_note(
         self, connection: sqlite3.Connection, sp: str, position: int, raw: bytes, secret: DaySecret
-    ) -> None:
-        """Store a decrypted trade note from a block of provider `sp`. Raises BadCiphertextError."""
+    ) -> Clearance | None:
+        """Store a decrypted note of `sp`; return it if it is a clearance. Raises BadCiphertextError."""
         try:
             word = from_canonical_bytes(TRADE_NOTE, raw)
         except ValueError as error:
@@ -39,10 +39,11 @@ class CaseworkRecorder:
             ):
                 raise BadCiphertextError(f"{sp} sent a note in the name of another party")
             store_clearance(connection, position, secret, word)
-            return
+            return word
         said = (find_stored_id(connection, word.trade, *sides), word.saying.value, sp, raw.decode())
         row = (position, word.institution, word.id, *sides, secret.key_id, *said)
         connection.execute("INSERT OR IGNORE INTO word VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
+        return None
 
     def store_action(
         self, connection: sqlite3.Connection, sp: str, position: int, entry: SealedEntry

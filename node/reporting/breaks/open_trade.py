@@ -102,6 +102,7 @@ class OpenTrade:
     refusal: RejectionSummary | None = None
     corrects: tuple[str, ...] = ()
     repeats: tuple[str, ...] = ()
+    is_confirmed_alone: bool = False  # only the broker has sent it, with figures that the investor can see
     is_crowded: bool = False  # see node.pipeline.trade_view.pairing.find_crowded
     in_process: frozenset[Role] = frozenset()  # the sides whose next message the node may have already
 

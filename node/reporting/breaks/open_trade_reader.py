@@ -151,6 +151,9 @@ def _read(view: StoreReader, listed: IndexedTrade, securities: SecurityNames) ->
         spoke=listed.spoke,
         references={Role.BROKER: listed.broker_references, Role.INVESTOR: listed.investor_references},
     )
+    if listed.spoke == {Role.BROKER} and (stated := read_coverage(view.connection, listed.id)):
+        is_confirmed = stated.has_confirmations and stated.is_confirmed and not stated.is_withheld
+        trade = replace(trade, is_confirmed_alone=is_confirmed)
     return _with_results(view, trade) if listed.changed is not None else trade
 
 

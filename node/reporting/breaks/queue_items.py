@@ -88,6 +88,8 @@ def list_break_items(
                 placed.add(refusal.key)
             elif kind is QueueCause.REFUSED:
                 fields |= _describe_rejected_funds(indexed[name], details[name])
+            elif kind is QueueCause.UNSENT:
+                fields["to_affirm"] = details[name].is_confirmed_alone or cause.key.startswith(Kind.WORD)
             yield builder.for_trade(indexed[name], kind, **fields)
     yield from (
         build_rejection_item(builder, one, files) for one in rejected.messages if one.key not in placed

@@ -6,6 +6,9 @@ from datetime import date, datetime
 from decimal import Decimal
 from enum import StrEnum
 
+from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
+
 from canonical.amounts import plain, total
 from canonical.identifiers import Lei
 from canonical.result import TradeStatus
@@ -149,6 +152,7 @@ class QueueItem(OutputModel):
     difference: str | None = None
     revised_funds: tuple[RevisedFund, ...] | None = None
     revised_date: date | None = None
+    to_affirm: SkipJsonSchema[bool] = Field(default=False, exclude=True)  # the page calls it so, not unsent
 
 
 class Backlog(OutputModel):

@@ -9,6 +9,7 @@ import asyncio
 import sqlite3
 from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import chain
 from typing import Final, NamedTuple
 
 import structlog
@@ -46,7 +47,7 @@ class PreparedAction(NamedTuple):
     """An action on one trade, or an upload, ready to be sent or held for approval as a whole.
 
     record: the audit record of who sent it. propose: builds the proposal if it is held. effects: those of
-    an action without messages. needs_approval: it needs a second person without any rule.
+    a decision, which has no message. needs_approval: it needs a second person without any rule.
     """
 
     arrivals: tuple[Arrival, ...]
@@ -110,7 +111,8 @@ def is_held(view: StoreReader, person: User, action: PreparedAction) -> bool:
     rules = [rule for rule in page.approvals if rule.institution == lei] if page is not None else []
     if action.needs_approval or not rules:
         return action.needs_approval
-    effects = action.effects or classify_effects(view, lei, [one.raw for one in action.arrivals])
+    raws = [one.raw for one in action.arrivals]
+    effects = chain(action.effects, classify_effects(view, lei, raws) if raws else ())
     return any(needs_approval(rules, effect) for effect in effects)
 
 

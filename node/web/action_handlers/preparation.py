@@ -8,6 +8,7 @@ from canonical.amounts import total
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.action_origins import build_action_origin
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.settlement.advance_answers import write_marks
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.web.action_handlers.approval_gate import PreparedAction
 from node.web.action_handlers.audit_records import build_user_action
@@ -38,7 +39,7 @@ def build_dispatch(person: User, one: ChosenAction, *, is_bulk: bool = False) ->
     """Build a chosen action's messages, audit record and proposal for the approval gate."""
     arrivals = build_arrivals(person.rights.institution, person.name, one)
     about = {"trade": one.trade, "position": one.position, "offer": one.offer.name, "words": one.offer.reason}
-    about["about"] = BULK if is_bulk else ""
+    about["about"] = (BULK if is_bulk else "") + write_marks(one.offer.further)
     origin = arrivals[0].origin if arrivals else f"release:{one.trade}:{one.offer.name}"
     record = build_user_action(person, UserActionKind.ACTED, id=origin, act=one.offer.act.value, **about)
     record = replace(record, instructions=tuple(each.reference for each in one.offer.instructions) or None)
@@ -58,11 +59,12 @@ def build_dispatch(person: User, one: ChosenAction, *, is_bulk: bool = False) ->
 def _classify_decision(offer: TradeAction) -> tuple[ActionEffect, ...]:
     """Return the effect of a decision: the amounts that may then settle, in either of their currencies."""
     nets = [net for one in offer.instructions for net in (one.net, one.original_net) if net is not None]
-    for fund in offer.funds if offer.key else ():
+    for fund in offer.funds if offer.key or offer.further else ():
         nets += (fund.net, fund.settlement_amount.net) if fund.settlement_amount else (fund.net,)
     currencies = {one.currency for one in nets}
     amounts = {code: total(abs(one.amount) for one in nets if one.currency == code) for code in currencies}
-    return (ActionEffect(frozenset({offer.act}), amounts),) if nets else ()
+    act = Act.FURTHER_TRADE if offer.further else offer.act
+    return (ActionEffect(frozenset({act}), amounts),) if nets else ()
 
 
 def build_arrivals(institution: str, person: str, one: ChosenAction) -> tuple[Arrival, ...]:

@@ -1,17 +1,19 @@
 """Handlers for actions on trades. Each is idempotent and passes the approval gate.
 
 "act": {"trade": its id, "offer": the action's name, "reason": for the counterparty}
-"act on many": {"acts": {a trade's id: the action's name}, "reason": for all of them}
+"act on many": {"acts": {a trade's id: the action's name}, "reason": for all of them, "further": {id: marks}}
 "correct": {"trade": its id, "seen": the ledger position seen, "figures": the edits, by field}
 """
 
 import asyncio
 import hashlib
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.previewer import PlannedChange
+from node.pipeline.settlement.advance_answers import MARK_CHARACTERS, MARKS_MAX
 from node.pipeline.settlement.decisions import is_decision
 from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
@@ -27,7 +29,7 @@ from node.web.trade_actions.available_actions import (
     may_act,
 )
 from node.web.trade_actions.cancellations import clean_reason, is_valid_reason, with_reason
-from node.web.trade_actions.offers import TradeAction, list_touched
+from node.web.trade_actions.offers import ACCEPTING, TradeAction, list_touched
 from node.web.users.guest_users import is_entered
 from node.web.users.user import User
 
@@ -94,7 +96,13 @@ async def handle_bulk_action(tools: HandlerContext, person: User, what: Mapping[
 
     The response lists the ids of the trades that are "sent", "proposed" and "changed".
     """
-    requests = [_named(str(trade), str(name), what) for trade, name in what["acts"].items()]
+    is_for_guest, further = is_entered(person.name), what.get("further", {})
+    if is_for_guest and not clean_reason(str(what.get("reason", ""))):
+        return ActionResponse(ActionStatus.BAD_REASON)
+    requests = [
+        _named(str(trade), str(name), {**what, "further": further.get(trade, "")}, is_for_guest=is_for_guest)
+        for trade, name in what["acts"].items()
+    ]
 
     def choose() -> dict[str, ChosenAction | ActionStatus]:
         with tools.view() as view:
@@ -134,13 +142,15 @@ def _without_overlap(every: list[ChosenAction]) -> list[ChosenAction]:
 
 
 def _named(trade: str, name: str, what: Mapping[str, Any], *, is_for_guest: bool = False) -> _Request:
-    """Build the request for the action of this name, with the reason in `what`."""
+    """Build the request for the action of this name, with the reason and the marks in `what`."""
+    marks = tuple(one[:MARK_CHARACTERS] for one in str(what.get("further", "")).split()[:MARKS_MAX])
     reason = clean_reason(str(what.get("reason", "")))
 
     def choose(now: AvailableActions) -> TradeAction | ActionStatus:
         if now.standing is None or not now.offers:
             return ActionStatus.CHANGED
         offer = now.offers[0]
+        offer = replace(offer, further=marks) if offer.act in ACCEPTING else offer
         is_valid = is_valid_reason(offer.act, reason, is_for_guest=is_for_guest)
         return with_reason(now.standing, offer, reason) if is_valid else ActionStatus.BAD_REASON
 

@@ -13,6 +13,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.table_answers import TABLE_ANSWERS, read_change
 from node.pipeline.history.own_references import find_original_reference, is_generated
 from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.settlement.advance_answers import read_marks
 from node.pipeline.settlement.decisions import is_decision
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
@@ -198,14 +199,20 @@ def _action_entry(view: StoreReader, action: UserAction, position: int | None) -
         channel="api"
         if action.person.startswith(CLIENT_LOGIN)
         else "bulk"
-        if action.about == "bulk"
+        if action.about.startswith("bulk")
         else "page",
         by=_step(view, action, position).model_copy(update={"comment": ""} if is_upload else {}),
         approved=answer if is_approved else None,
         rejected=None if is_approved else answer,
-        changes=tuple(_list_changes(view, action, groups, is_sent=bool(sent))),
+        changes=(*_list_changes(view, action, groups, is_sent=bool(sent)), *_list_declarations(action)),
         **(about if is_upload else _describe_trade(view, action.institution, action.trade)),
     )
+
+
+def _list_declarations(action: UserAction) -> list[AuditChange]:
+    """State how many similar trades an affirmation has declared distinct, if any."""
+    count = len(read_marks(action))
+    return [AuditChange(field="distinct_trades", before="", after=str(count))] if count else []
 
 
 def _unsent_outcome(

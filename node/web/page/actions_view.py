@@ -60,12 +60,17 @@ class ActionButton:
 
     offer: TradeAction
     whole: tuple[tuple[Words, str], ...]
-    columns: tuple[Words, ...]
+    fields: tuple[str, ...]
     lines: tuple[tuple[str, ...], ...]
     changes: tuple[ChangeTable, ...]
     amounts: tuple[TradeAmount, ...]
     net_change: Decimal | None
     paid_change: Mapping[str, Decimal]
+
+    @property
+    def columns(self) -> tuple[Words, ...]:
+        """The labels of the figures in each line."""
+        return tuple(map(field_label, self.fields))
 
     @property
     def change_table(self) -> FundTable:
@@ -168,7 +173,7 @@ def describe_action(standing: PartyTradeState, offer: TradeAction) -> ActionButt
     return ActionButton(
         offer,
         whole=tuple(_list_block_values(offer)),
-        columns=tuple(map(field_label, fields)),
+        fields=tuple(fields),
         lines=tuple(
             (fund.account.code, *(_format(offer, field, one.get(field, "")) for field in fields))
             for fund, one in zip(offer.funds, values, strict=True)

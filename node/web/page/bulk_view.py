@@ -6,6 +6,7 @@ Each trade is sent only as the review showed it, so that screen does not refresh
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import date
 from decimal import Decimal
 from functools import partial
 from typing import Final
@@ -34,6 +35,8 @@ from node.web.page.actions_view import (
     describe_action,
     read_back,
 )
+from node.web.page.affirm_view import PATH as AFFIRM_PATH
+from node.web.page.affirm_view import build_affirm_table, count_unagreed
 from node.web.page.approvals_view import list_proposal_cards, own_reference, submit_approval
 from node.web.page.fund_figures import field_label
 from node.web.page.node_client import ActionClient
@@ -56,8 +59,10 @@ from node.web.trade_actions.rule_breaches import list_rule_breaches
 
 PATH: Final = "/bulk"
 APPROVE: Final = "approve"  # beside the values of BulkAction: approve colleagues' proposals
+AFFIRM: Final = "affirm"  # likewise: its review is the table of affirm_view
 APPROVALS_MAX: Final = 100  # each waits for the ledger
 _OUTCOMES = {ActionStatus.DONE: "sent", ActionStatus.LATER: "unanswered", ActionStatus.BACKLOG: "backlog"}
+SEND_SECONDS: Final = 90.0  # to check the previews, to send, and to wait for the agreements
 CHANGED_MAX: Final = 20  # changed trades listed in the result
 FORM_BYTES_MAX: Final = 128 * 1024
 
@@ -73,6 +78,9 @@ class BulkResultQuery(OutputModel):
     backlog: int = 0
     trades: str = ""
     back: str = ""
+    unagreed: int = 0
+    first: date | None = None  # the trade dates of affirmed trades
+    last: date | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +158,7 @@ def routes(guard: PageAccess, asking: ActionClient, sources: PageData, framed: F
     forms = _BulkForms(guard, asking, sources, framed)
     return (
         guard.act(PATH, None, forms.review, FORM_BYTES_MAX),
-        guard.act(f"{PATH}/send", None, forms.send, FORM_BYTES_MAX),
+        replace(guard.act(f"{PATH}/send", None, forms.send, FORM_BYTES_MAX), seconds_max=SEND_SECONDS),
     )
 
 
@@ -178,7 +186,8 @@ class _BulkForms:
         elif action == APPROVE:
             answer = await _approve(self.asking, reader, current)
         else:
-            what = {"acts": current, "reason": form.get("reason", "")}
+            further = {trade: form.get(f"further-{trade}", "") for trade in current}
+            what = {"acts": current, "reason": form.get("reason", ""), "further": further}
             answer = await self.asking.ask(reader.person.name, "act on many", what)
         if answer.told is ActionStatus.BAD_REASON or answer.more.get("too_large"):
             fault = "too_large" if answer.more.get("too_large") else answer.told
@@ -189,6 +198,9 @@ class _BulkForms:
         }
         told = {"status": answer.told, **values, "skipped": len(changed), "back": read_back(form)}
         told["trades"] = ",".join(one[:NAME_CHARACTERS_MAX] for one in changed[:CHANGED_MAX])
+        if action == AFFIRM:
+            told["unagreed"] = await count_unagreed(self.sources, reader, answer.more.get("sent", ()))
+            told |= {name: form.get(name, "")[:NAME_CHARACTERS_MAX] for name in ("first", "last")}
         place = f"{PATH}?{urlencode({name: value for name, value in told.items() if value})}"
         return see_other(place)
 
@@ -197,6 +209,7 @@ class _BulkForms:
         requests = dict[str, PreviewRequest]()
         for trade, name in chosen.items():
             action = "act", {"trade": trade, "offer": name, "reason": form.get("reason", "")}
+            action[1]["further"] = form.get(f"further-{trade}", "")
             about, what = request_approval(name) if form["action"] == APPROVE else action
             requests[trade] = about, {**what, PREVIEWED: form.get(f"{PREVIEWED}-{trade}", "")}
         return await self.asking.ask(reader.person.name, "check previews", requests, len(requests))
@@ -205,7 +218,7 @@ class _BulkForms:
         """Check the right that the form's action needs, and return the action."""
         action = form.get("action", "")
         self.guard.authorize(call, Permission.APPROVE if action == APPROVE else Permission.ACT)
-        if action != APPROVE and action not in set(BulkAction):
+        if action not in (APPROVE, AFFIRM, *BulkAction):
             raise http_error(400, "unknown action: reload the queue and try again")
         return action
 
@@ -213,6 +226,13 @@ class _BulkForms:
         self, call: HttpRequest, reader: Viewer, form: Form, names: Sequence[str], fault: str = ""
     ) -> HttpResponse:
         action = self._authorize(call, form)
+        if action == AFFIRM:
+            self.guard.authorize(call, Permission.INSTITUTION)
+            table = await build_affirm_table(self.sources, self.asking, reader, set(names))
+            here = call.path.partition(PATH)[0] + AFFIRM_PATH
+            return self.framed(
+                replace(table, values={**table.values, "fault": fault, "path": here}), call, reader
+            )
         keys, trades, others = _repeated(call, "item"), dict.fromkeys(names), list[LeftOutRow]()
         items = {one.key: one for one in (await load_queue(self.sources, reader)).items} if keys else {}
         for item in map(items.get, keys):
@@ -250,9 +270,12 @@ class _BulkForms:
 
 
 def _repeated(call: HttpRequest, field: str) -> list[str]:
-    """Return the distinct values of a field of a form that the guard has already checked."""
+    """Return the distinct values of a field of a form that the guard has already checked.
+
+    Each group of radio buttons needs a name of its own, so "FIELD-ANYTHING" counts too.
+    """
     pairs = parse_qsl(call.body.decode())
-    return list(dict.fromkeys(value for name, value in pairs if name == field))
+    return list(dict.fromkeys(value for name, value in pairs if name.partition("-")[0] == field))
 
 
 def _leave_out(item: QueueItem | None) -> LeftOutRow:

@@ -26,12 +26,13 @@ _LISTS: Final = (
 )
 _SEND: Final = ("/send", "/send/{name}", "/send/{name}/answers", "/send/{name}/now", "/template.xlsx")
 _LAYOUTS: Final = ("/layouts", "/layouts/{name}/reset")
-_TODAY: Final = ("/", "/ended", "/changes", "/bulk", "/bulk/send", "/dismiss", "/assign", "/sign-out")
+_BULK: Final = ("/affirm", "/bulk", "/bulk/send")
+_TODAY: Final = ("/", "/ended", "/changes", *_BULK, "/dismiss", "/assign", "/sign-out")
 GUEST_PATHS: Final = frozenset((*_TODAY, *_LISTS, *_TRADE, *_SEND, *_LAYOUTS, "/trades/{name}/say"))
 _SPONSOR_PATHS: Final = frozenset(
-    (*_TRADE, *_SEND, *_LAYOUTS, "/trades/{name}/answer", "/lists/{name}", "/lists/{name}/answer")
+    (*_BULK, *_TRADE, *_SEND, *_LAYOUTS, "/trades/{name}/answer", "/lists/{name}", "/lists/{name}/answer")
 )
-_COPIED: Final = r"(?=/(?:trades/|send|lists/|layouts|template\.xlsx))"
+_COPIED: Final = r"(?=/(?:trades/|affirm|bulk|send|lists/|layouts|template\.xlsx))"
 _LINK: Final = re.compile(rf'(?:href|action|data-check)="{_COPIED}'.encode())  # users' text has no bare quote
 
 

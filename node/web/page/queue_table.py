@@ -92,6 +92,8 @@ class QueueRow:
 
     def described(self, say: Translator) -> str:
         """Say what is wrong. Some titles count the trades of their whole group, so a row has its own text."""
+        if self.item.to_affirm and self.item.proposal is None:
+            return say("affirm_state")
         prefix = "queue_short" if self.item.waits_for == "us" else "queue_awaited"
         short = say.texts.get(f"{prefix}_{self.item.group.partition('-')[0]}")
         return short or in_language(self.item.summary or self.item.title, say.language)
@@ -249,6 +251,7 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str, *, is_w
     elif person.may(Permission.ACT):
         if item.trade is not None and item.key == item.trade.id:
             usual = _BULK_ACTIONS.get(item.cause, "accept withdraw dispute")
+            usual = "affirm dispute" if item.to_affirm else usual
             actions += ["withdraw"] if is_waiting else usual.split()
         actions += ["reinstruct"] if item.group == SSI_GROUP else []
         actions += ["dismiss"] if item.dismissible else []

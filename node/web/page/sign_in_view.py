@@ -18,7 +18,7 @@ from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.settlement.quarantine import read_quarantine
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.page import guest_mail
+from node.web.page import affirm_view, guest_mail
 from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
 from node.web.page.guest_mail import NOTICE, SPONSOR
 from node.web.page.node_client import OFFLINE, ActionClient
@@ -35,7 +35,6 @@ from node.web.users.user import User
 
 SECOND_FACTOR_PATH = "/second-factor"
 JOIN_PATH = "/join"
-_GUESTS_FIRST = "/"
 _RELOADED = "reloaded"
 _TO_FIRST = see_other("/")
 
@@ -151,7 +150,7 @@ class SignInPages:
         if cookie is None or person is None:
             self._note_refusal(call, "the one-time address was used before, or is too old", None)
             return await self._refuse_link(call)
-        first = _GUESTS_FIRST if SPONSOR in call.query else "/"
+        first = affirm_view.PATH if SPONSOR in call.query else "/"
         needs_app = self._sign_ins.roster.entries[person.name].second_factor
         return self._welcomed(
             call, person.name, Way.ADDRESS, cookie, SECOND_FACTOR_PATH if needs_app else first
@@ -179,7 +178,7 @@ class SignInPages:
             return self._shown(call, "sign_in_once.html", person=person, needs_click=False, sponsor=sponsor)
         guest = self._find_guest(self._sign_ins.find_user(self._guard.session_cookie(call.headers)))
         if guest is not None and guest.sponsor == call.query.get(SPONSOR):
-            return see_other(_GUESTS_FIRST)  # the session lets the user in, not the link
+            return see_other(affirm_view.PATH)  # the session lets the user in, not the link
         return await self._show_guest_form(call, "guests_notice_refused")
 
     async def _by_notice(self, call: HttpRequest) -> HttpResponse:
@@ -190,7 +189,7 @@ class SignInPages:
             and self._sign_ins.delete_notice(secret)
             and (cookie := self._sign_ins.begin(person.name, Way.ADDRESS))
         ):
-            return self._welcomed(call, person.name, Way.ADDRESS, cookie, _GUESTS_FIRST)
+            return self._welcomed(call, person.name, Way.ADDRESS, cookie, affirm_view.PATH)
         self._note_refusal(call, "the notice's link is used or too old, or the browser is unknown", None)
         return await self._show_guest_form(call, "guests_notice_refused", HTTPStatus.FORBIDDEN)
 

@@ -20,6 +20,7 @@ from node.pipeline.clients.permissions import Permission
 from node.web.api.query_worker import UNREADABLE_DAY
 from node.web.page import (
     actions_view,
+    affirm_view,
     approvals_view,
     audit_view,
     bulk_view,
@@ -89,6 +90,7 @@ class PageSite:
             *recurring_view.views(sources),
             *trades_view.views(sources),
             *trade_view.views(sources),
+            *affirm_view.views(sources, asking),
             *bulk_view.views(sources),
             *cash_view.views(sources),
             *confirmations_view.views(sources),

@@ -1,6 +1,7 @@
 """The Today screen: the work queue as one table, with a tab for each party that must act."""
 
 import json
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date
@@ -10,18 +11,20 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
+from canonical.guest_ids import is_guest_id
 from canonical.result import TradeStatus
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.counterparty_timing import TimingTracker, describe_timing
 from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.models import Acts, OpenCause, Words
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.reasons import Kind
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
+from node.web.page.affirm_view import awaits_answer
 from node.web.page.approvals_view import LapseNotice, list_lapse_notices
 from node.web.page.queue_table import TodayQuery, build_table, load_queue
 from node.web.page.renderer import get_translator
@@ -76,10 +79,21 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "lapses": await _load_lapses(sources, reader),
         "backlog": queue.backlog,
         "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
+        "to_affirm": sum(awaits_answer(one) for one in queue.items if one.to_affirm or reader.guest),
+        "awaited_guests": _count_awaited_guests(queue),
         "at": at,
         "zone": sources.time_zone,
     }
     return ViewResult("today.html", values)
+
+
+def _count_awaited_guests(queue: WorkQueue) -> Counter[tuple[str, str]]:
+    """Count the trades that wait for each guest's answer, by its id and name."""
+    overdue = (one for one in queue.items if one.cause is QueueCause.OVERDUE)
+    trades = (one.trade for one in (*filter(awaits_answer, queue.waiting), *overdue) if one.trade)
+    return Counter(
+        (one.counterparty_lei, one.counterparty) for one in trades if is_guest_id(one.counterparty_lei)
+    )
 
 
 def _read_notices(institution: str, today: date, store: StoreReader, index: TradeIndex) -> _Notices:

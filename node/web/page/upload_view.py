@@ -27,6 +27,7 @@ from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.uploads.changes import Outcome
 from node.web.uploads.pasted_rows import parse_pasted_rows
+from node.web.uploads.prefilled_rows import build_prefilled_rows
 from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
 from node.web.uploads.storage import discard_sent, load_answers, load_upload, save_answers, save_upload
@@ -63,10 +64,16 @@ async def _show_form(sources: PageData, call: HttpRequest, reader: Viewer) -> Vi
     guests = {one.guest.id: one.guest.name for one in listed.guests if one.admitted}
     if call.query.get("guest") in guests:
         return see_other(ACTING_PATH.format(guest=call.query["guest"]) + PATH)
+    rows, say = list[dict[str, str]](), get_translator(reader.language)
+    if trade := call.query.get("trade", ""):
+        rows = await sources.ask(lambda store, _: build_prefilled_rows(store, reader.rights, trade, say))
+    columns = dict.fromkeys((*COLUMNS, *(meaning for row in rows for meaning, text in row.items() if text)))
     values = {
-        "guests": guests,
+        "trade": trade,
+        "rows": [[row.get(meaning, "") for meaning in columns] for row in rows],
+        "guests": {} if rows else guests,
         "is_empty": "empty" in call.query,
-        "columns": [label_of(meaning) for meaning in COLUMNS],
+        "columns": [label_of(meaning) for meaning in columns],
     }
     return ViewResult("send.html", {**values, "bytes_max": BYTES_MAX // 1_000_000, "rows_max": ROWS_MAX})
 

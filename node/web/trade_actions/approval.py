@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from datetime import date, timedelta
 from typing import NamedTuple
 
@@ -9,6 +10,7 @@ from pydantic import TypeAdapter
 
 from canonical.message import Message
 from node.consortium.setup.page_settings import Act, ApprovalSettings
+from node.pipeline.settlement.advance_answers import read_marks
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.available_actions import build_all_actions
@@ -92,7 +94,8 @@ def _rebuild(view: StoreReader, deed: UserAction) -> ActionProposal | None:
         return None
     if not deed.messages or deed.act in (Act.PAIR, Act.REINSTRUCT, Act.RECALCULATE):
         offers = (with_reason(standing, one, deed.words) for one in build_all_actions(standing))
-        return next((ActionProposal(deed, one, standing) for one in offers if one.name == deed.offer), None)
+        found = next((one for one in offers if one.name == deed.offer), None)
+        return ActionProposal(deed, replace(found, further=read_marks(deed)), standing) if found else None
     said: tuple[Group, ...] = _SAID.validate_json(deed.messages)
     funds = figures_by_account(message for together in said for message in together)
     offer = TradeAction(Act.CORRECT, said, tuple(part for of in funds.values() for part in of))

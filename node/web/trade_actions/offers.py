@@ -173,6 +173,7 @@ class TradeAction:
     details: tuple[UnapprovedDetail, ...] = ()  # those that it approves
     outdated: tuple[OutdatedInstruction, ...] = ()  # those that it replaces
     revised: AgreedTrade | None = None  # the record after a recalculation
+    further: tuple[str, ...] = ()  # marks of the similar trades that its user has declared distinct
 
     @property
     def name(self) -> str:

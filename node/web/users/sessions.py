@@ -94,7 +94,10 @@ class PageSessions:
         """Delete the records of removed or changed users, so that adding a user again revives none."""
         for folder in (self._begun, self._addresses, self._browsers, self._notices):
             for file in _files(folder):
-                if self._entry(_read(file)) is None:
+                kept = _read(file)
+                if kept and split_login(kept.person)[1] and not self.roster.is_complete:
+                    continue  # a host that has followed the ledger does not know its guests yet
+                if self._entry(kept) is None:
                     file.unlink(missing_ok=True)
 
     def remove_except(self, names: Collection[str]) -> None:

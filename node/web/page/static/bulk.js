@@ -12,8 +12,8 @@ function sum(texts) {
 function updateTotals() {
   const form = document.querySelector("form.bulk");
   if (!form) return;
-  const ticked = [...form.querySelectorAll("input[name=chosen]:checked")];
-  const amounts = ticked.flatMap((box) => [...box.closest("tr").querySelectorAll("data")]);
+  const ticked = [...form.querySelectorAll("input:is([name=chosen], [data-chosen]):checked")];
+  const amounts = ticked.flatMap((box) => [...(box.closest("[data-trade-rows]") ?? box.closest("tr")).querySelectorAll("data")]);
   for (const row of form.querySelectorAll(".totals tr[data-currency]")) {
     const own = amounts.filter((amount) => amount.dataset.currency === row.dataset.currency);
     for (const cell of row.querySelectorAll("[data-sum]")) {
@@ -22,7 +22,7 @@ function updateTotals() {
     }
   }
   form.querySelector("[data-sum=ticked]").textContent = ticked.length;
-  form.querySelector("button").disabled = !ticked.length;
+  form.querySelector(".bulk-send button").disabled = !ticked.length;
 }
 
 document.addEventListener("change", updateTotals);

@@ -2,143 +2,35 @@
 
 import asyncio
 import re
-from contextlib import suppress
-from dataclasses import dataclass, replace
-from email import message_from_bytes, policy
+from dataclasses import replace
 from itertools import product
 
 import pytest
-import pytest_asyncio
 from api_routes import call_operation, serve_operation
 from chromium import barriers, browser, signed_in  # noqa: F401 - a fixture
-from custodians import custodian_settings
-from guest_scene import BIC, NAME, add_guests, build_ssi, load_state, new_guest
+from guest_provider import ADDRESS, SETTINGS, STAFF, Provider, provider  # noqa: F401 - a fixture
+from guest_scene import BIC, add_guests, build_ssi, new_guest
 from instructed_custodians import told
-from mail_server import mail_server
-from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, lei
-from page_browser import Browser, Page, served_page
 from page_forms import asking_of, pressed, previewed
-from page_users import let_in, person
-from page_views import sources_of
+from page_users import person
 from playwright.async_api import expect
-from scene import Scene, running, two_nodes, until
+from scene import until
 
 from adapters.links.http.call import HttpError
-from node.consortium.network.guest import Guest
-from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
-from node.consortium.setup.page_settings import PageSettings
-from node.consortium.setup.settings import GuestSettings
 from node.operations.monitoring import guest_mail_alarm
-from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.query_runner import QueryRunner
 from node.web.api.routes import OPERATIONS
-from node.web.page.guest_mail import GuestMail
 
+# ruff: noqa: F811 - fixtures
 pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.real_time]
-SETTINGS, SENDER, ADDRESS = "/settings/guests", "trades@sp1.example", "ops@hinoki.example"
-STAFF = {BROKER: ("tanaka", "sato", "ito"), INVESTOR: ("mori", "kato")}
 COUNTS = "SELECT (SELECT COUNT(*) FROM raw), (SELECT COUNT(*) FROM deed), (SELECT COUNT(*) FROM document)"
 SHEET = (
     "Reference,Trade Date,Settle Date,Side,ISIN,Quantity,Price,Currency,Fund,Commission,Tax,Net Amount\n"
     "{0},2026-11-20,2026-11-25,Buy,JP3633400001,20000,2845.5,JPY,F1,56910,5691,56972601\n"
     "{0},2026-11-20,2026-11-25,Buy,JP3633400001,10000,2845.5,JPY,F2,28455,2845,28486300\n"
 )
-
-
-@dataclass
-class Provider:
-    """The node of both sponsors, with its page and the mail that it has sent."""
-
-    scene: Scene
-    page: Page
-    mail: GuestMail
-    letters: list[bytes]
-
-    def guest(self, name: str = NAME) -> Guest:
-        """Return an admitted guest."""
-        return next(one for one in self.page.sign_ins.roster.guests.values() if one.name == name)
-
-    async def visit(self, name: str) -> Browser:
-        """Sign a user in."""
-        await (found := self.page.browser()).sign_in(self.page.sign_ins, name)
-        await found.get("/send")
-        return found
-
-    async def settle(self) -> None:
-        """Wait until the page shows all that has happened."""
-        await self.scene.settled()
-        known = load_state(self.scene.sp1).guests
-        guests = {one.id: one for sponsor in STAFF for one in known.of_sponsor(sponsor)}
-        await until(lambda: self.page.sign_ins.roster.guests == guests)
-        await self.scene.settled()
-        await self.page.look()
-
-    async def resume(self) -> None:
-        """Wait until the waiting messages have continued."""
-        await until(lambda: not self.scene.sp1.rows("SELECT 1 FROM waiting_message"))
-        await self.settle()
-
-    async def approve(self, name: str, approves: str = "Y") -> str:
-        """Answer the one pending change of guests, and return the status."""
-        user = await self.visit(name)
-        [change] = re.findall(r"change\?id=(\w+)", (await user.get(SETTINGS)).text)
-        answered = await user.post(f"{SETTINGS}/answer", change=change, approves=approves)
-        await self.settle()
-        return answered.to.partition("=")[2]
-
-    async def report(self, reference: str, **said: str) -> None:
-        """Have the broker report a trade."""
-        await self.scene.sp1.arrives("broker", report(reference, **said))
-        await self.settle()
-
-    def mailbox(self, address: str) -> list[str]:
-        """Return the texts of the mail to an address."""
-        letters = (message_from_bytes(one, policy=policy.default) for one in self.letters)
-        return [one.get_content() for one in letters if (one["From"], one["To"]) == (SENDER, address)]
-
-
-@pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def provider(tmp_path_factory):
-    served, letters = {"sp1": (BROKER, INVESTOR), "sp2": (RIVAL,), "sp3": ()}, []
-    scene = two_nodes(
-        tmp_path_factory.mktemp("guests"), MemoryLedger(), {"sp1": ["broker", "investor"]}, served
-    )
-    node = scene.sp1
-    node.clients += tuple(custodian_settings("mt", {}, institution=one, name=one.lower()) for one in STAFF)
-    node.guests = GuestSettings(sponsors=tuple(STAFF))
-    node.pace = replace(node.pace, watch=1.0)
-    node.desk = ActionDispatcher(node.settings, node.network)
-    node.today = scene.sp2.today = business_date(node.network)
-    async with running(scene), sources_of(node) as (sources, changes):
-        people = (person(name, firm, "act", "approve") for firm, names in STAFF.items() for name in names)
-        sessions = let_in(node.folder, *people, person("reader", BROKER))
-        others = (
-            new_guest(
-                name=name, lei=None, bic=f"{name[:4].upper()}JPJT", addresses=(f"ops@{name.lower()}.example",)
-            )
-            for name in ("Kaede", "Sugi", "Matsu")
-        )
-        await add_guests(scene, node, new_guest(addresses=(ADDRESS,)), *others)
-        with mail_server(letters) as port:
-            server = MailSettings(
-                host="127.0.0.1", port=port, security="none", sender="a@b", recipients=("c@d",)
-            )
-            settings = {
-                "alarms": AlarmSettings(mail=server),
-                "page": PageSettings(port=1, guest_mail_from=SENDER),
-            }
-            sources.settings = node.settings.model_copy(update=settings)
-            mail = GuestMail(sources, sessions)
-            async with served_page(node.folder, sources, changes, asking_of(node.desk), mail) as page:
-                found, sending = Provider(scene, page, mail, letters), asyncio.create_task(mail.send_links())
-                await found.settle()
-                yield found
-                sending.cancel()
-                with suppress(asyncio.CancelledError):
-                    await sending
 
 
 def first_form(text: str, name: str) -> tuple[str, dict[str, str]]:
@@ -152,7 +44,7 @@ def first_form(text: str, name: str) -> tuple[str, dict[str, str]]:
 @pytest.mark.parametrize("sponsor", [BROKER, INVESTOR])
 async def test_an_unknown_counterparty_takes_one_form_and_one_spreadsheet(
     provider: Provider,
-    browser,  # noqa: F811 - a fixture
+    browser,
     sponsor,
 ):
     node, is_broker = provider.scene.sp1, sponsor == BROKER
@@ -354,7 +246,7 @@ async def test_every_route_as_another_guest_and_another_sponsor(provider: Provid
                 "send",
                 "template.xlsx",
                 "layouts",
-                "bulk",
+                *("affirm", "bulk"),
                 "assign",
                 "dismiss",
             }

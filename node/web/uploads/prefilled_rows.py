@@ -1,0 +1,77 @@
+"""Write the counterparty's version of a trade as rows for Send, where a user changes figures or funds."""
+
+from collections import defaultdict
+from collections.abc import Callable
+from decimal import Decimal
+from itertools import chain
+
+from canonical.amounts import plain, total
+from canonical.identifiers import LinkKind
+from canonical.settlement.annotations import list_parts
+from canonical.trade import Allocation, FundFigures
+from node.pipeline.clients.permissions import AccessRights
+from node.pipeline.tables import meanings
+from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.bulk import find_own_trade
+from node.web.trade_actions.party_state import load_party_state
+from node.web.trade_actions.restatement import Stating, figures_by_account, last_block
+
+_Row = dict[str, str]
+
+
+def build_prefilled_rows(
+    store: StoreReader, rights: AccessRights, name: str, say: Callable[[str], str]
+) -> list[_Row]:
+    """Return a row for each fund, by column meaning; none unless the firm has an open trade of this name.
+
+    A block without funds gives one row with an empty fund. Withheld figures are never used. A bond's price
+    is left to the user, as the firm's saved layout decides whether it is a percentage.
+    """
+    trade = find_own_trade(store, rights, name)
+    state = load_party_state(store, rights.institution, trade.id) if trade else None
+    if trade is None or state is None or state.is_agreed:
+        return []
+    if not (stated := [one for one in state.heard if isinstance(one, Stating)]):
+        return []
+    own = [one for one in chain.from_iterable(state.said) if isinstance(one, Stating)]
+    terms, block = stated[-1].terms, last_block(stated)
+    orders = {link.value for one in stated for link in one.links if link.kind is LinkKind.CLIENT_ORDER}
+    shared = {
+        meanings.REFERENCE: (own or stated)[0].reference,
+        meanings.ORDER: min(orders) if len(orders) == 1 else "",
+        COUNTERPARTY: store.name_of(trade.broker if rights.institution == trade.investor else trade.investor),
+        meanings.TRADE_DATE: terms.trade_date.isoformat(),
+        meanings.SETTLEMENT_DATE: terms.settlement_date.isoformat(),
+        meanings.SIDE: say(f"value_{terms.side}"),
+        SECURITY: terms.instrument.isin or terms.instrument.japan_code or "",
+        meanings.FACTOR: plain(terms.bond.factor) if terms.bond and terms.bond.factor else "",
+    }
+    if block is not None:
+        shared |= {meanings.QUANTITY: plain(block.quantity), meanings.PRICE: plain(block.price.value)}
+        shared[CURRENCY] = block.price.currency
+    parts = [*chain(*figures_by_account(stated).values())] or [*chain(*map(list_parts, stated))]
+    rows = [shared | _describe_part(one) for one in parts] or [shared]
+    return [one | {meanings.PRICE: ""} for one in rows] if state.is_bond else rows
+
+
+def _describe_part(part: Allocation | FundFigures) -> _Row:
+    row = {meanings.ACCOUNT: part.account.code, meanings.QUANTITY: plain(part.quantity)}
+    if part.price is not None:
+        row |= {meanings.PRICE: plain(part.price.value), CURRENCY: part.price.currency}
+    if isinstance(part, Allocation):
+        return row | {meanings.SETTLEMENT_CURRENCY: part.settlement_currency or ""}
+    paid = part.settlement_amount.net if part.settlement_amount else None
+    amounts = {
+        meanings.COMMISSION: part.commission,
+        meanings.TAX: part.consumption_tax,
+        meanings.ACCRUED: part.accrued,
+        meanings.NET: part.net,
+        meanings.SETTLEMENT_AMOUNT: paid,
+    }
+    row |= {meaning: plain(one.amount) for meaning, one in amounts.items() if one is not None}
+    fees, columns = defaultdict[str, list[Decimal]](list), {kind: one for one, kind in meanings.FEES.items()}
+    for fee in part.fees:
+        fees[columns.get(fee.kind.value, columns["other"])].append(fee.charge.amount)
+    row |= {meaning: plain(total(every)) for meaning, every in fees.items()}
+    return row | {meanings.SETTLEMENT_CURRENCY: paid.currency if paid else ""}
