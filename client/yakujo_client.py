@@ -1537,6 +1537,7 @@ class Guest(TypedDict):
     """A guest's private record. id: its pseudonym. lei, bic, codes: of the real firm.
 
     The sponsor's own codes have its LEI as their issuer. closed: it has no users and takes no new trades.
+    receipt_figures: its receipts have the confirmations attached.
     """
 
     addresses: list[str]
@@ -1546,6 +1547,7 @@ class Guest(TypedDict):
     id: str
     lei: NotRequired[str]
     name: str
+    receipt_figures: NotRequired[bool]
     sponsor: str
     successor: NotRequired[Successor]
 
@@ -1565,6 +1567,7 @@ class GuestRequest(TypedDict):
     A guest needs a name, and a code, an LEI or a BIC. codes: for your own, give your LEI as the issuer.
     addresses: of its users. funds, ssis: to add or replace. successor: the member that it has become.
     closed: true signs its users out and rejects new trades.
+    receipt_figures: true attaches amounts and accounts to the receipts that it is mailed.
     """
 
     id: NotRequired[str | None]
@@ -1577,6 +1580,7 @@ class GuestRequest(TypedDict):
     ssis: NotRequired[list[StandingDetail]]
     successor: NotRequired[SentSuccessor | None]
     closed: NotRequired[bool | None]
+    receipt_figures: NotRequired[bool | None]
 
 
 class GuestRequests(TypedDict):
@@ -1908,12 +1912,27 @@ class PreliminaryCommission(TypedDict):
 
 
 class PreviewedAgreement(TypedDict):
-    """A trade that would be agreed, or cancelled by both sides. amounts: net, by currency."""
+    """A trade that would be agreed, or cancelled by both sides. amounts: net, by currency.
+
+    deliveries: only for a guest, which has no instructions of its own.
+    """
 
     status: Literal["agreed", "cancelled"]
     after: Literal["none", "consent", "cancellation"]
     reference: str
     amounts: dict[str, str]
+    deliveries: NotRequired[list[PreviewedDelivery]]
+
+
+class PreviewedDelivery(TypedDict):
+    """Both ends of one fund's delivery. agent, account: your own. place: of settlement."""
+
+    fund: str
+    place: NotRequired[str]
+    agent: NotRequired[str]
+    account: NotRequired[str]
+    counterparty_agent: NotRequired[str]
+    counterparty_account: NotRequired[str]
 
 
 class PreviewedInstruction(TypedDict):

@@ -1,6 +1,7 @@
 """A real node in virtual time, with a client for every format and a custodian for every fund."""
 
 import asyncio
+import csv
 import re
 import tomllib
 from contextlib import AsyncExitStack
@@ -158,6 +159,17 @@ class Network:
         with seen(self._node) as view, TradeIndex(self._node.folder) as index:
             days = [summarize_day(view, index, lei, DAY, AT, seconds_max=60) for lei in LEIS.values()]
         return sum(day.open for day in days)
+
+    def read_confirmation(self, role, reference):
+        """Return the rows of one side's spreadsheet of a trade's confirmations."""
+
+        async def read():
+            reply = await self._page.reply(
+                f"/confirmations.csv?trade={reference}", person("sato", LEIS[role])
+            )
+            return b"".join([part async for part in reply.events])
+
+        return list(csv.DictReader(self._runner.run(read()).decode("utf-8-sig").splitlines()))
 
     def check_overview(self, role, reference):
         """Check that `summarize_day` and the trade's page come out in both languages for one side."""

@@ -3,7 +3,7 @@
 1. No internal error occurs, and nothing is set aside.
 2. Every message gets an answer, and every trade is explained in English and Japanese.
 3. An agreed trade has figures that a party stated or the rules calculate.
-4. Every instruction has the agreed quantity, price and amount.
+4. Every instruction has the agreed quantity, price and amount, and so has its confirmation.
 
 YAKUJO_GENERATIVE_MINUTES=N searches for so many minutes in all, with new seeds.
 """
@@ -27,7 +27,7 @@ MINUTES = float(os.environ.get("YAKUJO_GENERATIVE_MINUTES") or 0)
 HAS_NEW_SEEDS = MINUTES > 0 or os.environ.get("YAKUJO_TESTS_SEARCH", "") not in ("", "0")
 EXAMPLES = 10 if MINUTES else 5
 """In one run of Hypothesis. After ten it goes on with near copies, for which examples are too slow."""
-SHARES_MIN = {"agreed": 0.2, "mismatched": 0.08, "rejected": 0.15, "instructed": 0.15}
+SHARES_MIN = {"agreed": 0.2, "mismatched": 0.08, "rejected": 0.15, "instructed": 0.15, "confirmed": 0.02}
 """The share of all examples that must get so far: a test whose messages are all rejected proves nothing."""
 
 

@@ -5,6 +5,7 @@ for every match and every instruction.
 """
 
 from dataclasses import dataclass, field, replace
+from decimal import Decimal
 
 import swift_writers
 from generated_network import CUSTODIANS, PARTIES, format_of, security
@@ -53,6 +54,21 @@ class TradeChecker:
                 self._check_opening(script[:2])
         for message in [m for m in self._accepted("new") if m.heard - {"other"} and not m.draft.place][-1:]:
             self._network.check_overview(message.draft.role, message.draft.reference)
+            self._check_confirmation(message.draft.role, message.draft.reference)
+
+    def _check_confirmation(self, role, reference):
+        """A side's confirmation names only live instructions, and has their figures."""
+        live = {
+            name: one for name, (client, one) in self._instructions.items() if CUSTODIANS[client][0] == role
+        }
+        rows = self._network.read_confirmation(role, reference) if live else ()
+        for row in (one for one in rows if one["Instruction"] and one["Status"] in ("New", "Amendment")):
+            sent = live[row["Instruction"]]
+            texts = [row[one] for one in ("ISIN", "Settlement date", "Settlement currency")]
+            assert texts == [sent.isin, sent.settles, sent.currency]
+            assert (Decimal(row["Quantity"]), Decimal(row["Settlement amount"])) == (sent.quantity, sent.net)
+            assert Decimal(row["Price"]) == sent.price * (100 if sent.is_bond else 1)
+            self.reached.add("bond confirmed" if sent.is_bond else "confirmed")
 
     def _act(self, role, action, statement):
         """Send one message, or one for each fund. It names the latest accepted one, or an unknown one."""

@@ -55,6 +55,7 @@ class Guest(Canonical):
     """A guest's private record. id: its pseudonym. lei, bic, codes: of the real firm.
 
     The sponsor's own codes have its LEI as their issuer. closed: it has no users and takes no new trades.
+    receipt_figures: its receipts have the confirmations attached.
     """
 
     id: Lei
@@ -66,6 +67,7 @@ class Guest(Canonical):
     addresses: Annotated[tuple[MailAddress, ...], Field(max_length=_LISTED_MAX)] = ()
     successor: Successor | None = None
     closed: bool | None = None
+    receipt_figures: bool | None = None
 
     @model_validator(mode="after")
     def _check_identified(self) -> "Guest":

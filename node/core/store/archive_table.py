@@ -60,3 +60,16 @@ def read_applied_time(connection: sqlite3.Connection) -> int:
     """Return the ledger time before the block that is being applied, in microseconds since 1970."""
     row = connection.execute("SELECT time FROM archive ORDER BY sequence DESC LIMIT 1 OFFSET 1").fetchone()
     return int(row[0]) if row else 0
+
+
+def count_entries_until(connection: sqlite3.Connection, position: int, time: int) -> int:
+    """Count the entries before a position whose ledger time is no later than `time`."""
+    query = """SELECT MIN(first + entries, ?1) FROM archive WHERE first < ?1 AND +time <= ?2 AND entries > 0
+        ORDER BY first DESC LIMIT 1"""
+    return next((count for (count,) in fetch_all(connection, query, position, time)), 0)
+
+
+def read_time_at(connection: sqlite3.Connection, position: int) -> int:
+    """Return the ledger time of the entry at a position; 0 if there is none."""
+    query = "SELECT time FROM archive WHERE first <= ? AND entries > 0 ORDER BY first DESC LIMIT 1"
+    return next((time for (time,) in fetch_all(connection, query, position)), 0)

@@ -4,6 +4,7 @@ import json
 import sqlite3
 from collections.abc import Iterable, Iterator
 
+from canonical.guest_ids import GUEST_PREFIX
 from canonical.result import OUTCOME, AnyOutcome, FundState, Result
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.compression import compress
@@ -323,6 +324,17 @@ def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: in
         "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = 'MAGR' AND position < ?"
     )
     return [text for (text,) in fetch_all(connection, declare(query, "outcome", text=1), trade, position)]
+
+
+def list_guest_results(connection: sqlite3.Connection, first: int, last: int) -> list[tuple[str, int, int]]:
+    """List trade and position of guests' results in a range, each with whether it awaits an attestation."""
+    query = """SELECT trade, position, finality IN ('open', 'provisional')
+        FROM outcome JOIN decided USING (position) WHERE position BETWEEN ?1 AND ?2 AND kind = 'result'
+        AND instr(outcome, ?3)
+        AND (instr(outcome ->> 'broker', ?3) = 1 OR instr(outcome ->> 'investor', ?3) = 1)
+        ORDER BY position"""
+    statement = declare(query, "outcome decided")
+    return list(iter_range(connection, Series.POSITION, (first, last), statement, GUEST_PREFIX))
 
 
 def trades_final_since(connection: sqlite3.Connection, position: int) -> list[str]:

@@ -7,6 +7,7 @@ from functools import cache
 from itertools import chain
 
 from canonical.amounts import difference
+from canonical.guest_ids import is_guest_id
 from canonical.message import Role
 from canonical.release.finding import Finding
 from canonical.result import AnyOutcome, Rejection, Result, TradeStatus
@@ -20,6 +21,7 @@ from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.history.agreed_trades import load_agreed, load_last_revision, states_agreement
 from node.pipeline.history.trade_results import is_reply_only
 from node.pipeline.history.waiting_messages import list_in_arrival
+from node.pipeline.preview.guest_deliveries import list_guest_deliveries
 from node.pipeline.preview.models import (
     ActionPreview,
     Condition,
@@ -89,19 +91,24 @@ class EffectLog:
             self.dispatches[record.reference] = self.condition, record
 
     def describe(
-        self, lei: str, owner: str, clients: Mapping[str, Client], actions: Sequence[Collection[str]]
+        self,
+        lei: str,
+        owner: str,
+        clients: Mapping[str, Client],
+        actions: Sequence[Collection[str]],
+        zone: str,
     ) -> list[ActionPreview]:
         """Return a firm's own messages and instructions, and what it agrees, divided among its actions.
 
         owner: of the instructions: the firm, or its sponsor. clients: theirs. actions: each one's trade id
-        and message sources. The first also gets the effects on all other trades.
+        and message sources. The first also gets the effects on all other trades. zone: the network's.
         """
         owners = {key: number for number, keys in enumerate(actions) for key in keys}
         owners = {trade: owners.get(source, 0) for trade, source in self._sources.items()} | owners
         found = [dict[str, list[object]]() for _ in actions]
         for field, effects in (
             ("messages", self._list_messages(lei, clients)),
-            ("trades", self._list_trades(lei)),
+            ("trades", self._list_trades(lei, zone, is_guest=is_guest_id(owner))),
             ("instructions", self._list_settled(owner)),
             ("instructions", self._list_instructions(owner, clients)),
         ):
@@ -123,16 +130,20 @@ class EffectLog:
                 codes = tuple(each.code for each in one.codes)
                 yield "", PreviewedMessage(state="waiting", reference=one.outline.reference, codes=codes)
 
-    def _list_trades(self, lei: str) -> Iterator[tuple[str, PreviewedAgreement]]:
+    def _list_trades(
+        self, lei: str, zone: str, *, is_guest: bool
+    ) -> Iterator[tuple[str, PreviewedAgreement]]:
         for after, result in self._agreements.values():
             role = {result.broker: Role.BROKER, result.investor: Role.INVESTOR}.get(lei)
             if role and (agreed := load_last_revision(self._connection, result.trade, result.position)):
                 sources = (*result.block.sources, *(one for part in agreed.parts for one in part.sources))
+                deliveries = list_guest_deliveries(self._connection, lei, result, zone) if is_guest else ()
                 yield (
                     result.trade,
                     PreviewedAgreement(
                         status="cancelled" if result.status is TradeStatus.CANCEL_AGREED else "agreed",
                         after=after,
+                        deliveries=tuple(deliveries) or None,
                         reference=next((one.reference for one in sources if one.author is role), ""),
                         amounts=add_by_currency(
                             (fund.net.currency, fund.net.amount) for fund in agreed.funds

@@ -33,13 +33,28 @@ class PreviewedMessage(OutputModel):
     predicted: PredictedResult | None = None
 
 
+class PreviewedDelivery(OutputModel):
+    """Both ends of one fund's delivery. agent, account: your own. place: of settlement."""
+
+    fund: str
+    place: str | None = None
+    agent: str | None = None
+    account: str | None = None
+    counterparty_agent: str | None = None
+    counterparty_account: str | None = None
+
+
 class PreviewedAgreement(OutputModel):
-    """A trade that would be agreed, or cancelled by both sides. amounts: net, by currency."""
+    """A trade that would be agreed, or cancelled by both sides. amounts: net, by currency.
+
+    deliveries: only for a guest, which has no instructions of its own.
+    """
 
     status: Literal["agreed", "cancelled"]
     after: Condition
     reference: str
     amounts: dict[str, Decimal]
+    deliveries: tuple[PreviewedDelivery, ...] | None = None
 
 
 class PreviewedInstruction(OutputModel):

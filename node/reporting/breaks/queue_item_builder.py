@@ -86,7 +86,10 @@ class QueueItemBuilder:
         day = min([trade.settlement_date, *requested, *(one.terms.settlement_date for one in exposed)])
         statuses = (build_fund_status(connection, records) for records in funds)
         may_change = trade.is_open or not is_settlement
-        needs_message = any(may_change or one.is_second or one.standing not in _ACCEPTED for one in statuses)
+        needs_message = any(
+            may_change or one.is_second or one.contradicted_by or one.standing not in _ACCEPTED
+            for one in statuses
+        )
         if due_by_cut_off or needs_message or (is_settlement and not funds):
             return self._find_cut_off(replace(trade, settlement_date=day), clock).astimezone(UTC)
         return clock.moment(day, END_OF_DAY).astimezone(UTC)

@@ -30,13 +30,13 @@ from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.generations import find_salt, find_uti_scope
 from node.pipeline.history.own_references import find_booked_references, is_generated
-from node.pipeline.history.sides import load_side
 from node.pipeline.history.trade_results import gives_trade_state, is_reply_only
 from node.pipeline.settlement.contradictions import was_sent
 from node.pipeline.settlement.facts import load_detail_inputs
 from node.pipeline.settlement.final_results import is_agreed
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction
+from node.pipeline.trade_view.sides import read_side
 from node.pipeline.trade_view.trade_ids import find_parties
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
@@ -64,7 +64,7 @@ class TradeConfirmation:
     is_change_pending: bool = False
 
 
-class ConfirmedFund(NamedTuple):
+class FundConfirmation(NamedTuple):
     """One fund of a confirmation. delivery: its agreed totals, with both sides' settlement details.
 
     instruction: the reference of the sent instruction that has these details; empty if there is none.
@@ -127,7 +127,7 @@ def _derive_reference(view: StoreReader, result: Result) -> str:
 
 
 def _find_other_id(connection: sqlite3.Connection, trade: str) -> str | None:
-    side = load_side(connection, trade)
+    side = read_side(connection, trade)
     return side.other if side is not None else None
 
 
@@ -145,7 +145,7 @@ def list_references(view: StoreReader, confirmation: TradeConfirmation, role: Ro
 
 def list_confirmed_funds(
     view: StoreReader, lei: str, confirmation: TradeConfirmation
-) -> Iterator[ConfirmedFund]:
+) -> Iterator[FundConfirmation]:
     """Yield a confirmation's funds, with the details that the firm, or a guest's sponsor, has instructed.
 
     Without a sent instruction, the details are those of the messages. The present SSIs complete them as they
@@ -175,7 +175,7 @@ def list_confirmed_funds(
             agreed.parts[0].figures.order_format,
         )
         stated = capacities.get(key) or (("principal",) if is_principal else ())
-        yield ConfirmedFund(agreed, due, sent.reference if sent else "", stated)
+        yield FundConfirmation(agreed, due, sent.reference if sent else "", stated)
 
 
 def _find_sent(

@@ -44,7 +44,9 @@ from node.web.action_handlers.protocol import ActionResponse, ActionStatus, Hand
 from node.web.action_handlers.ssi_changes import may_change, write_document
 from node.web.users.user import User
 
-_OF_RECORD: Final = frozenset({"name", "lei", "bic", "codes", "addresses", "successor", "closed"})
+_OF_RECORD: Final = frozenset(
+    {"name", "lei", "bic", "codes", "addresses", "successor", "closed", "receipt_figures"}
+)
 
 
 class GuestFund(OutputModel):
@@ -62,6 +64,7 @@ class GuestRequest(OutputModel):
     A guest needs a name, and a code, an LEI or a BIC. codes: for your own, give your LEI as the issuer.
     addresses: of its users. funds, ssis: to add or replace. successor: the member that it has become.
     closed: true signs its users out and rejects new trades.
+    receipt_figures: true attaches amounts and accounts to the receipts that it is mailed.
     """
 
     id: Annotated[str, Field(max_length=34)] | None = None
@@ -74,6 +77,7 @@ class GuestRequest(OutputModel):
     ssis: tuple[StandingDetail, ...] = ()
     successor: Successor | None = None
     closed: bool | None = None
+    receipt_figures: bool | None = None
 
 
 class GuestRequests(OutputModel):
@@ -224,7 +228,7 @@ def _dump_stated(view: StoreReader, sponsor: str, request: GuestRequest) -> dict
     for code in stated.get("codes", ()):
         if fold_code(code["issuer"]) in names:
             code["issuer"] = sponsor
-    return stated | ({"closed": None} if request.closed is False else {})
+    return {name: None if value is False else value for name, value in stated.items()}
 
 
 def list_wrong_fields(error: ValidationError) -> list[str]:

@@ -152,6 +152,7 @@ def format_guest(guest: Guest) -> dict[str, str]:
         "lei": guest.lei or "",
         "bic": guest.bic or "",
         "codes": format_codes(guest.codes, guest.sponsor),
+        "receipt_figures": "✓" if guest.receipt_figures else "",
         "closed": "✓" if guest.closed else "",
         "addresses": ", ".join(guest.addresses),
         "successor": successor.lei if successor else "",

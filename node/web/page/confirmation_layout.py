@@ -8,13 +8,14 @@ from typing import Final, NamedTuple
 from canonical.amounts import Price, plain, total
 from canonical.chain_comparison import flatten_side
 from canonical.conditions import BINDING
+from canonical.guest_ids import is_guest_id
 from canonical.message import Role
 from canonical.settlement.breakdown import break_down
 from canonical.settlement.conditions import list_conditions
 from canonical.trade import BondTerms, SettlementSide
 from node.pipeline.preview.models import add_by_currency
 from node.reporting.inspection.confirmations import (
-    ConfirmedFund,
+    FundConfirmation,
     TradeConfirmation,
     list_confirmed_funds,
     list_references,
@@ -46,7 +47,12 @@ class ConfirmationLayout:
     investor: ConfirmedParty
     security: str
     bond: BondTerms | None
-    funds: tuple[ConfirmedFund, ...]
+    funds: tuple[FundConfirmation, ...]
+
+    @property
+    def issuer(self) -> ConfirmedParty:
+        """The firm on the letterhead: the broker, unless it is a guest, which signs nothing."""
+        return self.investor if is_guest_id(self.confirmation.record.broker) else self.broker
 
     @property
     def totals(self) -> dict[str, Decimal]:
@@ -58,7 +64,7 @@ class ConfirmationLayout:
         """The quantity of the confirmed funds, which excludes those that another broker settles."""
         return Decimal(plain(total(one.delivery.quantity for one in self.funds)))
 
-    def list_figures(self, fund: ConfirmedFund) -> Iterator[tuple[str, str]]:
+    def list_figures(self, fund: FundConfirmation) -> Iterator[tuple[str, str]]:
         """Yield the label and text of each figure above a fund's settlement amount."""
         say, one = self.say, fund.delivery
         bond, currency = one.terms.bond or BondTerms(), one.trade_net.currency
@@ -84,18 +90,18 @@ class ConfirmationLayout:
                 yield self._label(name), f"{say.amount(amount, currency)} {currency}"
         yield from self._list_notes(fund)
 
-    def list_details(self, fund: ConfirmedFund) -> Iterator[tuple[str, str, str]]:
+    def list_details(self, fund: FundConfirmation) -> Iterator[tuple[str, str, str]]:
         """Yield each settlement detail with the broker's and the client's value."""
         broker, investor = _list_sides(fund)
         for name in dict.fromkeys((*_MAIN_DETAILS, *broker, *investor)):
             yield self.say(f"ssi_{name}"), broker.get(name, ""), investor.get(name, "")
 
-    def list_conditions(self, fund: ConfirmedFund) -> list[tuple[str, str]]:
+    def list_conditions(self, fund: FundConfirmation) -> list[tuple[str, str]]:
         """List the settlement conditions that bind both sides."""
         stated = list_conditions(fund.delivery.conditions)
         return [(self.say(f"ssi_condition_{name}"), code) for name, code in stated if name in BINDING]
 
-    def describe_capacity(self, fund: ConfirmedFund) -> str:
+    def describe_capacity(self, fund: FundConfirmation) -> str:
         """Name the broker's capacity. Messages keep none where it is agency, the default."""
         return ", ".join(self.say(f"confirmation_capacity_{one}") for one in fund.capacities or ("default",))
 
@@ -129,7 +135,7 @@ class ConfirmationLayout:
                 *(fund.instruction, one.uti, "; ".join(map(": ".join, self._list_rest(fund)))),
             ]
 
-    def _list_rest(self, fund: ConfirmedFund) -> Iterator[tuple[str, str]]:
+    def _list_rest(self, fund: FundConfirmation) -> Iterator[tuple[str, str]]:
         """Yield the document's values that have no column."""
         in_columns = ["quantity", "gross", "accrued", "commission", "consumption_tax", "net"]
         in_columns += ["price"] if fund.delivery.price and not self.bond else []
@@ -142,7 +148,7 @@ class ConfirmationLayout:
             yield from ((f"{side} {label}", value) for side, value in sides if value)
         yield from self.list_conditions(fund)
 
-    def _list_notes(self, fund: ConfirmedFund) -> Iterator[tuple[str, str]]:
+    def _list_notes(self, fund: FundConfirmation) -> Iterator[tuple[str, str]]:
         say, one = self.say, fund.delivery
         for fee in (fee for part in fund.agreed.parts for fee in part.figures.disclosed or ()):
             label, charge = say("confirmation_included", name=self._label(f"fee {fee.kind}")), fee.charge
@@ -194,7 +200,7 @@ def _describe_party(view: StoreReader, confirmation: TradeConfirmation, role: Ro
     )
 
 
-def _find_gross(fund: ConfirmedFund) -> Decimal | None:
+def _find_gross(fund: FundConfirmation) -> Decimal | None:
     """Return the agreed gross amount, or else the one that a custodian's instruction derives."""
     if fund.delivery.gross is not None:
         return fund.delivery.gross.amount
@@ -202,7 +208,7 @@ def _find_gross(fund: ConfirmedFund) -> Decimal | None:
     return parts.gross if parts is not None else None
 
 
-def _list_sides(fund: ConfirmedFund) -> tuple[dict[str, str], dict[str, str]]:
+def _list_sides(fund: FundConfirmation) -> tuple[dict[str, str], dict[str, str]]:
     """Return the broker's and the client's details, by name."""
     one = fund.delivery
     own, other = (flatten_side(side or SettlementSide()) for side in (one.own, one.other))

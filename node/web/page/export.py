@@ -25,7 +25,7 @@ from node.web.api.query_worker import UNREADABLE_DAY
 from node.web.page.renderer import get_translator
 from node.web.page.workbook import XLSX, Cell, write_workbook
 
-__all__ = ["csv_bytes", "csv_response", "table_response", "text"]
+__all__ = ["csv_bytes", "csv_response", "table_bytes", "table_response", "text"]
 
 CSV = "text/csv; charset=utf-8"
 PREPARE_SECONDS = 600.0  # for an export's handler: to wait for the index, and to count a workbook's rows
@@ -94,6 +94,11 @@ async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> 
 def csv_bytes(header: Sequence[str], rows: Rows) -> bytes:
     """Return a whole table as CSV bytes with a byte order mark, for commands."""
     return _MARK.encode() + _encode([header, *rows])
+
+
+def table_bytes(header: Sequence[str], rows: Sequence[Sequence[Cell]]) -> bytes:
+    """Return typed rows as the CSV file that `table_response` would stream."""
+    return csv_bytes(header, [[*map(_csv_cell, row)] for row in rows])
 
 
 async def _stream_csv(ready: Sequence[bytes], rest: AsyncIterator[Rows]) -> AsyncGenerator[bytes, None]:

@@ -1,4 +1,4 @@
-"""Mail to guests' users: sign-in links, notices that trades wait, and notices of changed addresses.
+"""Mail to guests' users: sign-in links, receipts, and notices of waiting trades or changed addresses.
 
 A requested link works in any browser, a notice's link only in a known one. Each mail is in both languages.
 """
@@ -25,6 +25,7 @@ from node.pipeline.guests.records import list_guest_changes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
+from node.web.page.guest_receipts import GuestReceipts, Receipt
 from node.web.page.sources import PageData
 from node.web.users.guest_users import build_guest_login
 from node.web.users.origins import list_origins
@@ -70,6 +71,7 @@ class GuestMail:
         self._by_peer = RateLimiter(REQUESTS, REQUEST_SECONDS, monotonic)
         self._by_address = RateLimiter(LINKS, ADDRESS_SECONDS, monotonic)
         self._requests = asyncio.Queue[tuple[Guest, str]]()
+        self._receipts = GuestReceipts(sources, sessions.data_folder, self._send_receipt)
 
     def request_link(self, address: str, peer: str) -> bool:
         """Queue a link for each guest that has this address. Return False if the peer must wait.
@@ -116,6 +118,17 @@ class GuestMail:
             await asyncio.sleep(LOOK_SECONDS)
             with _logged():
                 await self.notify()
+            with _logged():
+                await self.send_receipts()
+
+    async def send_receipts(self) -> None:
+        """Mail the receipts that are due. One that fails stays due, unless it is rejected for good."""
+        for recipient in await self._receipts.collect():
+            with _logged():
+                await self._receipts.mail(recipient)
+
+    async def _send_receipt(self, guest: Guest, address: str, receipt: Receipt) -> bool:
+        return await self._send_notice(guest, address, "receipt", receipt)
 
     async def notify(self) -> None:
         """Mail the notices that are due. One that fails stays due, unless it is rejected for good."""
@@ -140,28 +153,34 @@ class GuestMail:
                     self._sent[key] = _Sent(now, topics)
                     write_private(self._file, _SENT.dump_json(self._sent))
 
-    async def _send_notice(self, guest: Guest, address: str, kind: str) -> bool:
-        if kind != "waiting":
+    async def _send_notice(
+        self, guest: Guest, address: str, kind: str, receipt: Receipt | None = None
+    ) -> bool:
+        if kind == "changed":
             return await self._send(guest, address, kind, PATH)
         if (secret := self._sessions.create_notice(build_guest_login(address, guest.id))) is None:
             return False
-        is_sent = await self._send(
-            guest, address, kind, f"{PATH}?{SPONSOR}={guest.sponsor}&{NOTICE}={secret}"
-        )
+        path = f"{PATH}?{SPONSOR}={guest.sponsor}&{NOTICE}={secret}" + (f"&{receipt.days}" if receipt else "")
+        is_sent = await self._send(guest, address, kind, path, receipt)
         if not is_sent:
             self._sessions.delete_notice(secret)
         return is_sent
 
-    async def _send(self, guest: Guest, address: str, kind: str, path: str) -> bool:
+    async def _send(
+        self, guest: Guest, address: str, kind: str, path: str, receipt: Receipt | None = None
+    ) -> bool:
         """Send a mail once; return False if it is to be retried."""
         subjects, texts = list[str](), list[str]()
         for language in LANGUAGES:
             sponsor = await self._sources.ask(lambda view, _: view.name_of(guest.sponsor), language)
             values = {"sponsor": sponsor, "guest": guest.name, "link": f"{self._origin}{path}"}
+            values["lines"] = receipt.lines[language] if receipt else ""
             subjects += render(language, f"guests_mail_{kind}_subject", **values).split()
             texts.append(render(language, f"guests_mail_{kind}", **values))
         server = self._server.model_copy(update={"recipients": (address,)})
         letter = build_mail(server, uuid4().hex, current_time(), " ".join(subjects), "\n\n".join(texts))
+        for name, content in receipt.files.items() if receipt else ():
+            letter.add_attachment(content, "text", "csv", filename=name, params={"charset": "utf-8"})
         try:
             await send_mail(server, letter)
         except NoticeDeliveryError as error:

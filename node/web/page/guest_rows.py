@@ -79,6 +79,7 @@ def _parse_firm(sponsor: str, firm: Mapping[str, str]) -> dict[str, Any]:
         **{name: firm.get(name, "").upper() or None for name in ("id", "lei", "bic")},
         "name": firm.get("name"),
         "codes": _parse_codes(sponsor, firm.get("codes", "")),
+        "receipt_figures": bool(firm.get("receipt_figures")),
         "closed": bool(firm.get("closed")),
         "addresses": list(dict.fromkeys(re.findall(r"[^,;\s]+", firm.get("addresses", "")))),
         "successor": successor if lei or day or key else None,

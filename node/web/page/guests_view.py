@@ -43,7 +43,7 @@ from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
 
 ROWS_MAX: Final = 40  # of the form; a spreadsheet takes more
-_FIRM: Final = ("id", "closed", *FIRM_FIELDS, *SUCCESSOR_FIELDS)
+_FIRM: Final = ("id", "closed", "receipt_figures", *FIRM_FIELDS, *SUCCESSOR_FIELDS)
 
 _Show = Callable[[StoreReader, Viewer, Form], ViewResult]
 

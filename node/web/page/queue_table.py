@@ -253,8 +253,8 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str, *, is_w
             usual = _BULK_ACTIONS.get(item.cause, "accept withdraw dispute")
             usual = "affirm dispute" if item.to_affirm else usual
             actions += ["withdraw"] if is_waiting else usual.split()
-        actions += ["reinstruct"] if item.group == SSI_GROUP else []
-        actions += ["dismiss"] if item.dismissible else []
+        if item.dismissible:
+            actions += ["reinstruct", "keep"] if item.group == SSI_GROUP else ["dismiss"]
     actions += ["assign"] if person.may(Permission.ACT) and not is_waiting else []
     link = _link(item, back, can_approve=can_approve)
     return QueueRow(item, item.deadline.astimezone(zone), link, " ".join(actions), can_approve)

@@ -18,7 +18,7 @@ from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.settlement.quarantine import read_quarantine
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.page import affirm_view, guest_mail
+from node.web.page import affirm_view, confirmations_view, guest_mail
 from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
 from node.web.page.guest_mail import NOTICE, SPONSOR
 from node.web.page.node_client import OFFLINE, ActionClient
@@ -178,7 +178,7 @@ class SignInPages:
             return self._shown(call, "sign_in_once.html", person=person, needs_click=False, sponsor=sponsor)
         guest = self._find_guest(self._sign_ins.find_user(self._guard.session_cookie(call.headers)))
         if guest is not None and guest.sponsor == call.query.get(SPONSOR):
-            return see_other(affirm_view.PATH)  # the session lets the user in, not the link
+            return see_other(_find_notice_target(call))  # the session lets the user in, not the link
         return await self._show_guest_form(call, "guests_notice_refused")
 
     async def _by_notice(self, call: HttpRequest) -> HttpResponse:
@@ -189,7 +189,7 @@ class SignInPages:
             and self._sign_ins.delete_notice(secret)
             and (cookie := self._sign_ins.begin(person.name, Way.ADDRESS))
         ):
-            return self._welcomed(call, person.name, Way.ADDRESS, cookie, affirm_view.PATH)
+            return self._welcomed(call, person.name, Way.ADDRESS, cookie, _find_notice_target(call))
         self._note_refusal(call, "the notice's link is used or too old, or the browser is unknown", None)
         return await self._show_guest_form(call, "guests_notice_refused", HTTPStatus.FORBIDDEN)
 
@@ -378,3 +378,9 @@ class SignInPages:
 def _build_guest_path(sponsor: str) -> str:
     """Return the path of the guests' sign-in form that names a sponsor, given by its LEI."""
     return f"{guest_mail.PATH}?{urlencode({SPONSOR: sponsor})}" if sponsor else guest_mail.PATH
+
+
+def _find_notice_target(call: HttpRequest) -> str:
+    """Return the view that a mailed link opens: a receipt's confirmations, or else the trades to affirm."""
+    days = {name: call.query[name] for name in ("day", "to") if name in call.query}
+    return f"{confirmations_view.PATH}?{urlencode(days)}" if days else affirm_view.PATH

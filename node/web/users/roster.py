@@ -25,6 +25,7 @@ from node.web.users.roster_entry import Entries, RosterEntry, apply_changes
 from node.web.users.user import User
 
 SIGN_INS = "sign-ins"
+RECEIPTS_FILE = "guest-receipts.json"
 ROSTER_FILE = "people.json"
 RECORDS_FILE = "changes.json"
 GUESTS_FILE = "guests.json"

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from urllib.parse import urlencode
 
+from archiving import Archiver
 from guest_scene import add_guests, build_ssi, new_guest
 from guest_trades import Hosting, hosting
 from instructed_custodians import status
@@ -31,6 +32,7 @@ class GuestDesk:
     sources: PageData
     sponsor: Browser
     guest: Browser
+    archiver: Archiver
 
     async def read(self, user: Browser, path: str) -> str:
         """Return a view once the node is at rest."""
@@ -76,13 +78,14 @@ async def guest_desk(folder: Path, **fields):
         await node.stop()
         node.desk = ActionDispatcher(node.settings, node.network)
         let_in(node.folder, person("tanaka", host.guest.sponsor, "act", "approve"))
+        archiver = Archiver(node)
         await node.start()
         async with (
             sources_of(node) as (sources, changes),
             served_page(node.folder, sources, changes, asking_of(node.desk)) as page,
         ):
             await until(lambda: page.sign_ins.roster.guests)
-            desk = GuestDesk(host, page, sources, page.browser(), page.browser())
+            desk = GuestDesk(host, page, sources, page.browser(), page.browser(), archiver)
             await desk.sponsor.sign_in(page.sign_ins, "tanaka")
             await desk.guest.sign_in(page.sign_ins, f"{ADDRESS} at {host.guest.id}")
             yield desk
