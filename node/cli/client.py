@@ -10,7 +10,7 @@ import typer
 from adapters.durable_files import replace_durably
 from adapters.secret_files import read_secret
 from node.cli.change_review import Yes, print_remark
-from node.cli.client_add import FINGERPRINT_DIGITS, exit_on_problems, print_obstacles
+from node.cli.client_add import FINGERPRINT_DIGITS, exit_on_problems, print_guest_step, print_obstacles
 from node.cli.host_role import refuse_on_standby
 from node.cli.options import PATIENCE, Folder, PassphraseFile, Wait, load_owner_settings
 from node.cli.prose import print_prose
@@ -107,6 +107,8 @@ def activate(
     caveat = ", but not every trade will go through yet" if remarks or obstacles else ""
     print_obstacles(list(dict.fromkeys(obstacles)))
     print_prose("\n".join([*remarks, f"Active{caveat}: {', '.join(one.name for one in every)}"]))
+    for files in drafts:
+        print_guest_step(files)
 
 
 def _load_enrolment(folder: Path, settings: NodeSettings, signed: Path, wait: float) -> Enrolment:

@@ -21,7 +21,7 @@ from node.consortium.network.network_file import Institution
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError, build_card, check_names
 from node.consortium.setup.key_protection import load_key_protection
-from node.consortium.setup.settings import NodeSettings
+from node.consortium.setup.settings import NodeSettings, load_client_settings
 from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import write_private
 from node.core.base.toml_files import validate_model
@@ -42,11 +42,13 @@ from node.onboarding.new_client.table_survey import TableSample
 from node.operations.enrolment.first_data import propose_first_data
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentRequest, read_request
+from node.operations.enrolment.sample_guests import GUEST_COLUMNS, list_guest_rows
 from node.operations.enrolment.sample_run import SampleReport, infer_counterparty_codes, run_samples
 from node.operations.securities.importer import ImportOptions
 from node.pipeline.settlement.ssi import SsiProposal
 from node.pipeline.tables.master_data import build_lookup
 from node.reporting.inspection.store_reader import load_current_state
+from node.web.page import export
 
 PROBLEMS_SHOWN_MAX = 20
 FINGERPRINT_DIGITS = 32
@@ -89,6 +91,7 @@ def add(
 
     A dry run takes the drafts' samples through to an instruction, and lists each obstacle with its remedy.
     For a table it prints the contract, and asks all questions at the terminal or in a command to complete.
+    A sponsor's unknown counterparties and their funds are written to a file for the import of guests.
     For a column of a list, write --column funds.FIELD=HEADING or ssis.FIELD=HEADING.
     The node ignores the draft until `yakujo client activate`. Exit code 1: the draft needs corrections.
     """
@@ -197,6 +200,7 @@ class _Addition:
         if draft.sample:
             _infer_codes(self._plan(), self.files, draft, self._named)
             print_prose("The draft reads the sample.")
+            _write_guest_import(self._plan(), self.files)
         _print_run(report := run_samples(self._plan(), self.files.name if draft.sample else ""))
         first = "remove the obstacles, and repeat this with --replace; then " if report.obstacles else ""
         steps = "the firm runs `yakujo client sign` on the request; then " if self._needs_request else ""
@@ -333,6 +337,30 @@ def _infer_codes(plan: PlannedNode, files: ClientFiles, draft: NewClient, named:
         print_prose(f"Check: {code} is read as {plan.firms[lei].name}: see [counterparties] in the draft")
     _add_codes(draft, codes.items())
     files.save(draft)
+
+
+def _write_guest_import(plan: PlannedNode, files: ClientFiles) -> None:
+    """Write the counterparties and funds that a sponsor's sample names, and that it has yet to add."""
+    files.guests.unlink(missing_ok=True)
+    if plan.is_sponsor and (rows := list_guest_rows(plan, load_client_settings(files.draft))):
+        cells = [[export.text(row.get(name, "")) for name in GUEST_COLUMNS] for row in rows]
+        write_private(files.guests, export.csv_bytes(GUEST_COLUMNS, cells))
+        codes = [*dict.fromkeys(row.get("codes") or row.get("bic") or row["lei"] for row in rows)]
+        shown = ", ".join(codes[:PROBLEMS_SHOWN_MAX]) + (", …" if codes[PROBLEMS_SHOWN_MAX:] else "")
+        print_prose(
+            f"Wrote {files.guests}, with the guests and funds to add: {escape_controls(shown)}."
+            " If one of these is a member, give --counterparty CODE=LEI instead."
+        )
+        print_guest_step(files)
+
+
+def print_guest_step(files: ClientFiles) -> None:
+    """Say what to do with a client's guest import, if it has one."""
+    if files.guests.exists():
+        print_prose(
+            f"Guests: the firm completes a copy of {files.guests} with names and SSIs, and imports it on the"
+            " page under Settings, Guests. That takes two users: see `yakujo user add`."
+        )
 
 
 def _print_run(report: SampleReport) -> None:

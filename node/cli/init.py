@@ -26,6 +26,10 @@ MirrorFolder = Annotated[
         metavar="FOLDER", help="With --alone: a folder on another machine, for a live copy of the ledger."
     ),
 ]
+Sponsors = Annotated[
+    list[str] | None,
+    typer.Option(metavar="LEI", help="With --alone: a firm that may add guests. Repeatable."),
+]
 FirstPort = Annotated[
     int,
     typer.Option(
@@ -48,6 +52,7 @@ def init(
     time_zone: TimeZone = None,
     host: Host = None,
     mirror: MirrorFolder = None,
+    sponsor: Sponsors = None,
     sp: Annotated[str, typer.Option(help="The provider's name: a-z, 0-9 and -.")] = "sp1",
     institution: Annotated[
         list[str] | None,
@@ -71,10 +76,10 @@ def init(
         if member or institution:
             raise SetupError("--alone cannot be combined with --member or --institution: add firms later")
         bic = ask_if_missing(bic, "--bic", "this provider's BIC")
-        provider = NewProvider(sp, bic, host or "127.0.0.1", port, passphrase_file)
+        provider = NewProvider(sp, bic, host or "127.0.0.1", port, passphrase_file, tuple(sponsor or ()))
         _found(folder, provider, name, time_zone, mirror)
-    elif name or time_zone or host or mirror:
-        raise SetupError("--name, --time-zone, --host and --mirror need --alone")
+    elif name or time_zone or host or mirror or sponsor:
+        raise SetupError("--name, --time-zone, --host, --sponsor and --mirror need --alone")
     elif member:
         _make_member(folder, sp, institution or [], passphrase_file, bic)
     elif institution or bic:

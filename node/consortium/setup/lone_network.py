@@ -42,6 +42,7 @@ class NewProvider:
     host: str
     port: int
     passphrase_file: Path | None
+    sponsors: tuple[str, ...] = ()  # the firms that may add guests
 
     @property
     def address(self) -> str:
@@ -84,7 +85,7 @@ def ensure_mirror_secret(keys_folder: Path) -> None:
 
 def draft_settings(provider: NewProvider, **ledger: object) -> dict[str, Any]:
     """Return the tables of node.toml. ledger: further values of [ledger]. Raises SetupError."""
-    check_names(validate_sp_name(provider.sp), (), provider.bic)
+    check_names(validate_sp_name(provider.sp), provider.sponsors, provider.bic)
     check_host(provider.host)
     ports = trial_ledger_settings(provider.port).model_dump(mode="json", exclude_none=True)
     tables: dict[str, Any] = {
@@ -92,7 +93,7 @@ def draft_settings(provider: NewProvider, **ledger: object) -> dict[str, Any]:
         "provider_bic": provider.bic,
         "ledger": {**ports, "host": provider.host, **{k: v for k, v in ledger.items() if v is not None}},
         "page": {"port": page_port(provider.port)},
-        "guests": {"vote": True},
+        "guests": {"vote": True, **({"sponsors": [*provider.sponsors]} if provider.sponsors else {})},
         "old_days": OLD_DAYS.model_dump(mode="json"),
     }
     if (file := provider.passphrase_file) is not None:

@@ -34,6 +34,7 @@ class ClientFiles:
         self.draft = folder / DRAFTS_FOLDER / f"{name}.toml"
         self.sample = folder / DRAFTS_FOLDER / f"{name}.sample"
         self.request = folder / DRAFTS_FOLDER / f"{name}{REQUEST_SUFFIX}"
+        self.guests = folder / DRAFTS_FOLDER / f"{name}.guests.csv"
         self.mappings = folder / "mappings" / name
 
     def check_unused(self, *, replace: bool) -> None:

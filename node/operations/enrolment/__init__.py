@@ -5,5 +5,6 @@ first_data    a new institution's funds and SSIs
 planned_node  the network and clients that the drafts would give
 stand_in      makes up the other side of a sample trade
 sample_run    runs the samples to an instruction before anybody signs
+sample_guests lists a sample's unknown counterparties as a guest import
 activation    puts a consent on the ledger, in steps that can be repeated
 """

@@ -62,6 +62,7 @@ class PlannedNode:
         self.firms = {one.lei: one for one in (self.firm, *self.counterparties)}
         self.absent = sorted(self.firms.keys() - known.keys())
         self.remote = self.firms.keys() - {*served, *(one.firm.lei for one in self.requests)}
+        self.is_sponsor = lei in settings.guests.sponsors
         self._network = self._build_network()
         self.unusable: list[str] = []
         self.drafts = list(self._load_drafts())
@@ -99,9 +100,11 @@ class PlannedNode:
     def run(self, clients: Sequence[ClientSettings]) -> Iterator[DryRun]:
         """Open a dry run with the firms' funds and SSIs, in which no message waits for an unknown code."""
         state = NetworkState(self._network)
-        state.cross_reference = self.current.cross_reference
+        state.cross_reference, state.guests = self.current.cross_reference, self.current.guests
         prompt = (one.model_copy(update={"unknown_code_wait_seconds": 0}) for one in clients)
         built = {one.name: build_client(one, state.now, self.settings.provider_bic) for one in prompt}
+        for client in built.values():
+            client.guests = state.guests
         with scratch_run(state, self.settings.sp, built, self.today) as run:
             for lei in self.firms:
                 held = [

@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from adapters.errors import YakujoError
+from canonical.identifiers import Party
 from canonical.message import Confirmation, ExecutionNotice, Role
 from canonical.problems import Problem, Rule
 from canonical.result import BlockState, FundState, Result, TradeStatus, parting
@@ -28,8 +29,13 @@ _BROKEN: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
 _ACKS: Final = ("P", "AT", "AR")  # in a FIX log, they answer messages that the run has not sent
 _EXAMPLES_MAX: Final = 5
 _CODE_LETTERS_MIN: Final = 4  # of a code that is taken for the beginning of a firm's name
+_GUESTS: Final = (
+    "For counterparties that will not join, list the firm under [guests] sponsors in node.toml, and restart"
+    " the node"
+)
 _REMEDIES: Final = {
-    Rule.UNKNOWN_PARTY: "Give that client --counterparty CODE=LEI for its own code, or the firm its --bic",
+    Rule.UNKNOWN_PARTY: "Give that client --counterparty CODE=LEI for its own code, or the firm its --bic."
+    f" {_GUESTS}",
     Rule.UNKNOWN_ACCOUNT: "Add it to a new asset manager's --funds, or on the page under Settings, Funds",
     Rule.UNKNOWN_INSTRUMENT: "Import a list that has it, with --securities or `yakujo data securities"
     " import`",
@@ -106,6 +112,8 @@ def infer_counterparty_codes(plan: PlannedNode, name: str, named: Sequence[str])
     found = {code: plan.firm.lei for code in own if len(own) == 1 and code not in client.counterparties}
     sample = ClientFiles(plan.folder, name).sample
     is_dedicated = is_fix_log(sample) and list_sent_messages(sample, client)[0].other in client.counterparties
+    if plan.is_sponsor and not is_dedicated:  # the code may be a new guest's
+        return found
     if len(codes) == len(named) == 1 and (is_dedicated or (all(unknown) and not client.counterparties)):
         return found | {codes[0]: named[0]}
     for code in codes:
@@ -123,8 +131,8 @@ def _is_unknown_code(problem: Problem) -> bool:
 def _check_relationships(plan: PlannedNode) -> Iterator[str]:
     """Report the signatures that no signing request asks for."""
     own = plan.firm
-    if not plan.counterparties:
-        yield f"{own.name} has no counterparty: give --counterparty LEI to its first client"
+    if not (plan.counterparties or plan.is_sponsor):
+        yield f"{own.name} has no counterparty: give --counterparty LEI to its first client. {_GUESTS}"
     signing = {(one.firm.lei, lei) for one in plan.requests for lei in one.counterparties}
     signing |= {(one.other, one.signer) for one in list_missing_signatures(plan.current)}
     related = {frozenset(pair) for pair in plan.current.now.first_rules}
@@ -154,14 +162,17 @@ def _assume_custodians(
 
 
 def _send_sample(plan: PlannedNode, run: DryRun, client: ClientSettings) -> None:
-    if (sample := ClientFiles(plan.folder, client.name).sample).exists():
-        logged = (
-            [one.recorded.raw for one in list_sent_messages(sample, client)[1] if one.type not in _ACKS]
-            if is_fix_log(sample)
-            else None
-        )
-        for raw in [sample.read_bytes()] if logged is None else logged:
-            run.receive(client.name, raw)
+    for raw in read_sample(plan, client):
+        run.receive(client.name, raw)
+
+
+def read_sample(plan: PlannedNode, client: ClientSettings) -> list[bytes]:
+    """Return a draft's sample file, or the messages that the client has sent in its FIX log."""
+    if not (sample := ClientFiles(plan.folder, client.name).sample).exists():
+        return []
+    if is_fix_log(sample):
+        return [one.recorded.raw for one in list_sent_messages(sample, client)[1] if one.type not in _ACKS]
+    return [sample.read_bytes()]
 
 
 def _list_rejections(plan: PlannedNode, run: DryRun) -> Iterator[str]:
@@ -171,7 +182,9 @@ def _list_rejections(plan: PlannedNode, run: DryRun) -> Iterator[str]:
     """
     for lei, firm in plan.firms.items():
         causes = defaultdict[tuple[Rule, str], list[Problem]](list)
-        rejections = (message.problems for message in run.describe(lei).messages)
+        rejections = [message.problems for message in run.describe(lei).messages]
+        if plan.is_sponsor and firm is plan.firm:
+            rejections = [_without_new_guest(firm.role, each) for each in rejections]
         for problem in (one for each in rejections if not _is_of_third_firm(plan, lei, each) for one in each):
             is_of_other = problem.rule is Rule.UNKNOWN_PARTY or (
                 problem.rule is Rule.UNKNOWN_ACCOUNT and firm.role is Role.BROKER
@@ -185,6 +198,20 @@ def _list_rejections(plan: PlannedNode, run: DryRun) -> Iterator[str]:
             if rule is Rule.REQUIRED and problems[0].path == "block.price.currency":
                 remedy = ". Or set the default `currency` in its mapping, such as GBX for prices in pence"
             yield f"the sample of {firm.name} is rejected at {place}: {text.rstrip('.')}{remedy}"
+
+
+def _without_new_guest(role: Role, problems: tuple[Problem, ...]) -> tuple[Problem, ...]:
+    """Leave out a message's unknown counterparty and its funds, which the guest import adds."""
+    unknown = [
+        one
+        for one in problems
+        if one.rule is Rule.UNKNOWN_PARTY
+        and one.path.endswith((*Party.model_fields,))
+        and not one.path.startswith(role.value)
+    ]
+    if unknown and role is Role.BROKER:
+        unknown += (one for one in problems if one.rule is Rule.UNKNOWN_ACCOUNT)
+    return tuple(one for one in problems if one not in unknown)
 
 
 def _is_of_third_firm(plan: PlannedNode, sender: str, problems: Sequence[Problem]) -> bool:

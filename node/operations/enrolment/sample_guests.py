@@ -1,0 +1,103 @@
+"""List a sample's unknown counterparties and their funds as the rows of a guest import."""
+
+from collections.abc import Iterator, Sequence
+from hashlib import sha256
+from typing import Final
+
+from adapters.mapping.paths import Tree
+from canonical.identifiers import FundAccount, Party
+from canonical.message import Role
+from node.consortium.network.guest import format_codes, format_stated_party
+from node.consortium.setup.settings import ClientSettings
+from node.operations.enrolment.planned_node import PlannedNode
+from node.operations.enrolment.sample_run import read_sample
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.message_parser import MessageParser, UnresolvedMessage
+from node.pipeline.clients.table_client import TableClient
+from node.pipeline.funds.records import fold_code, format_code
+from node.pipeline.inbound.unknown_codes.inspection import list_accounts
+from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.link_file import LinkFile
+from node.pipeline.tables.meanings import ACCOUNT
+from node.pipeline.terms.code_lookup import try_validate
+from node.pipeline.terms.several_firms import FIRMS
+
+GUEST_COLUMNS: Final = ("name", "codes", "lei", "bic", "addresses", "fund", "place", "agent", "safekeeping")
+
+_Row = dict[str, str]
+_Stated = tuple[Party | None, Sequence[FundAccount]]
+
+
+def list_guest_rows(plan: PlannedNode, settings: ClientSettings) -> list[_Row]:
+    """Return a row for each unknown fund of a new or known guest, and for each new guest without funds.
+
+    SSIs stay empty even if the sample states them: the sponsor has to confirm them with the guest.
+    """
+    sponsor, found = plan.firm.lei, list[tuple[_Row, list[FundAccount]]]()
+    with plan.run([]) as run:
+        index = run.parser.directory.for_firm(sponsor)
+        client = build_client(settings, index.network, plan.settings.provider_bic)
+        stated = (one for raw in read_sample(plan, settings) for one in _read(run.parser, client, raw))
+        for party, accounts in stated:
+            funds = accounts if plan.firm.role is Role.BROKER else ()
+            firm = index.institution(party) if party else None
+            if party and firm is None:
+                _merge(found, format_stated_party(party, sponsor), funds)
+            elif firm and (guest := index.state.guests.get(firm.lei)):
+                known = {"name": guest.name, "lei": guest.lei or "", "bic": guest.bic or ""}
+                if funds := [one for one in funds if not index.fund(guest.id, one, sponsor)]:
+                    _merge(found, known | {"codes": format_codes(guest.codes, sponsor)}, funds)
+    return [
+        row | {"fund": code}
+        for row, funds in found
+        for code in dict.fromkeys(map(format_code, funds)) or [""]
+    ]
+
+
+def _read(parser: MessageParser, client: Client, raw: bytes) -> Iterator[_Stated]:
+    """Yield the counterparty and the funds of each message that is not accepted by itself."""
+    if isinstance(client, TableClient):
+        if isinstance(file := client.open_file(raw, parser.directory.state, parser.contract), LinkFile):
+            yield from _read_table(file)
+        return
+    other = Role.INVESTOR if client.institution.role is Role.BROKER else Role.BROKER
+    for item in parser.items(client, sha256(raw).hexdigest(), raw):
+        said = item.content if isinstance(item, DirectReply) else None
+        if isinstance(item, UnresolvedMessage):
+            said = parser.check(client, item.name, (item.decoded,), item.source).said
+        if said is not None:
+            documents = [one.model_dump(exclude_none=True) for one in said.messages] or [said.document]
+            party: Tree = dict(documents[0].get(other.value, {}))
+            for code in said.document.get(FIRMS, ()):
+                party = _classify(code) | party
+            yield try_validate(Party, party), list_accounts(documents)
+
+
+def _read_table(file: LinkFile) -> Iterator[_Stated]:
+    known, (party_at, fund_at) = file.layout.known, map(file.layout.column, (COUNTERPARTY, ACCOUNT))
+    for draft in file.drafts:
+        for cells in (row.source.cells for row in draft.sources):
+            text = draft.terms.get(COUNTERPARTY) or ("" if party_at is None else cells[party_at].text.strip())
+            party = _classify(known.party(text) or text) or {"local": {"code": text, "issuer": known.own.lei}}
+            fund = (
+                None if fund_at is None else try_validate(FundAccount, {"code": cells[fund_at].text.strip()})
+            )
+            yield try_validate(Party, party), [fund] if fund else []
+
+
+def _classify(code: str) -> Tree:
+    return {name: code for name in ("lei", "bic") if try_validate(Party, {name: code})}
+
+
+def _merge(found: list[tuple[_Row, list[FundAccount]]], stated: _Row, funds: Sequence[FundAccount]) -> None:
+    """Add funds to the firm that shares an identifier and contradicts none, or else to a new one."""
+    stated = {name: text for name, text in stated.items() if text}
+    for row, known in found:
+        shared = row.keys() & stated.keys()
+        if shared and all(fold_code(row[name]) == fold_code(stated[name]) for name in shared):
+            row.update(stated)
+            known.extend(funds)
+            return
+    found.append((stated, list(funds)))

@@ -1,0 +1,94 @@
+"""The manual leads a lone broker from its FIX log to three guests and their MT543s."""
+
+import asyncio
+import re
+import shutil
+from pathlib import Path
+
+from aiohttp import ClientSession, DummyCookieJar
+from fix_peers import Inbox, deliver, free_port, running, session
+from manual_shell import CONF, ROOT, execute, shell_of
+from page_browser import Browser
+from running_node import Daemon, free_ports, until
+from waits import while_progressing
+
+from node.onboarding.fix_tools.recorded_log import read_fix_log
+
+PAGE = ROOT / "docs" / "reference" / "first-guests.md"
+GUESTS = "/settings/guests"
+
+
+def test_ten_commands_lead_to_three_guests_and_their_instructions(tmp_path: Path):
+    shutil.copytree(CONF / "samples" / "guests", tmp_path, dirs_exist_ok=True)
+    found, run, add = shell_of(PAGE)
+    assert len((found + run + add).replace("\\\n", "").splitlines()) == 10
+    assert run == "yakujo run sp1\n"
+    node, port = tmp_path / "sp1", free_port()
+    execute(found.replace("14222", str(free_ports(3))), tmp_path)
+    with Daemon(node):
+        printed = execute(add.replace("9876", str(port)), tmp_path)
+        print(printed)
+        assert "Obstacle" not in printed
+        assert "Active: broker, custodian" in printed
+        drafted = (node / "onboarding/broker.guests.csv").read_text(encoding="utf-8-sig")
+        assert [one.split(",")[1:6] for one in drafted.splitlines()] == [
+            one.split(",")[1:6] for one in read_block("csv").splitlines()
+        ]
+        asyncio.run(work(tmp_path, port, re.findall(r"(http://[^/]+)(/sign-in/\S+)", printed)))
+    sent = read_instructions(node)
+    assert all("{2:I543CUSTJPJT" in one and "GUEST" not in one for one in sent)
+    assert set(re.findall(":95.::BUYR//.*", "".join(sent))) == {
+        ":95P::BUYR//HINOJPJT",
+        ":95Q::BUYR//Kaede Partners",
+        ":95Q::BUYR//Sugi Family Office",
+    }
+    assert any(set(read_block("text").splitlines()) <= set(one.splitlines()) for one in sent)
+
+
+def read_block(language: str) -> str:
+    return PAGE.read_text(encoding="utf-8").partition(f"```{language}\n")[2].partition("```")[0]
+
+
+def read_instructions(node: Path) -> list[str]:
+    return [one.read_text(encoding="utf-8") for one in node.glob("exchange/custodian/out/*.fin")]
+
+
+async def work(folder: Path, port: int, links: list[tuple[str, str]]) -> None:
+    """Report the log's trades, import their guests, and affirm for each."""
+    broker = session("BROKER", "initiator", port, target_comp_id="YAKUJO")
+    async with (
+        while_progressing(120),
+        running([broker], folder / "engine", Inbox()) as engine,
+        ClientSession(cookie_jar=DummyCookieJar()) as http,
+    ):
+        sato, mori = users = [Browser(http, origin, origin) for origin, _ in links]
+        for user, (_, link) in zip(users, links, strict=True):
+            await user.get(link)
+            assert (await user.post(link)).status == 303
+        for one in read_fix_log(folder / "broker.log").messages[2:]:
+            await deliver(engine, "BROKER", f"line {one.line}", one.raw)
+        link = await wait_for(sato, "/", f'{GUESTS}/new\\?code=SUGI[^"]+')
+        form = (await sato.get(link.replace("&amp;", "&"))).text
+        assert re.findall(r'name="(?:codes|account-\d)" value="(\w*)', form) == ["SUGI", "S1", "S2"]
+        assert (await sato.drop(GUESTS, "guests.csv", read_block("csv").encode())).to.endswith("proposed")
+        await submit(mori, await wait_for(mori, GUESTS, rf"{GUESTS}/change\?id=\w+"), "change", approves="Y")
+        for number in (1, 2, 3):
+            trade = await wait_for(sato, f"/trades/B20261120-{number}", r'/guests/\w+/trades/[^"]+')
+            await submit(sato, trade, "offer", reason="Abe by phone")
+            await submit(mori, trade, "proposal", approves="Y")
+        await asyncio.to_thread(until, lambda: len(read_instructions(folder / "sp1")) == 6)
+
+
+async def wait_for(user: Browser, path: str, pattern: str) -> str:
+    """Reload a page until it has a pattern, and return the match."""
+    while not (found := re.search(pattern, (await user.get(path)).text, re.DOTALL)):  # noqa: ASYNC110
+        await asyncio.sleep(0.2)
+    return found[0]
+
+
+async def submit(user: Browser, path: str, field: str, **typed: str) -> None:
+    """Send a page's first form that has a field."""
+    form = await wait_for(user, path, f'<form(?:(?!</form>).)*name="{field}".*?</form>')
+    hidden = dict(re.findall(r'"hidden" name="(\w+)" value="([^"]*)', form))
+    answer = await user.post(re.findall('action="([^"]+)', form)[0], **hidden | typed)
+    assert answer.to.endswith(("proposed", "done")), answer.to
