@@ -27,7 +27,8 @@ from node.cli.options import (
 )
 from node.cli.progress_bar import progress_bar
 from node.cli.prose import print_prose
-from node.consortium.setup.node_folder import NETWORK_FILE
+from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
+from node.consortium.setup.settings import SettingsError
 from node.core.base.exit_codes import FOUND
 from node.core.base.output_model import OutputModel
 from node.core.keys.grantee import load_grantee
@@ -91,6 +92,11 @@ def take_backup_command(
     last backup are added to the directory, and each archived day once. Only the reader's key can restore it,
     so keep that key off this machine. Exit code 1: the backup was taken, but lacks an archived day.
     """
+    if (target / NODE_FILE).exists() and not (folder / NODE_FILE).exists():
+        raise SettingsError(
+            f"{target} is a node's folder. Name the backup directory first:"
+            f" `yakujo backup take DIRECTORY {target}`"
+        )
     card = load_grantee_keys(reader).lasting if reader is not None else None
     settings = load_node_settings(folder)
     # --keep marks a scheduled backup

@@ -7,6 +7,7 @@ from rich.table import Table
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, AsJson, Folder, make_console, print_json
 from node.cli.prose import format_count
+from node.cli.trade_texts import name_status
 from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import load_valid_settings
 from node.core.base.exit_codes import FOUND, LACKS_CONTRACT
@@ -158,7 +159,10 @@ def _arrived(found: NodeStatus) -> str:
 
 def _trades(found: NodeStatus) -> str:
     waits = found.awaiting_trust_bank
-    return _counted(found.trades) + (f"; {waits} wait for a trust bank's affirmation" if waits else "")
+    counts = ", ".join(
+        f"{name_status(code).lower()}: {count:,}" for code, count in found.trades.items() if count
+    )
+    return (counts or "none") + (f"; {waits} wait for a trust bank's affirmation" if waits else "")
 
 
 def _matching(found: NodeStatus) -> str:

@@ -5,6 +5,7 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import chain
 from operator import itemgetter
+from types import MappingProxyType
 from typing import TypeAlias
 
 from rich.console import Console
@@ -19,7 +20,8 @@ from canonical.settlement.lifecycle import State
 from canonical.submission import Submission
 from node.cli.market_clock import MarketClock
 from node.cli.plain_table import escape_controls
-from node.cli.trades import IN_WORDS, MARKS, format_deal
+from node.cli.trade_texts import name_status
+from node.cli.trades import MARKS, describe_silent_side, format_deal
 from node.pipeline.contracts.matching_status import ContractWait
 from node.reporting.inspection.trace_models import FundSettlement, Trace, TracedDelivery, TracedMessage
 from node.reporting.inspection.trades import TradeRow
@@ -46,8 +48,16 @@ _FATES = {
 }
 
 
-def print_trace_summary(console: Console, found: Trace, refusals: Mapping[str, str]) -> None:
-    """Print each trade's status and reasons. refusals: the rejection texts, by message source."""
+def print_trace_summary(
+    console: Console,
+    found: Trace,
+    refusals: Mapping[str, str],
+    outcomes: Mapping[str, Sequence[Line]] = MappingProxyType({}),
+) -> None:
+    """Print each trade's status and reasons.
+
+    refusals: the rejection texts, by message source. outcomes: what each firm's page says, by trade.
+    """
     if found.waits is not None:
         _print_wait(console, found.waits)
     for text in found.set_aside:
@@ -56,15 +66,13 @@ def print_trace_summary(console: Console, found: Trace, refusals: Mapping[str, s
     spoke = {said.sender for said in found.messages if said.canonical is not None}
     for row in found.trades:
         funds = f", {row.funds_matched} of {row.funds_total} funds matched" if row.funds_total else ""
-        console.print(
-            f"{row.trade}  {row.status}: {IN_WORDS[row.status]}{funds}", style=MARKS.get(row.status, "bold")
-        )
+        console.print(f"{row.trade}  {name_status(row.status)}{funds}", style=MARKS.get(row.status, "bold"))
         partner = found.partners.get(row.trade)
         meant = [("probably meant", _of_partner(partner))] if partner is not None else []
         utis = [(f"UTI of {code}", uti) for code, uti in found.utis.get(row.trade, {}).items()]
         settling = [("settlement", text) for text in _of_settlement(found, row.trade)]
         lines = _of_trade(row, last.get(row.trade), spoke)
-        _print_lines(console, [*lines, *meant, *utis[:FUNDS_MAX], *settling])
+        _print_lines(console, [*lines, *meant, *outcomes.get(row.trade, ()), *utis[:FUNDS_MAX], *settling])
     if not found.trades:
         waits = any(said.place is None and said.arrivals[0].state in _FATES for said in found.messages)
         console.print(f"{found.asked} belongs to no trade{' yet' if waits else ''}")
@@ -196,11 +204,11 @@ def _print_lines(console: Console, lines: Iterator[Line] | Sequence[Line]) -> No
 def _of_trade(row: TradeRow, told: Result | None, spoke: Container[str]) -> Iterator[Line]:
     """Yield a trade's detail lines. spoke: the institutions that have submitted messages for it."""
     yield "trade", format_deal(row)
-    for about, name, references in (
-        ("broker", row.broker, row.broker_references),
-        ("asset manager", row.investor, row.investor_references),
+    for about, role, name, references in (
+        ("broker", Role.BROKER, row.broker, row.broker_references),
+        ("asset manager", Role.INVESTOR, row.investor, row.investor_references),
     ):
-        without = "an answer without a reference" if name in spoke else "nothing yet"
+        without = describe_silent_side(row, role, has_answered=name in spoke)
         yield about, f"{name}: {', '.join(references) or without}"
     if told is not None and told.status is row.status:
         yield from _of_result(told)

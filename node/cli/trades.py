@@ -1,7 +1,9 @@
 """`yakujo trade list`: list the trades that this node can read."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from decimal import Decimal
+from functools import partial
+from types import MappingProxyType
 from typing import Annotated
 
 import typer
@@ -11,9 +13,11 @@ from rich.measure import Measurement
 from rich.table import Table
 
 from canonical.answer_text import awaited_text
+from canonical.message import Role
 from canonical.result import TradeStatus
 from node.cli.fitted_console import FittedConsole
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.cli.trade_texts import ONCE_AGREED, describe_origin, name_status
 from node.pipeline.trade_view.trade_ids import find_parties
 from node.reporting.breaks.models import SettlementState
 from node.reporting.breaks.trade_settlement import read_settlement_state
@@ -24,17 +28,9 @@ from node.reporting.inspection.typed_names import escape_non_utf8
 
 SHOWN_MAX = 2
 WIDEST = 10_000  # characters, for a table of unrestricted width
-IN_WORDS = {
-    TradeStatus.UNMATCHED: "the counterparty has sent no matching trade",
-    TradeStatus.PENDING: "something is missing",
-    TradeStatus.MISMATCHED: "figures differ",
-    TradeStatus.DISQUALIFIED: "funds do not add up to the block",
-    TradeStatus.MATCH_AGREED: "match agreed",
-    TradeStatus.CANCELLED: "cancelled",
-    TradeStatus.CHANGE_REQUESTED: "one side requests a change",
-    TradeStatus.CANCEL_AGREED: "cancelled by both sides",
-    TradeStatus.UNKNOWN: "unknown, because it depends on a day whose keys were destroyed",
-}
+UNKNOWN_CAUSE = "it depends on a day whose keys were destroyed"
+_NO_ORIGINS: Mapping[str, str] = MappingProxyType({})
+_ONE_SIDED = (TradeStatus.UNMATCHED, TradeStatus.CANCELLED)
 MARKS = {
     TradeStatus.MATCH_AGREED: "green",
     TradeStatus.MISMATCHED: "red",
@@ -76,11 +72,13 @@ def trades(
 ) -> None:
     """List the trades that this node can read, latest first.
 
-    In a narrow terminal a trade takes up to four lines.
+    In a narrow terminal a trade takes several lines. Redirected output has one line for each, with the
+    status also as its code.
     """
     with open_reader(load_lenient_settings(folder)) as view:
         found = list_trades(view, status or (), escape_non_utf8(reference) if reference else reference, limit)
         rows = view.reveal(add_settlement(view, found), None)
+        origins = {} if as_json else {row.trade: describe_origin(view, row.trade) for row in found}
     if as_json:
         print_json(rows)
         return
@@ -88,9 +86,9 @@ def trades(
     if not rows:
         console.print("no trades")
         return
-    print_trades(console, rows)
+    print_trades(console, rows, origins)
     if any(row.status is TradeStatus.UNKNOWN for row in rows):
-        console.print(f"UNKN: {IN_WORDS[TradeStatus.UNKNOWN]}", soft_wrap=True)
+        console.print(f"{name_status(TradeStatus.UNKNOWN)}: {UNKNOWN_CAUSE}", soft_wrap=True)
     if len(rows) == limit and reference is None:
         console.print(f"the latest {limit}: see more with --limit")
 
@@ -107,36 +105,53 @@ def _with_states(view: StoreReader, row: TradeRow) -> ProviderTradeRow:
     return ProviderTradeRow(**dict(row), broker_settlement=broker, investor_settlement=investor)
 
 
-def print_trades(console: Console, rows: list[ProviderTradeRow]) -> None:
+def print_trades(
+    console: Console, rows: list[ProviderTradeRow], origins: Mapping[str, str] = _NO_ORIGINS
+) -> None:
     """Print trades as a table if it fits, otherwise as lines that keep ids and references whole.
 
-    Redirected output has one line per trade.
+    Redirected output has one line per trade. origins: of guests' sides, by trade.
     """
-    table = build_trade_table(rows)
+    is_redirected = isinstance(console, FittedConsole) and console.keeps_lines
+    table = build_trade_table(rows, origins, with_codes=is_redirected)
     width = Measurement.get(console, console.options.update(max_width=WIDEST), table).maximum
-    if isinstance(console, FittedConsole) and console.keeps_lines:
+    if is_redirected:
         console.width = max(console.width, width)
     if width <= console.width:
         console.print(table)
         return
     for row in rows:
         console.print(
-            f"{row.trade}  {row.status}  {format_deal(row)}", style=MARKS.get(row.status), soft_wrap=True
+            f"{row.trade}  {name_status(row.status)}  {format_deal(row)}",
+            style=MARKS.get(row.status),
+            soft_wrap=True,
         )
-        for line in _below(row, console.width - 2):
+        for line in _below(row, origins.get(row.trade, ""), console.width - 2):
             console.print(f"  {line}", soft_wrap=True)
 
 
-def _below(row: ProviderTradeRow, width: int) -> Iterator[str]:
+def _below(row: ProviderTradeRow, origin: str, width: int) -> Iterator[str]:
     """Format both sides with their references, on one line if they fit, and the breaks."""
-    broker = f"{row.broker}: {_some(row.broker_references) or 'nothing yet'}"
-    investor = f"{row.investor}: {_some(row.investor_references) or 'nothing yet'}"
+    silent = partial(describe_silent_side, row, has_answered=bool(origin and row.status not in _ONE_SIDED))
+    broker = f"{row.broker}: {_some(row.broker_references) or silent(Role.BROKER)}"
+    investor = f"{row.investor}: {_some(row.investor_references) or silent(Role.INVESTOR)}"
     both = f"{broker} = {investor}"
     yield from [both] if cell_len(both) <= width else [broker, investor]
     funds = f"{row.funds_matched} of {row.funds_total} funds match" if row.funds_total else ""
     notes = [funds, _open(row)] if row.status is not TradeStatus.MATCH_AGREED else []
     if found := "; ".join(filter(None, (*notes, _format_settlement(row)))):
         yield found
+    if origin:
+        yield origin
+
+
+def describe_silent_side(row: TradeRow, role: Role, *, has_answered: bool) -> str:
+    """Say what a side has done that has no reference of its own."""
+    if row.rejected_by is role:
+        return "rejected"
+    if row.status in ONCE_AGREED:
+        return "affirmed"
+    return "answered" if has_answered else "nothing yet"
 
 
 def _format_settlement(row: ProviderTradeRow) -> str:
@@ -162,24 +177,31 @@ def _open(row: TradeRow) -> str:
     return awaited_text(row.waiting.of, row.waiting.until) if row.waiting else ""
 
 
-def build_trade_table(rows: list[ProviderTradeRow]) -> Table:
-    """Build a table with one row per trade."""
+def build_trade_table(
+    rows: list[ProviderTradeRow], origins: Mapping[str, str] = _NO_ORIGINS, *, with_codes: bool = False
+) -> Table:
+    """Build a table with one row per trade. with_codes: for scripts; the status in words then comes last."""
     table = Table(box=None, pad_edge=False)
     for name in ("trade", "status", "side", "security", "quantity", "price", "trade date", "funds", "broker"):
         table.add_column(name, justify="right" if name in {"quantity", "price", "funds"} else "left")
     for name in ("asset manager", "differing", "references"):
         table.add_column(name, overflow="fold")
-    if any(map(_format_settlement, rows)):
-        table.add_column("settlement")
-    for row in rows:
-        table.add_row(*_cells(row), *filter(None, [_format_settlement(row)]), style=MARKS.get(row.status))
+    further = {
+        "settlement": [*map(_format_settlement, rows)],
+        "guest's side": [origins.get(row.trade, "") for row in rows],
+        "outcome": [name_status(row.status) for row in rows if with_codes],
+    }
+    further = {name: texts for name, texts in further.items() if any(texts)}
+    for name in further:
+        table.add_column(name)
+    for row, *texts in zip(rows, *further.values(), strict=True):
+        status = row.status.value if with_codes else name_status(row.status)
+        table.add_row(row.trade, status, *_cells(row), *texts, style=MARKS.get(row.status))
     return table
 
 
 def _cells(row: TradeRow) -> list[str]:
     return [
-        row.trade,
-        row.status.value,
         row.side.value,
         row.japan_code or row.isin or "",
         f"{Decimal(row.quantity):,}" if row.quantity else "",

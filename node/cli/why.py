@@ -25,6 +25,7 @@ from node.cli.today import (
     make_narrow_console,
     terminal_language,
 )
+from node.cli.trade_texts import ONCE_AGREED, describe_origin
 from node.pipeline.history.waiting_messages import list_named
 from node.reporting.breaks.break_groups import DAYS
 from node.reporting.breaks.break_texts import for_screen
@@ -73,6 +74,7 @@ def why(
         asked = (explain_with_approvals(view, lei, name, at) for lei in institutions)
         found: list[TradeExplanation] = [view.reveal(one, None) for one in asked if one is not None]
         zone = view.zone
+        origins = {one.trade: describe_origin(view, one.trade, language) for one in found if not as_json}
         if not found:
             raise TraceNotFoundError(explain_unknown_reference(view, institutions, name))
     if as_json:
@@ -84,7 +86,7 @@ def why(
     console = make_narrow_console()
     for number, one in enumerate(found):
         console.print("\n" if number else "", end="")
-        _print(console, one, folder, language, zone)
+        _print(console, one, folder, language, zone, origins[one.trade])
 
 
 def explain_unknown_reference(view: StoreReader, institutions: Sequence[str], name: str) -> str:
@@ -107,12 +109,16 @@ def explain_unknown_reference(view: StoreReader, institutions: Sequence[str], na
     return f"{beginning}: `yakujo trade history` shows the message's status, if this node received it"
 
 
-def _print(console: Console, one: TradeExplanation, folder: Path, language: str, zone: ZoneInfo) -> None:
+def _print(
+    console: Console, one: TradeExplanation, folder: Path, language: str, zone: ZoneInfo, origin: str = ""
+) -> None:
     title = choose_translation(one.title, language)
     if one.outcome.due is not None:
         title = render(language, "outcome_due", title=title, time=one.outcome.due.astimezone(zone))
     console.print(Text(title, "bold"))
     console.print(Text(_sides(one, language), "dim"))
+    if origin:
+        console.print(Text(origin, "dim"))
     console.print(Text(choose_translation(one.reason, language)))
     if one.delayed is not None:
         console.print(Text(choose_translation(one.delayed, language), "red"))
@@ -148,7 +154,8 @@ def _print_rows(found: Sequence[TradeExplanation]) -> None:
 def _sides(one: TradeExplanation, language: str) -> str:
     """Name the viewing institution and each side's reference."""
     is_near_match = (one.cause or "").startswith(Kind.NEARLY)
-    nothing = render(language, "terminal_not_paired" if is_near_match else "terminal_nothing_sent")
+    code = "terminal_not_paired" if is_near_match else "terminal_nothing_sent"
+    nothing = render(language, "terminal_affirmed" if one.status in ONCE_AGREED else code)
     own, theirs = one.yours[:1] or (nothing,), one.theirs[:1] or (nothing,)
     return escape_controls(f"{one.institution}: {own[0]}; {one.counterparty}: {theirs[0]}")
 

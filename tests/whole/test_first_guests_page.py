@@ -9,7 +9,7 @@ from aiohttp import ClientSession, DummyCookieJar
 from fix_peers import Inbox, deliver, free_port, running, session
 from manual_shell import CONF, ROOT, execute, shell_of
 from page_browser import Browser
-from running_node import Daemon, free_ports, until
+from running_node import Daemon, free_ports, until, yakujo
 from waits import while_progressing
 
 from node.onboarding.fix_tools.recorded_log import read_fix_log
@@ -27,7 +27,6 @@ def test_ten_commands_lead_to_three_guests_and_their_instructions(tmp_path: Path
     execute(found.replace("14222", str(free_ports(3))), tmp_path)
     with Daemon(node):
         printed = execute(add.replace("9876", str(port)), tmp_path)
-        print(printed)
         assert "Obstacle" not in printed
         assert "Active: broker, custodian" in printed
         drafted = (node / "onboarding/broker.guests.csv").read_text(encoding="utf-8-sig")
@@ -43,6 +42,21 @@ def test_ten_commands_lead_to_three_guests_and_their_instructions(tmp_path: Path
         ":95Q::BUYR//Sugi Family Office",
     }
     assert any(set(read_block("text").splitlines()) <= set(one.splitlines()) for one in sent)
+    check_commands(node)
+
+
+def check_commands(node: Path) -> None:
+    """The commands say what the page says: the sponsor's staff have affirmed for the guest."""
+    listed, explained, history = (
+        " ".join(yakujo("trade", *command, node).stdout.split())
+        for command in (["list"], ["explain", "B20261120-3"], ["history", "B20261120-3"])
+    )
+    for text in (listed, explained, history):
+        assert "Entered by the sponsor: Ken Sato, approved by Yui Mori." in text
+    assert "Agreed" in listed
+    assert "Sugi Family Office: affirmed" in explained
+    assert "Ken Sato (sato) of Example Securities, for Sugi Family Office" in history
+    assert "Name the backup directory first" in " ".join(yakujo("backup", "take", node).stderr.split())
 
 
 def read_block(language: str) -> str:
@@ -92,3 +106,15 @@ async def submit(user: Browser, path: str, field: str, **typed: str) -> None:
     hidden = dict(re.findall(r'"hidden" name="(\w+)" value="([^"]*)', form))
     answer = await user.post(re.findall('action="([^"]+)', form)[0], **hidden | typed)
     assert answer.to.endswith(("proposed", "done")), answer.to
+
+
+def test_a_table_with_client_codes_gives_an_import_too(tmp_path: Path):
+    node, broker, sample = tmp_path / "sp1", "YAKUJOTRIALBROKER023", tmp_path / "trades.csv"
+    execute(shell_of(PAGE)[0], tmp_path)
+    text = (CONF / "samples/first/trades.csv").read_text(encoding="utf-8")
+    sample.write_text(text.replace("Broker BIC", "Client").replace("EXSCJPJT", "SUGI"), encoding="utf-8")
+    firm = ("--institution", broker, "--name", "Example Securities", "--role", "broker")
+    done = yakujo("client", "add", "desk", node, "--sample", sample, *firm)
+    assert (done.returncode, "Obstacle" in done.stdout) == (0, False), done.stdout + done.stderr
+    rows = (node / "onboarding/desk.guests.csv").read_text(encoding="utf-8").splitlines()
+    assert rows[1:] == [",SUGI,,,,F1,,,", ",SUGI,,,,F2,,,"]

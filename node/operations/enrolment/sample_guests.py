@@ -1,20 +1,19 @@
 """List a sample's unknown counterparties and their funds as the rows of a guest import."""
 
 from collections.abc import Iterator, Sequence
-from hashlib import sha256
 from typing import Final
 
 from adapters.mapping.paths import Tree
 from canonical.identifiers import FundAccount, Party
 from canonical.message import Role
+from canonical.problems import Problem
 from node.consortium.network.guest import format_codes, format_stated_party
 from node.consortium.setup.settings import ClientSettings
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.sample_run import read_sample
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.message_parser import MessageParser, UnresolvedMessage
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.records import fold_code, format_code
 from node.pipeline.inbound.unknown_codes.inspection import list_accounts
@@ -57,22 +56,26 @@ def list_guest_rows(plan: PlannedNode, settings: ClientSettings) -> list[_Row]:
 
 
 def _read(parser: MessageParser, client: Client, raw: bytes) -> Iterator[_Stated]:
-    """Yield the counterparty and the funds of each message that is not accepted by itself."""
+    """Yield the counterparty and the funds of each message."""
     if isinstance(client, TableClient):
         if isinstance(file := client.open_file(raw, parser.directory.state, parser.contract), LinkFile):
             yield from _read_table(file)
         return
     other = Role.INVESTOR if client.institution.role is Role.BROKER else Role.BROKER
-    for item in parser.items(client, sha256(raw).hexdigest(), raw):
-        said = item.content if isinstance(item, DirectReply) else None
-        if isinstance(item, UnresolvedMessage):
-            said = parser.check(client, item.name, (item.decoded,), item.source).said
-        if said is not None:
-            documents = [one.model_dump(exclude_none=True) for one in said.messages] or [said.document]
-            party: Tree = dict(documents[0].get(other.value, {}))
-            for code in said.document.get(FIRMS, ()):
-                party = _classify(code) | party
-            yield try_validate(Party, party), list_accounts(documents)
+    found = list[_Stated]()
+
+    def collect(document: Tree) -> Sequence[Problem]:
+        parser.directory.for_firm(client.institution.lei).move_guest_code(document)
+        party: Tree = document.get(other.value, {})
+        for code in document.get(FIRMS, ()):
+            party = _classify(code) | party
+        found.append((try_validate(Party, party), list_accounts([document])))
+        return ()
+
+    for decoded in client.decode(raw):
+        if name := client.mapping_name(decoded.message):
+            client.read(name, (decoded,), client.given(None, "sample"), collect)
+    yield from found
 
 
 def _read_table(file: LinkFile) -> Iterator[_Stated]:

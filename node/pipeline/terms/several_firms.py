@@ -5,7 +5,9 @@ from collections.abc import Iterator
 from adapters.mapping.converter import RuleOptions
 from adapters.mapping.converters import CONVERTERS
 from adapters.mapping.paths import Tree
+from canonical.guest_ids import is_guest_id
 from canonical.identifiers import Party
+from canonical.message import Role
 from canonical.problems import Problem, Rule
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 
@@ -16,6 +18,8 @@ _OF_ONE_GROUP = 4  # leading BIC characters that identify a firm
 def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Iterator[Problem]:
     """Yield a problem if a document's counterparty codes belong to two different firms."""
     codes = document.get(FIRMS, ())
+    if codes and directory.network.sponsors:
+        codes = (*_list_guest_codes(document, directory), *codes)
     if len(codes) <= 1:
         return
     first, *others = dict.fromkeys(codes)
@@ -24,6 +28,15 @@ def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Ite
             text = f"{first} and {code} are different firms: send a separate message for each"
             yield Problem(field=FIRMS, value=code, rule=Rule.STRUCTURE, text=text)
             return
+
+
+def _list_guest_codes(document: Tree, directory: MasterDataIndex) -> Iterator[str]:
+    """Yield the code by which a sponsor names its guest: an LEI beside it must not be another firm's."""
+    for role in Role:
+        party = try_validate(Party, document.get(role.value))
+        firm = directory.institution(party) if party else None
+        if party and party.local and firm and is_guest_id(firm.lei) and firm.lei != directory.sender:
+            yield party.local.code
 
 
 def _may_be_one(one: str, other: str, directory: MasterDataIndex) -> bool:

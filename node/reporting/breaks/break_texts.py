@@ -11,6 +11,7 @@ from canonical.diagnosis import english, japanese
 from canonical.diagnosis.cause import Aspect, Cause, View
 from canonical.diagnosis.written import grouped, parting
 from canonical.fund_amounts import FUND_AMOUNTS
+from canonical.guest_ids import is_guest_id
 from canonical.message import Role
 from canonical.rules.compared import NUMBERS
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
@@ -187,16 +188,18 @@ def _explain(cause: Cause, group: BreakGroup) -> Words:
     sides = ((Role.BROKER, cause.broker), (Role.INVESTOR, cause.investor))
     known = {role: view for role, view in sides if view.conventions}
     wrong = [role for role, view in known.items() if is_wrong(cause, view)]
+    has_rules = not any(is_guest_id(lei) for one, _ in group.parted for lei in (one.broker, one.investor))
     if finding in (CauseFinding.OFF_RULES, CauseFinding.FEE_MISSING, CauseFinding.FEE_EXTRA):
-        return _about_side(f"mismatch_{finding}", group, OTHER[next(iter(known))])
-    if finding is CauseFinding.NOT_COMPUTED:
+        code = "off_standard" if not has_rules else finding
+        return _about_side(f"mismatch_{code}", group, OTHER[next(iter(known))])
+    if finding is CauseFinding.NOT_COMPUTED and has_rules:
         return words("mismatch_no_rule", figures=_both_figures(group))
-    if finding is CauseFinding.STATED:
+    if finding in (CauseFinding.STATED, CauseFinding.NOT_COMPUTED):
         return _both_figures(group)
     ordered = sorted(known, key=lambda role: (role not in wrong, role is group.reader.role))
     methods = join_words("join_comma", (_method(cause, group, role, known[role]) for role in ordered))
     is_clear = len(wrong) == 1 and parting(cause, known[ordered[1]])  # else its method reads "as agreed"
-    return words("mismatch_as_agreed", methods=methods) if is_clear else methods
+    return words("mismatch_as_agreed", methods=methods) if is_clear and has_rules else methods
 
 
 def _about_side(code: str, group: BreakGroup, side: Role, **parameters: object) -> Words:

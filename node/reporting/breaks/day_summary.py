@@ -87,6 +87,7 @@ def summarize_day(
         shown = {one.key for one in rejected}  # they may have arrived after the trade date
         items = [one for one in (queue.items if queue is not None else ()) if one.key not in shown]
         totals = _count_items(counts, len(trades), found, items, asked)
+        queued = len(queue.items) if queue is not None else 0
         backlog = read_backlog(view, institution, at)
         return Today(
             institution=view.name_of(institution),
@@ -95,7 +96,9 @@ def summarize_day(
             at=at,
             deadline=deadline,
             **totals._asdict(),
-            headline=_headline(totals, backlog.messages if backlog else 0, at, deadline, is_past=asked < now),
+            headline=_headline(
+                totals, backlog.messages if backlog else 0, at, deadline, is_past=asked < now, queued=queued
+            ),
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
@@ -182,15 +185,17 @@ def _headline(
     deadline: datetime | None,
     *,
     is_past: bool,
+    queued: int,
 ) -> Words:
-    """Build the headline. messages: how many of the viewer's messages are still being processed."""
+    """Build the headline. messages: the viewer's that are still being processed. queued: all its items."""
     trades, open_ones, needs_you, elsewhere = totals.trades, totals.open, totals.needs_you, totals.other_days
     parts = [
         format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)
     ]
+    if queued and open_ones and not needs_you:  # "None needs you" would be read as true of the whole queue
+        parts = [words("headline_open", trades=trades, open=open_ones)]
+        parts += [words("headline_queued", count=queued - elsewhere)] if queued > elsewhere else []
     if elsewhere:
-        if open_ones and not needs_you:  # "None needs you" would be read as true of all days
-            parts = [words("headline_open", trades=trades, open=open_ones)]
         parts.append(words("headline_other_days", count=elsewhere))
     if messages:
         parts.append(words("headline_unpublished", count=messages))

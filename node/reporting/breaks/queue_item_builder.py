@@ -80,7 +80,7 @@ class QueueItemBuilder:
         is_settlement = cause is QueueCause.SETTLEMENT
         if trade.is_open and trade.status is not TradeStatus.CHANGE_REQUESTED and not is_settlement:
             return self._matching_deadline(trade, clock)
-        funds = load_instructions(connection, self.institution, trade.id).values()
+        funds = load_instructions(connection, self._instructing_firm, trade.id).values()
         exposed = (one.instruction for records in funds for one in records if one.standing in _EXPOSED)
         requested = list_requested_dates(connection, trade.id) if trade.is_open else ()
         day = min([trade.settlement_date, *requested, *(one.terms.settlement_date for one in exposed)])
@@ -106,12 +106,19 @@ class QueueItemBuilder:
         """Return whether a day has ended in a trade's market."""
         return self._clock(trade.isin, trade.trade_date, trade.market_country).at(self.at).date() > day
 
+    @property
+    def _instructing_firm(self) -> str:
+        """The firm whose custodians set the deadlines: for a guest, its sponsor."""
+        return self.view.register.now.sponsors.get(self.institution, self.institution)
+
     def _find_cut_off(self, trade: IndexedTrade, clock: TradingClock) -> datetime:
         """Return the earliest cut-off of the institution's custodians.
 
         Without any it is the end of the business day before settlement, as some markets settle overnight.
         """
-        own = (one.cut_offs for one in self.view.settings.clients if one.institution == self.institution)
+        own = (
+            one.cut_offs for one in self.view.settings.clients if one.institution == self._instructing_firm
+        )
         stated = list(
             filter(None, (select_cut_off(one, trade.isin or "", trade.market_country) for one in own))
         )

@@ -1,7 +1,7 @@
 """The audit trail of guests: the changes to their records, and who sent their side of a trade."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Final
 
@@ -65,14 +65,20 @@ def describe_guest_side(view: StoreReader, rights: AccessRights, trade: str, lan
     """Say who sent and who signed a guest's side; empty between members. Third parties get no names."""
     if (sources := list_guest_sources(view, trade)) is None:
         return ""
+    sentences = describe_sources(sources, language, with_people=rights.hears is None)
+    return " ".join([*sentences, render(language, "guests_signed", provider=view.settings.sp)])
+
+
+def describe_sources(sources: Iterable[GuestSource], language: str, *, with_people: bool) -> list[str]:
+    """Return a sentence for each distinct source of a guest's messages."""
     say, sentences = partial(render, language), list[str]()
     for one in sources:
         people = (
             say("guests_people", person=one.person, approver=one.approver) if one.approver else one.person
         )
-        code = "guests_source_by" if people and rights.hears is None else "guests_source"
+        code = "guests_source_by" if people and with_people else "guests_source"
         sentences.append(say(code, origin=say(f"guests_origin_{one.origin}"), people=people))
-    return " ".join([*dict.fromkeys(sentences), say("guests_signed", provider=view.settings.sp)])
+    return list(dict.fromkeys(sentences))
 
 
 def _list_sources(view: StoreReader, guest: Guest, trade: str) -> tuple[GuestSource, ...]:

@@ -1,6 +1,6 @@
 """The cash screen: each fund's payments and receipts per settlement date, from open to settled."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator
 from dataclasses import dataclass, field, fields, replace
 from datetime import date, datetime, timedelta
@@ -10,8 +10,10 @@ from itertools import groupby
 
 from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
 from canonical.amounts import difference, total
+from canonical.trade import Side
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.trade_view.own_terms import role_in
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import CashLine, CashTotals, DateRange
 from node.reporting.trade_index.index import TradeIndex
@@ -145,6 +147,16 @@ class DayCash:
 
 
 @dataclass(frozen=True, slots=True)
+class UnallocatedCash:
+    """The open blocks of one currency and direction that have no funds yet. gross: in whole units."""
+
+    currency: str
+    is_payment: bool
+    gross: Decimal
+    count: int
+
+
+@dataclass(frozen=True, slots=True)
 class CashPage:
     """The cash screen's data. shown: the chosen day by currency, the busiest first.
 
@@ -159,6 +171,7 @@ class CashPage:
     at: datetime
     complete_from: date | None
     is_agreed_alone: bool
+    blocks: tuple[UnallocatedCash, ...] = ()
 
     @property
     def is_instructed(self) -> bool:
@@ -211,6 +224,22 @@ def build_cash_page(
         at=now,
         complete_from=filled.complete_from,
         is_agreed_alone=rights.hears is not None,
+        blocks=_sum_unallocated(index, rights.institution, chosen) if rights.hears is None else (),
+    )
+
+
+def _sum_unallocated(index: TradeIndex, institution: str, day: date) -> tuple[UnallocatedCash, ...]:
+    """Sum the blocks that settle on a day, and that the funds' totals lack."""
+    found = defaultdict[tuple[str, bool], list[Decimal]](list)
+    for one in index.list_open(institution):
+        is_due = one.settlement_date == day and one.rejected_by is not role_in(one, institution)
+        if is_due and not one.funds_total and one.quantity and one.price and one.currency:
+            is_payment = (one.side is Side.BUY) is (one.investor == institution)
+            factor = (one.bond.factor if one.bond else None) or 1
+            found[one.currency, is_payment].append(one.quantity * one.price * factor)
+    return tuple(
+        UnallocatedCash(*key, total(amounts).to_integral_value(), len(amounts))
+        for key, amounts in sorted(found.items())
     )
 
 

@@ -3,11 +3,17 @@
 import pytest
 from guest_scene import BIC, LEI, NAME, load_state, new_guest
 from guest_trades import allocation, hosting, report, rewrite
+from manual_shell import CONF
+from native_messages import heard
 from network_setup import BROKER, INVESTOR
 
 from canonical.identifiers import LocalCode
+from node.consortium.setup.settings import load_client_settings
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.guests.checks import check_updates
 from node.pipeline.guests.updates import GuestUpdate
+from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.writers.firm_names import name_firm
 
 
@@ -46,3 +52,28 @@ async def test_a_code_names_one_counterparty_of_each_sponsor(tmp_path):
 )
 def test_an_instructed_name_is_legible_and_no_bic(name, written):
     assert name_firm(coded_guest(name=name, lei=LEI).guest.party) == written
+
+
+async def test_another_firms_lei_beside_the_code_is_rejected(tmp_path):
+    async with hosting(tmp_path, coded_guest()) as host:
+        both = report_to(f"KAEDE|447=D|452=9|448={INVESTOR}|447=N")
+        await host.send(broker=rewrite(both, "453=1", "453=2"))
+        assert "different firms" in heard(host.node, "broker")[-1]
+
+
+@pytest.mark.parametrize("sponsor", [BROKER, INVESTOR])
+async def test_the_copies_of_every_format_name_the_guest(tmp_path, sponsor):
+    async with hosting(tmp_path, coded_guest(sponsor=sponsor)) as host:
+        state, guest = load_state(host.node), host.node.clients[-1]
+    raw = allocation() if sponsor == BROKER else rewrite(report(), BIC, "ASMGJPJT")
+    [item] = MessageParser(MasterDataIndex(state)).items(build_client(guest, state.now, None), "0" * 64, raw)
+    expected = {"fix": "448=KAEDE", "fix42": "=KAEDE", "fix50sp2": "448=KAEDE", "mt": f"//{NAME}"}
+    expected |= {"iso20022": "<Id>KAEDE</Id>"} | ({} if sponsor == BROKER else {"cp932": ",KAEDE,"})
+    for name, text in expected.items():
+        path = CONF / "clients" / f"{'broker' if sponsor == BROKER else 'manager'}-{name}.toml"
+        settings = load_client_settings(path).model_copy(update={"institution": sponsor})
+        receiver = build_client(settings, state.now, "SPAAJPJT")
+        receiver.guests = state.guests
+        copies = [raw for one in item.submission.messages for raw in receiver.copy(one)]
+        assert copies, name
+        assert all(text.encode() in one and b"GUEST" not in one for one in copies), (name, copies)

@@ -38,10 +38,10 @@ async def test_a_trade_that_differs_is_explained_first(tmp_path: Path):
             print_trace_summary(narrow, found, {})
             print_timeline(narrow, found, TOKYO)
             told = narrow.file.getvalue().splitlines()[len(listed) :]
-    assert listed[0].startswith(f"{row.trade}  MISM  buy ")
+    assert listed[0].startswith(f"{row.trade}  Differs  buy ")
     assert any(reference in line for line in listed)
     assert len(listed) <= 4
-    assert told[0].startswith(f"{row.trade}  MISM: figures differ")
+    assert told[0].startswith(f"{row.trade}  Differs")
     assert any("commission: broker" in line for line in told[:6])
     assert max(map(len, told)) <= 80
     times = [line[:19] for line in told if re.match(r"\d{4}-", line)]
@@ -101,6 +101,6 @@ async def test_an_answer_without_a_reference_is_called_by_what_it_answers(tmp_pa
             print_trace_summary(narrow, found, {})
             print_timeline(narrow, found, TOKYO)
     told = " ".join(narrow.file.getvalue().split())
-    assert "an answer without a reference" in told
+    assert ": affirmed" in told
     assert "affirmation of B-1" in told
     assert not re.search(r"[0-9a-f]{30}", told)

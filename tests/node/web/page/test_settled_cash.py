@@ -5,10 +5,12 @@ from decimal import Decimal
 from pathlib import Path
 
 from instructed_custodians import answered, settled
+from memory_ledger import MemoryLedger
 from messages import report
+from mt_messages import execution
 from native_messages import amended, broker_cancellation, response, split
 from page_views import viewing
-from scene import running
+from scene import running, two_nodes
 from settlement_views import cash, confirmation, with_custodian
 
 from canonical.settlement.next_step import Standing
@@ -42,7 +44,7 @@ async def test_settled_amounts_survive_amendment_and_cancellation(tmp_path: Path
             await answered(scene, response("X-2", "AFFI", ExctgPtyTxId="B-3"), client="iso")
             assert await cash(seen) == {"F1": ["0", "0", "56972601"], "F2": ["0", *partly[1:]]}
         async with viewing(scene.sp2) as seen:
-            assert "A further 85,458,901 yen has settled or can still settle" in await seen.text(PAGE)
+            assert "you have paid or may still pay 85,458,901 yen" in await seen.text(PAGE)
 
 
 async def test_cash_has_the_amount_paid_within_the_tolerance_of_the_place(tmp_path: Path):
@@ -78,3 +80,11 @@ def test_a_settled_trade_that_is_open_again_counts_once():
     flows = list_custodian_flows(statuses, [CashFlow("investor", "F1", "JPY", "-900", day.toordinal())])
     amounts = {flow.standing.removeprefix("investor "): flow.amount for flow in flows}
     assert amounts == {"settled": "-1000", "excess": "-1000"}
+
+
+async def test_a_block_without_funds_is_named_beside_the_sums(tmp_path: Path):
+    async with running(two_nodes(tmp_path, MemoryLedger(), {"sp1": ["mt-broker"], "sp2": ["mt"]})) as scene:
+        await scene.sp1.arrives("mt-broker", execution("N1", "1000"))
+        await scene.settled()
+        async with viewing(scene.sp2) as seen:
+            assert "you pay about 2,845,500 yen, before charges, for 1 block" in await seen.text(PAGE)
