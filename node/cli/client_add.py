@@ -343,7 +343,10 @@ def _write_guest_import(plan: PlannedNode, files: ClientFiles) -> None:
     """Write the counterparties and funds that a sponsor's sample names, and that it has yet to add."""
     files.guests.unlink(missing_ok=True)
     if plan.is_sponsor and (rows := list_guest_rows(plan, load_client_settings(files.draft))):
-        cells = [[export.text(row.get(name, "")) for name in GUEST_COLUMNS] for row in rows]
+        safe = (
+            {name: export.text(text) for name, text in row.items()} | {"since": row["since"]} for row in rows
+        )
+        cells = [[row.get(name, "") for name in GUEST_COLUMNS] for row in safe]
         write_private(files.guests, export.csv_bytes(GUEST_COLUMNS, cells))
         codes = [*dict.fromkeys(row.get("codes") or row.get("bic") or row["lei"] for row in rows)]
         shown = ", ".join(codes[:PROBLEMS_SHOWN_MAX]) + (", …" if codes[PROBLEMS_SHOWN_MAX:] else "")

@@ -151,7 +151,7 @@ def describe_silent_side(row: TradeRow, role: Role, *, has_answered: bool) -> st
         return "rejected"
     if row.status in ONCE_AGREED:
         return "affirmed"
-    return "answered" if has_answered else "nothing yet"
+    return "an answer without a reference" if has_answered else "nothing yet"
 
 
 def _format_settlement(row: ProviderTradeRow) -> str:

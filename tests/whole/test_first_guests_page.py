@@ -30,8 +30,8 @@ def test_ten_commands_lead_to_three_guests_and_their_instructions(tmp_path: Path
         assert "Obstacle" not in printed
         assert "Active: broker, custodian" in printed
         drafted = (node / "onboarding/broker.guests.csv").read_text(encoding="utf-8-sig")
-        assert [one.split(",")[1:6] for one in drafted.splitlines()] == [
-            one.split(",")[1:6] for one in read_block("csv").splitlines()
+        assert [one.split(",")[1:7] for one in drafted.splitlines()] == [
+            one.split(",")[1:7] for one in read_block("csv").splitlines()
         ]
         asyncio.run(work(tmp_path, port, re.findall(r"(http://[^/]+)(/sign-in/\S+)", printed)))
     sent = read_instructions(node)
@@ -84,6 +84,7 @@ async def work(folder: Path, port: int, links: list[tuple[str, str]]) -> None:
         link = await wait_for(sato, "/", f'{GUESTS}/new\\?code=SUGI[^"]+')
         form = (await sato.get(link.replace("&amp;", "&"))).text
         assert re.findall(r'name="(?:codes|account-\d)" value="(\w*)', form) == ["SUGI", "S1", "S2"]
+        assert re.search('name="since-2"[^>]* value="(20 Nov 2026|2026-11-20)', form)
         assert (await sato.drop(GUESTS, "guests.csv", read_block("csv").encode())).to.endswith("proposed")
         await submit(mori, await wait_for(mori, GUESTS, rf"{GUESTS}/change\?id=\w+"), "change", approves="Y")
         for number in (1, 2, 3):
@@ -117,4 +118,4 @@ def test_a_table_with_client_codes_gives_an_import_too(tmp_path: Path):
     done = yakujo("client", "add", "desk", node, "--sample", sample, *firm)
     assert (done.returncode, "Obstacle" in done.stdout) == (0, False), done.stdout + done.stderr
     rows = (node / "onboarding/desk.guests.csv").read_text(encoding="utf-8").splitlines()
-    assert rows[1:] == [",SUGI,,,,F1,,,", ",SUGI,,,,F2,,,"]
+    assert rows[1:] == [",SUGI,,,,F1,2026-11-20,,,", ",SUGI,,,,F2,2026-11-20,,,"]

@@ -1,6 +1,7 @@
 """List a sample's unknown counterparties and their funds as the rows of a guest import."""
 
 from collections.abc import Iterator, Sequence
+from datetime import date
 from typing import Final
 
 from adapters.mapping.paths import Tree
@@ -19,27 +20,40 @@ from node.pipeline.funds.records import fold_code, format_code
 from node.pipeline.inbound.unknown_codes.inspection import list_accounts
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ACCOUNT
+from node.pipeline.tables.meanings import ACCOUNT, TRADE_DATE
 from node.pipeline.terms.code_lookup import try_validate
+from node.pipeline.terms.security_lookup import get_trade_date
 from node.pipeline.terms.several_firms import FIRMS
 
-GUEST_COLUMNS: Final = ("name", "codes", "lei", "bic", "addresses", "fund", "place", "agent", "safekeeping")
+GUEST_COLUMNS: Final = (
+    "name",
+    "codes",
+    "lei",
+    "bic",
+    "addresses",
+    "fund",
+    "since",
+    "place",
+    "agent",
+    "safekeeping",
+)
 
 _Row = dict[str, str]
-_Stated = tuple[Party | None, Sequence[FundAccount]]
+_Stated = tuple[Party | None, Sequence[FundAccount], date | None]
 
 
 def list_guest_rows(plan: PlannedNode, settings: ClientSettings) -> list[_Row]:
     """Return a row for each unknown fund of a new or known guest, and for each new guest without funds.
 
-    SSIs stay empty even if the sample states them: the sponsor has to confirm them with the guest.
+    SSIs stay empty even if the sample states them: the sponsor has to confirm them with the guest. They
+    begin on the sample's first trade date, so that they cover its trades.
     """
     sponsor, found = plan.firm.lei, list[tuple[_Row, list[FundAccount]]]()
     with plan.run([]) as run:
         index = run.parser.directory.for_firm(sponsor)
         client = build_client(settings, index.network, plan.settings.provider_bic)
-        stated = (one for raw in read_sample(plan, settings) for one in _read(run.parser, client, raw))
-        for party, accounts in stated:
+        stated = [one for raw in read_sample(plan, settings) for one in _read(run.parser, client, raw)]
+        for party, accounts, _ in stated:
             funds = accounts if plan.firm.role is Role.BROKER else ()
             firm = index.institution(party) if party else None
             if party and firm is None:
@@ -48,15 +62,16 @@ def list_guest_rows(plan: PlannedNode, settings: ClientSettings) -> list[_Row]:
                 known = {"name": guest.name, "lei": guest.lei or "", "bic": guest.bic or ""}
                 if funds := [one for one in funds if not index.fund(guest.id, one, sponsor)]:
                     _merge(found, known | {"codes": format_codes(guest.codes, sponsor)}, funds)
+    since = min([plan.today, *(day for *_, day in stated if day)]).isoformat()
     return [
-        row | {"fund": code}
+        row | {"fund": code, "since": since}
         for row, funds in found
         for code in dict.fromkeys(map(format_code, funds)) or [""]
     ]
 
 
 def _read(parser: MessageParser, client: Client, raw: bytes) -> Iterator[_Stated]:
-    """Yield the counterparty and the funds of each message."""
+    """Yield the counterparty, funds and trade date of each message."""
     if isinstance(client, TableClient):
         if isinstance(file := client.open_file(raw, parser.directory.state, parser.contract), LinkFile):
             yield from _read_table(file)
@@ -69,7 +84,8 @@ def _read(parser: MessageParser, client: Client, raw: bytes) -> Iterator[_Stated
         party: Tree = document.get(other.value, {})
         for code in document.get(FIRMS, ()):
             party = _classify(code) | party
-        found.append((try_validate(Party, party), list_accounts([document])))
+        day = get_trade_date(document.get("terms", {}))
+        found.append((try_validate(Party, party), list_accounts([document]), day))
         return ()
 
     for decoded in client.decode(raw):
@@ -87,7 +103,7 @@ def _read_table(file: LinkFile) -> Iterator[_Stated]:
             fund = (
                 None if fund_at is None else try_validate(FundAccount, {"code": cells[fund_at].text.strip()})
             )
-            yield try_validate(Party, party), [fund] if fund else []
+            yield try_validate(Party, party), [fund] if fund else [], draft.terms.get(TRADE_DATE)
 
 
 def _classify(code: str) -> Tree:

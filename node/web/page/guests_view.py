@@ -1,7 +1,7 @@
 """The Guests section of Settings: the list, one form for a guest, the import, and the approval."""
 
 import hashlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from functools import partial
@@ -21,11 +21,10 @@ from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import format_code
 from node.pipeline.guests.checks import check_sponsor
-from node.pipeline.history.waiting_messages import UnknownCode, list_waiting
+from node.pipeline.history.waiting_messages import UnknownCode, WaitingMessage, list_waiting
 from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_input import COLUMNS, format_ssi
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.unknown_codes import list_awaited_codes
 from node.web.action_handlers.guest_changes import GuestRequest, draft_guests, list_errors
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import BYTES_MAX, PAGE_PATH, load_guests
@@ -85,12 +84,9 @@ class GuestPages:
     def _open_form(self, view: StoreReader, reader: Viewer, query: Form) -> ViewResult:
         """Fill the form with a guest's record, or with the codes of a message that waits."""
         guest, sponsor = _find_own(view, reader, query), reader.rights.institution
+        typed = _prefill(list_waiting(view.connection, sponsor), sponsor, query, self._today)
         if guest:
-            typed = {"id": guest.id, "seen": _hash_record(guest), **format_guest(guest)}
-            funds = [query["fund"], *_list_awaited_funds(view, guest)] if query.get("fund") else []
-        else:
-            typed, funds = _read_waiting(view, sponsor, query.get("scheme", ""), query.get("code", ""))
-        typed |= {f"account-{line}": one for line, one in enumerate(dict.fromkeys(funds or [""]), 1)}
+            typed |= {"id": guest.id, "seen": _hash_record(guest), **format_guest(guest)}
         return self._show_form(view, reader, typed, {})
 
     def _show_form(
@@ -185,27 +181,28 @@ class GuestPages:
         return see_other(f"{PAGE_PATH}?told={status}")
 
 
-def _read_waiting(
-    view: StoreReader, sponsor: str, scheme: str, code: str
-) -> tuple[dict[str, str], list[str]]:
-    """Return the identifiers and funds that the messages state which wait for an unknown counterparty."""
-    awaited = UnknownCode(kind="counterparty", code=code, scheme=scheme)
-    typed, funds = dict[str, str](), list[str]()
-    for one in list_waiting(view.connection, sponsor):
+def _prefill(waiting: Iterable[WaitingMessage], sponsor: str, query: Form, today: date) -> dict[str, str]:
+    """Return the form's values from the messages that wait for a counterparty, or for a guest's funds.
+
+    The SSIs begin on the first of their trade dates: a later start would hold their instructions.
+    """
+    awaited = UnknownCode(kind="counterparty", code=query.get("code", ""), scheme=query.get("scheme", ""))
+    typed, funds, since = dict[str, str](), [query["fund"]] if query.get("fund") else [], today
+    for one in waiting:
+        missing = [code for code in one.codes if "fund" in query and code.investor == query.get("id")]
         if awaited in one.codes and one.outline.party:
-            typed |= {
-                name: text for name, text in format_stated_party(one.outline.party, sponsor).items() if text
-            }
+            stated = format_stated_party(one.outline.party, sponsor)
+            typed |= {name: text for name, text in stated.items() if text}
             funds += map(format_code, one.outline.accounts)
-    return typed, funds
-
-
-def _list_awaited_funds(view: StoreReader, guest: Guest) -> list[str]:
-    return [
-        format_code(FundAccount.model_validate(one.model_dump(include={"code", "scheme"})))
-        for one in list_awaited_codes(view, guest.sponsor)
-        if one.kind == "fund" and one.investor == guest.id
-    ]
+        elif missing:
+            named = (code.model_dump(include={"code", "scheme"}) for code in missing if code.kind == "fund")
+            funds += (format_code(FundAccount.model_validate(code)) for code in named)
+        else:
+            continue
+        since = min(since, one.outline.trade_date or today)
+    for line, code in enumerate(dict.fromkeys(funds or [""]), start=1):
+        typed |= {f"account-{line}": code, f"since-{line}": since.isoformat()}
+    return typed
 
 
 def _find_own(view: StoreReader, reader: Viewer, values: Form) -> Guest | None:

@@ -1,5 +1,7 @@
 """A name and the sponsor's own code identify a guest, in its messages, copies and instructions."""
 
+from contextlib import closing
+
 import pytest
 from guest_scene import BIC, LEI, NAME, load_state, new_guest
 from guest_trades import allocation, hosting, report, rewrite
@@ -15,6 +17,7 @@ from node.pipeline.guests.checks import check_updates
 from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.writers.firm_names import name_firm
+from node.reporting.inspection.store_reader import StoreReader
 
 
 def coded_guest(code: str = "KAEDE", sponsor: str = BROKER, issuer: str = "", **fields) -> GuestUpdate:
@@ -64,14 +67,17 @@ async def test_another_firms_lei_beside_the_code_is_rejected(tmp_path):
 @pytest.mark.parametrize("sponsor", [BROKER, INVESTOR])
 async def test_the_copies_of_every_format_name_the_guest(tmp_path, sponsor):
     async with hosting(tmp_path, coded_guest(sponsor=sponsor)) as host:
-        state, guest = load_state(host.node), host.node.clients[-1]
-    raw = allocation() if sponsor == BROKER else rewrite(report(), BIC, "ASMGJPJT")
-    [item] = MessageParser(MasterDataIndex(state)).items(build_client(guest, state.now, None), "0" * 64, raw)
+        raw = allocation() if sponsor == BROKER else rewrite(report(), BIC, "ASMGJPJT")
+        with closing(host.node.reading()) as connection:
+            state = StoreReader(host.node.settings, host.node.network, connection).register
+            sender = build_client(host.node.clients[-1], state.now, None)
+            [item] = MessageParser(MasterDataIndex(state)).items(sender, "0" * 64, raw)
     expected = {"fix": "448=KAEDE", "fix42": "=KAEDE", "fix50sp2": "448=KAEDE", "mt": f"//{NAME}"}
     expected |= {"iso20022": "<Id>KAEDE</Id>"} | ({} if sponsor == BROKER else {"cp932": ",KAEDE,"})
     for name, text in expected.items():
         path = CONF / "clients" / f"{'broker' if sponsor == BROKER else 'manager'}-{name}.toml"
         settings = load_client_settings(path).model_copy(update={"institution": sponsor})
+        settings = settings.model_copy(update={"copies": settings.copies or {"confirmation": "setr.027"}})
         receiver = build_client(settings, state.now, "SPAAJPJT")
         receiver.guests = state.guests
         copies = [raw for one in item.submission.messages for raw in receiver.copy(one)]

@@ -101,6 +101,6 @@ async def test_an_answer_without_a_reference_is_called_by_what_it_answers(tmp_pa
             print_trace_summary(narrow, found, {})
             print_timeline(narrow, found, TOKYO)
     told = " ".join(narrow.file.getvalue().split())
-    assert ": affirmed" in told
+    assert "an answer without a reference" in told
     assert "affirmation of B-1" in told
     assert not re.search(r"[0-9a-f]{30}", told)

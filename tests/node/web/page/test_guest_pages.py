@@ -88,9 +88,9 @@ async def test_an_unknown_counterparty_takes_one_form_and_one_spreadsheet(
 async def fill_in(tab, name: str, bic: str, *, has_funds: bool) -> None:
     """Propose a guest with one SSI."""
     typed = {"name": name, "bic": bic, "place-1": "JJSDJPJT", "agent-1": "GCUSJPJT", "safekeeping-1": "K-1"}
-    for line, fund in ((2, "F1"), (3, "F2")) if has_funds else ():
+    if has_funds:  # the waiting F1 and F2 are filled in; row 1 becomes the SSI for both
         await tab.get_by_role("button", name="Add a row").click()
-        await tab.fill(f"#account-{line}", fund)
+        typed = {"account-3": "F1", "account-1": ""} | typed
     for field, text in typed.items():
         await tab.fill(f"#{field}", text)
     assert await barriers(tab) == []

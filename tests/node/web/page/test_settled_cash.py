@@ -87,4 +87,4 @@ async def test_a_block_without_funds_is_named_beside_the_sums(tmp_path: Path):
         await scene.sp1.arrives("mt-broker", execution("N1", "1000"))
         await scene.settled()
         async with viewing(scene.sp2) as seen:
-            assert "you pay about 2,845,500 yen, before charges, for 1 block" in await seen.text(PAGE)
+            assert "you pay about 2,845,500 yen, before charges" in await seen.text(PAGE)
