@@ -91,9 +91,8 @@ def add(
 
     A dry run takes the drafts' samples through to an instruction, and lists each obstacle with its remedy.
     For a table it prints the contract, and asks all questions at the terminal or in a command to complete.
-    A sponsor's unknown counterparties and their funds are written to a file for the import of guests.
-    For a column of a list, write --column funds.FIELD=HEADING or ssis.FIELD=HEADING.
-    The node ignores the draft until `yakujo client activate`. Exit code 1: the draft needs corrections.
+    For a column of a list, write --column funds.FIELD=HEADING or ssis.FIELD=HEADING. A sponsor also gets a
+    guest import. The node ignores the draft until `yakujo client activate`. Exit code 1: correct the draft.
     """
     refuse_on_standby(folder)
     codes = [{"issuer": one.partition(":")[0], "code": one.partition(":")[2]} for one in code or ()]

@@ -96,7 +96,7 @@ async def work(folder: Path, port: int, links: list[tuple[str, str]]) -> None:
 
 async def wait_for(user: Browser, path: str, pattern: str) -> str:
     """Reload a page until it has a pattern, and return the match."""
-    while not (found := re.search(pattern, (await user.get(path)).text, re.DOTALL)):  # noqa: ASYNC110
+    while not (found := re.search(pattern, (await user.get(path)).text, re.DOTALL)):  # noqa: ASYNC110 - polls
         await asyncio.sleep(0.2)
     return found[0]
 

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
-from node.reporting.breaks.backlog import read_backlog
+from node.reporting.breaks.backlog import Backlog, read_backlog
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.break_groups import group_breaks, suggest_correction
 from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
@@ -87,7 +87,6 @@ def summarize_day(
         shown = {one.key for one in rejected}  # they may have arrived after the trade date
         items = [one for one in (queue.items if queue is not None else ()) if one.key not in shown]
         totals = _count_items(counts, len(trades), found, items, asked)
-        queued = len(queue.items) if queue is not None else 0
         backlog = read_backlog(view, institution, at)
         return Today(
             institution=view.name_of(institution),
@@ -96,9 +95,7 @@ def summarize_day(
             at=at,
             deadline=deadline,
             **totals._asdict(),
-            headline=_headline(
-                totals, backlog.messages if backlog else 0, at, deadline, is_past=asked < now, queued=queued
-            ),
+            headline=_headline(totals, backlog, at, deadline, is_past=asked < now, queue=queue),
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
@@ -180,14 +177,15 @@ def _count_items(
 
 def _headline(
     totals: _DayTotals,
-    messages: int,
+    backlog: Backlog | None,
     at: datetime,
     deadline: datetime | None,
     *,
     is_past: bool,
-    queued: int,
+    queue: WorkQueue | None,
 ) -> Words:
-    """Build the headline. messages: the viewer's that are still being processed. queued: all its items."""
+    """Build the headline. backlog: the viewer's messages that are still being processed."""
+    messages, queued = backlog.messages if backlog else 0, len(queue.items) if queue else 0
     trades, open_ones, needs_you, elsewhere = totals.trades, totals.open, totals.needs_you, totals.other_days
     parts = [
         format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)
