@@ -30,6 +30,7 @@ from node.core.store.disk_space import suppress_disk_full
 from node.core.store.file import StoreFullError
 from node.core.store.internal_errors import collect_reports, keep_running
 from node.core.store.store import STORE_FILE, Store
+from node.daemon.book_updates import list_book_tasks
 from node.daemon.host_roles import HostRoles
 from node.daemon.lease_renewal import LeaseRenewer
 from node.daemon.link_alarms import watch_links
@@ -244,7 +245,7 @@ async def serve(
     actions = list_action_tasks(desk, serving, changed, state, today)
     linked = list_link_tasks(serving, decrypting, _copies(settings, network, serving, store), first)
     tasks: tuple[NamedTask, ...] = (
-        *await start(replica.caught_up, pipeline, actions, linked),
+        *await start(replica.caught_up, pipeline, actions, linked, list_book_tasks(settings, state, serving)),
         ("publisher", Publisher(blocks, replica, store, ledger, to_publish).run()),
         *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),

@@ -23,6 +23,7 @@ from node.core.ledger.entry import ActEntry, DayKeysEntry
 from node.core.store.decided_table import awaiting_counterparty
 from node.core.store.store import Job, Result, Store
 from node.operations.monitoring.securities_alarm import update_securities_alarm
+from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.pipeline.contracts.deferral import list_deferred_shreds
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -201,6 +202,7 @@ class PeriodicTasks:
             await asyncio.to_thread(self._forget)
             for firm in (lei, *self._handlers.register.now.list_guests(lei)):
                 await asyncio.to_thread(delete_uploads, self._data_folder, firm)
+            await asyncio.to_thread(BlotterFolder(self._data_folder, lei).clear)
             await asyncio.to_thread(self._ring.destroy_day, lei, day)
             log.info("day_key_destroyed", day=day.isoformat())
 

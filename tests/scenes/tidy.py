@@ -38,7 +38,7 @@ PACKAGES = {
         "trade_view",
         "preview",
     ),
-    "reporting": ("audit", "inspection", "trade_index", "breaks", "stats"),
+    "reporting": ("audit", "inspection", "trade_index", "breaks", "books", "stats"),
     "onboarding": ("fix_tools", "mapping_tools", "new_client", "shadow"),
     "operations": ("monitoring", "governance", "enrolment", "securities", "proofs", "recovery", "backup"),
     "web": ("trade_actions", "uploads", "users", "action_handlers", "audit_trail", "api", "page"),

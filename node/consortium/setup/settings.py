@@ -30,6 +30,7 @@ from adapters.settings_text import HOST, pattern_validator
 from adapters.toml_text import parse_toml
 from canonical.identifiers import Bic, Lei, Party
 from canonical.message import Kind
+from node.consortium.setup.blotter_settings import BlotterSettings
 from node.consortium.setup.cut_offs import CutOffs
 from node.consortium.setup.monitoring_settings import AlarmSettings, MetricsSettings, TelemetrySettings
 from node.consortium.setup.page_settings import CLOSED, PageSettings, Port
@@ -139,6 +140,7 @@ class ClientSettings(SettingsModel):
     unknown fund or security is rejected. backup: the fallback when the institution's other SP is down. From
     its first message here, it also gets answers and copies for what it sent elsewhere on that business day.
     counterparties: the LEI or BIC for each code by which this client names a counterparty.
+    blotter: its files are the firm's books, which are compared with its trades and never booked.
     """
 
     name: Annotated[
@@ -169,6 +171,7 @@ class ClientSettings(SettingsModel):
     confirms_cancellations: bool | None = None
     ask_about_further_trades: bool = False
     cut_offs: CutOffs = {}
+    blotter: BlotterSettings | None = None
     price_units: tuple[Literal["GBX", "GBp", "ZAC", "ZAc", "ILA", "percent"], ...] = ()
     link: Annotated[LinkSettings, OneOf({kind: row.settings for kind, row in LINKS.items()})]
 

@@ -103,7 +103,7 @@ class Store:
 
     def __init__(self, path: Path, progress: ProgressCallback = no_progress) -> None:
         self.before_commit: Job[None] | None = None
-        self._path = path
+        self.path = path
         self._progress = progress
         self._is_closed = False
         self._handing_over = threading.Lock()
@@ -160,11 +160,11 @@ class Store:
         Raises as `write` does.
         """
         if self._is_closed or self._reader is None:
-            raise StoreError(f"{self._path} is closed: the node is stopping")
+            raise StoreError(f"{self.path} is closed: the node is stopping")
         try:
             return job(self._reader)
         except sqlite3.Error as error:
-            told = as_store_error(self._path, "read", error)
+            told = as_store_error(self.path, "read", error)
             if isinstance(told, StoreDamagedError):
                 self._damage = told
             raise told from error
@@ -177,7 +177,7 @@ class Store:
     async def _done(self, job: Job[Result]) -> Result:
         assert self._loop is not None
         if self._is_closed:
-            raise StoreError(f"{self._path} is closed: the node is stopping")
+            raise StoreError(f"{self.path} is closed: the node is stopping")
         future: asyncio.Future[Result] = self._loop.create_future()
         self._jobs.put((job, future))
         return await future
@@ -185,9 +185,9 @@ class Store:
     def _open(self) -> None:
         """Open both connections, and close and reseal the store if the caller has given up meanwhile."""
         with self._turn, ExitStack() as stack:
-            connection = open_store(self._path, self._progress)
-            stack.callback(close_store, connection, self._path, self._progress)
-            reader = stack.enter_context(closing(read_store(self._path)))
+            connection = open_store(self.path, self._progress)
+            stack.callback(close_store, connection, self.path, self._progress)
+            reader = stack.enter_context(closing(read_store(self.path)))
             with self._handing_over:
                 if not self._is_closed:
                     self._connection, self._reader = connection, reader
@@ -302,7 +302,7 @@ class Store:
     def _convert_error(self, error: Exception) -> Exception:
         """Convert a job's exception into the one that its caller receives."""
         if isinstance(error, sqlite3.Error):
-            told = as_store_error(self._path, "written", error)
+            told = as_store_error(self.path, "written", error)
             is_ours = isinstance(error, sqlite3.OperationalError) or type(told) is not StoreError
             return told if is_ours else error
         if isinstance(error, StopIteration):  # a future cannot hold it, so the caller would hang
@@ -310,11 +310,11 @@ class Store:
         return error
 
     def _given_up(self) -> StoreError:
-        return StoreError(f"{self._path} cannot be written: SQLite aborted the transaction")
+        return StoreError(f"{self.path} cannot be written: SQLite aborted the transaction")
 
     def _failed(self, error: sqlite3.Error | StoreError) -> StoreError:
         """Return the error for a failed batch. Damage is permanent and blocks all further writes."""
-        told = as_store_error(self._path, "written", error) if isinstance(error, sqlite3.Error) else error
+        told = as_store_error(self.path, "written", error) if isinstance(error, sqlite3.Error) else error
         if isinstance(told, StoreDamagedError):
             self._damage = told
         return told
@@ -327,7 +327,7 @@ class Store:
                 return
             try:
                 with self._turn:
-                    close_store(self._connection, self._path, self._progress)
+                    close_store(self._connection, self.path, self._progress)
             except StoreError as error:
                 log.warning("store_closed_without_seal", reason=str(error))
 

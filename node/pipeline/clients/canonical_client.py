@@ -28,7 +28,7 @@ from canonical.settlement.annotations import without_annotations
 from canonical.submission import Submission
 from canonical.trade import Terms
 from node.consortium.network.network_file import Network
-from node.consortium.setup.settings import ClientSettings
+from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.compatibility.known_fields import without_as_stated
@@ -36,6 +36,16 @@ from node.pipeline.compatibility.known_fields import without_as_stated
 
 def build_client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:
     """Build a client from its settings. Raises SettingsError, MappingError."""
+    client = _build_for_format(settings, network, provider_bic)
+    if settings.blotter is not None and (settings.drop_copy or not isinstance(client, TableClient)):
+        raise SettingsError(
+            f"client {settings.name}: [blotter] needs the firm's own CSV or Excel files:"
+            " draft the client with `yakujo client add --sample`, or remove [blotter]"
+        )
+    return client
+
+
+def _build_for_format(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:
     if settings.format.unmapped:
         return CanonicalClient(settings, network, provider_bic)
     client = Client(settings, network, provider_bic)

@@ -29,6 +29,7 @@ from node.core.store.internal_errors import ALARM_PREFIX, raise_error_alarm, rai
 from node.core.store.raw_table import StoredArrival, count_unserved, is_unread, last_raw
 from node.core.store.set_aside import list_queued
 from node.core.store.store import Store
+from node.pipeline.clients.blotter_folder import receive_blotter
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import (
@@ -119,7 +120,12 @@ class MessageIntake:
 
     async def store_arrival(self, arrival: Arrival) -> None:
         """Store a received message durably on this host. A repeated origin is stored once."""
-        if isinstance(client := self._clients.get(arrival.client), TableClient) and arrival.problem is None:
+        if (client := self._clients.get(arrival.client)) is not None and client.settings.blotter is not None:
+            if arrival.problem is None:
+                await asyncio.to_thread(receive_blotter, self._store.path.parent, client.settings, arrival)
+                return
+            arrival = replace(arrival, raw=f"{arrival.origin}\n".encode())  # its rows stay out of the store
+        if isinstance(client, TableClient) and arrival.problem is None:
             answers = extract_values(self._store.read(partial(load_answers, client=client)))
             arrival = replace(arrival, raw=attach_answers(FileAnswers(answers=answers), arrival.raw))
         digest = hashlib.sha256(arrival.raw).hexdigest()

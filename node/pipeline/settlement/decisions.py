@@ -27,6 +27,8 @@ from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, it
 
 CLEARING: Final = (Act.FURTHER_TRADE, Act.APPROVE_DETAILS, Act.CONFIRM_DATE)
 DECISIONS: Final = (*CLEARING, Act.CUSTODIAN_CANCELLED, Act.RELEASE)
+BY_BOOKS: Final = "_books"
+"""Follows a question's name in that of an answer that rests on the firm's blotter, and lapses with it."""
 
 
 def is_decision(action: UserAction) -> bool:
@@ -41,7 +43,7 @@ def publish_decision(connection: sqlite3.Connection, action: UserAction) -> None
     if position is None:
         return  # another answer to its proposal came first
     if action.act in CLEARING:
-        give_clearance(connection, action.institution, action.trade, action.offer)
+        give_clearance(connection, action.institution, action.trade, action.offer.removesuffix(BY_BOOKS))
     named = (one.deed.instructions or () for one in known if one.deed.offer == action.offer)
     for reference in sorted(set[str]().union(*named)) if action.act == Act.CUSTODIAN_CANCELLED else ():
         record, responses = (

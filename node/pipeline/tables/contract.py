@@ -22,6 +22,7 @@ class TableContract:
 
     is_declared: the mapping names its key. holds_state: a row without an action replaces the earlier one.
     ignored_columns: case-folded headings. ignored_titles: the titles that were declared irrelevant.
+    is_blotter: the rows are only compared, so they need no settlement date, fund or known counterparty.
     """
 
     key: RowKey = RowKey.FIGURES
@@ -29,6 +30,7 @@ class TableContract:
     holds_state: bool = False
     ignored_columns: frozenset[str] = frozenset()
     ignored_titles: tuple[str, ...] = ()
+    is_blotter: bool = False
 
 
 def load_contract(rule: TableRule) -> TableContract:

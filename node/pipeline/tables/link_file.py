@@ -20,7 +20,7 @@ from adapters.messages import CodedText
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
-from node.pipeline.tables.contract import load_contract
+from node.pipeline.tables.contract import TableContract, load_contract
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.faulty_rows import FaultyRows
 from node.pipeline.tables.findings import Finding
@@ -97,31 +97,18 @@ class LinkFile:
         headings: Sequence[str] | None,
         today: date,
     ) -> None:
-        table = _restore_case(table, (*(headings or ()), *rule.columns))
-        self.headings = list_headings(table)
-        fields = {at: rule.columns[one] for at, one in enumerate(self.headings) if one in rule.columns}
-        meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
-        table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
-        self.form = StandingAnswers(rule.answers, meanings, is_sample=headings is None)
-        self.layout = Layout(table, known, self.form, today, load_contract(rule))
-        faults = (*self._check_header(rule, headings or self.headings),) or (*self.layout.faults(),)
+        self.layout, self.form, faults = open_layout(
+            table, known, rule, load_contract(rule), sampled=headings, today=today
+        )
+        self.headings = list_headings(self.layout.table)
         self.drafts, errors, _, self.identities = (
             TableTrades([], faults, (), {}) if faults else read_trades(self.layout, raw)
         )
         self._groups = defaultdict[int, list[Draft]](list)
         for draft in (one for one in self.drafts if one.group):
             self._groups[draft.group].append(draft)
-        asked = [_build_question_problem(one, None) for one in self.form.unanswered[None].values()]
+        asked = [build_question_problem(one, None) for one in self.form.unanswered[None].values()]
         self.problems = [*map(self.describe, faults), *asked] or [*map(self.describe, errors)]
-
-    def _check_header(self, rule: TableRule, sampled: Sequence[str]) -> Iterator[Finding]:
-        """Find missing columns. Without a header, or with saved units, the positions count too."""
-        for heading, field in rule.columns.items():
-            if heading not in (*self.headings, SHEET_COLUMN) and field != IGNORED:
-                yield Finding("heading_missing", values={"heading": heading})
-        old, new = ([one for one in each if one != SHEET_COLUMN] for each in (sampled, self.headings))
-        if old != new and (not self.layout.table.header or any("_unit-" in one for one in rule.answers)):
-            yield Finding("headings_changed")
 
     def list_parts(self, draft: Draft) -> Sequence[Draft]:
         """List the drafts that are accepted or rejected together with one, including that one."""
@@ -215,7 +202,7 @@ class LinkFile:
         """List a trade's problems. Its errors may only follow from an open question, which goes first."""
         errors = [*map(self.describe, draft.errors)]
         asked = [
-            _build_question_problem(one, row.line)
+            build_question_problem(one, row.line)
             for row in (*draft.sources, *draft.removed)
             for one in self.form.unanswered[row.line].values()
             if not (draft.cancels and one.topic == "minus")  # its side is stated, and its sign is not read
@@ -232,10 +219,46 @@ class LinkFile:
 
     def describe(self, finding: Finding) -> Problem:
         """Turn a finding into a problem at the client's own heading and cell."""
-        row, at = self.layout.table.rows_by_line.get(finding.line or 0), finding.column
-        if row is None or at is None:
-            return build_finding_problem(finding)
-        return build_finding_problem(finding, self.headings[at], row.cells[at].text)
+        return describe_cell(self.layout, self.headings, finding)
+
+
+def open_layout(
+    table: Table,
+    known: MasterDataLookup,
+    rule: TableRule,
+    contract: TableContract,
+    *,
+    sampled: Sequence[str] | None,
+    today: date,
+) -> tuple[Layout, StandingAnswers, tuple[Finding, ...]]:
+    """Apply a mapping to a table, and find its faults. sampled: the sample's headings."""
+    table = _restore_case(table, (*(sampled or ()), *rule.columns))
+    headings = list_headings(table)
+    fields = {at: rule.columns[one] for at, one in enumerate(headings) if one in rule.columns}
+    meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
+    table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
+    form = StandingAnswers(rule.answers, meanings, is_sample=sampled is None)
+    layout = Layout(table, known, form, today, contract)
+    return layout, form, (*_check_header(table, rule, sampled or headings),) or (*layout.faults(),)
+
+
+def _check_header(table: Table, rule: TableRule, sampled: Sequence[str]) -> Iterator[Finding]:
+    """Find missing columns. Without a header, or with saved units, the positions count too."""
+    headings = list_headings(table)
+    for heading, field in rule.columns.items():
+        if heading not in (*headings, SHEET_COLUMN) and field != IGNORED:
+            yield Finding("heading_missing", values={"heading": heading})
+    old, new = ([one for one in each if one != SHEET_COLUMN] for each in (sampled, headings))
+    if old != new and (not table.header or any("_unit-" in one for one in rule.answers)):
+        yield Finding("headings_changed")
+
+
+def describe_cell(layout: Layout, headings: Sequence[str], finding: Finding) -> Problem:
+    """Turn a finding into a problem at a table's own heading and cell."""
+    row, at = layout.table.rows_by_line.get(finding.line or 0), finding.column
+    if row is None or at is None:
+        return build_finding_problem(finding)
+    return build_finding_problem(finding, headings[at], row.cells[at].text)
 
 
 def _restore_case(table: Table, saved: Sequence[str]) -> Table:
@@ -277,7 +300,8 @@ def build_finding_problem(finding: Finding, heading: str = "", cell: str = "") -
     return build_problem(field=field, value=cell, rule=rule, text=text, path=path, line=line)
 
 
-def _build_question_problem(question: Question, line: int | None) -> Problem:
+def build_question_problem(question: Question, line: int | None) -> Problem:
+    """Turn an open question into a problem that says how to answer it."""
     if question.scope is Scope.COLUMN:
         text = CodedText("upload_column_open")
     else:

@@ -193,7 +193,7 @@ def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
     # On a link, a status has a saved answer, and a single row can have none.
     statuses = (
         ()
-        if layout.form.is_attended
+        if layout.form.is_attended and not layout.contract.is_blotter
         else [at for at in layout.status_columns if layout.meanings[at] == IGNORED]
     )
     cells = [

@@ -24,7 +24,7 @@ _GUESSED: Final = ("trade_date", "minus")  # only a sample's proposal is reviewe
 _OF_ROW: Final = (
     *(*_MARKED_ROWS, "status", "unread", "security_name", "side_code", "action_code", "price_unit"),
     *("currency", "currency_of_code", "currency_of_country", "tax"),
-    *("mentions", "thousands", "blank_charge", "amount_unit", "minus", "block_rows"),
+    *("mentions", "thousands", "blank_charge", "amount_unit", "minus", "block_rows", "cancelled_rows"),
 )  # asked anew in each row that they concern
 
 

@@ -14,6 +14,9 @@ from node.pipeline.tables.meanings import ACCOUNT, SETTLEMENT_DATE, SIDE, TRADE_
 from node.pipeline.tables.questions import Option, Question, Scope, options_of
 from node.pipeline.tables.sheets import SHEET_COLUMN
 
+OFF_NETWORK: Final = "other"
+ALL_FUNDS: Final = "*"
+"""The answers for a blotter's counterparty that is not on the network, and for its rows without a fund."""
 _SATURDAY: Final = 5
 
 
@@ -23,6 +26,7 @@ class FileTerms:
     def __init__(self, layout: Layout, *, signs_tell_side: bool) -> None:
         self._layout, self._known, self._form = layout, layout.known, layout.form
         self._signs_tell_side = signs_tell_side
+        self._party_questions = dict[str, Question]()
         self._partners = tuple(
             Option(one.lei, "", one.name_in(self._known.language)) for one in self._known.partners
         )
@@ -51,9 +55,14 @@ class FileTerms:
         """Return the LEI that a text names, asking where it is no code or whole name of a counterparty."""
         if lei := self._known.party(text):
             return lei
-        proposed = self._known.similar_party(text)
-        question = Question("party", shortened(text), self._partners, proposed=proposed, evidence=text)
-        return self._form.ask(question)
+        if text not in self._party_questions:
+            options, proposed = self._partners, self._known.similar_party(text)
+            if self._layout.contract.is_blotter and COUNTERPARTY in self._layout.columns:
+                options, proposed = (*options, *options_of("party", OFF_NETWORK)), proposed or OFF_NETWORK
+            self._party_questions[text] = Question(
+                "party", shortened(text), options, proposed=proposed, evidence=text
+            )
+        return self._form.ask(self._party_questions[text])
 
     def find_investor(self, values: dict[str, Any]) -> str:
         """Return the LEI of the asset manager whose fund a row names; empty while that is not known."""
@@ -125,7 +134,7 @@ class FileTerms:
             yield TRADE_DATE, Question("trade_date", "", (), Scope.FILE, proposed)
         is_mentioned = any(note.dates(SETTLEMENT_DATE) or note.settlement_days is not None for note in notes)
         is_unknown = self._form.is_attended and not self._known.finds_settlement
-        if SETTLEMENT_DATE in missing and (is_mentioned or is_unknown):
+        if SETTLEMENT_DATE in missing and (is_mentioned or is_unknown) and not layout.contract.is_blotter:
             yield SETTLEMENT_DATE, Question("settlement_date", "", (), Scope.FILE)
         is_being_asked = any(question.topic == "party" for question in self._form.open)
         party = Question("counterparty", "", self._partners, Scope.FILE)
@@ -134,6 +143,7 @@ class FileTerms:
             yield COUNTERPARTY, party
         if ACCOUNT in missing:
             funds = tuple(Option(code, "", code) for code in self._known.funds)
+            funds = (Option(ALL_FUNDS, "answer_fund_all"), *funds) if layout.contract.is_blotter else funds
             yield (
                 ACCOUNT,
                 Question("fund", "", funds, Scope.FILE, self._known.own_fund(layout.table.grid.sheet)),

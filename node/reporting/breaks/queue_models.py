@@ -14,6 +14,7 @@ from canonical.identifiers import Lei
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.core.base.output_model import OutputModel
+from node.reporting.breaks.book_models import BookDifference, BooksStatus
 from node.reporting.breaks.models import FigurePair, WaitsFor, Words
 
 
@@ -40,6 +41,7 @@ class QueueCause(StrEnum):
     WAITING = "waiting"  # messages of the institution wait for an unknown fund or security
     RECALCULATION = "recalculation"  # corrected rules or a corrected calendar would change an agreed trade
     OWED = "owed"  # corrected rules give other amounts for a trade that has settled
+    BOOKS = "books"  # the firm's blotter differs from its trades, was not read, or is missing
 
 
 class QueuedTrade(OutputModel):
@@ -120,6 +122,7 @@ class QueueItem(OutputModel):
     waits_for: "us" for all of the queue's `items`, even if the task is only to chase another party.
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
+    books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.
     """
 
     key: str
@@ -153,6 +156,7 @@ class QueueItem(OutputModel):
     revised_funds: tuple[RevisedFund, ...] | None = None
     revised_date: date | None = None
     to_affirm: SkipJsonSchema[bool] = Field(default=False, exclude=True)  # the page calls it so, not unsent
+    books: BookDifference | None = None
 
 
 class Backlog(OutputModel):
@@ -173,6 +177,7 @@ class WorkQueue(OutputModel):
     the `offset` of the following items; None at the end. complete: false while archived days are being read.
     waiting: on request, the other trades that wait for somebody else. No count includes them.
     backlog: set while more than a few received messages are being processed, or one has waited long.
+    books: the comparison with the firm's blotters; None if it has sent none, and none is due.
     """
 
     institution: str
@@ -186,6 +191,7 @@ class WorkQueue(OutputModel):
     complete: bool = True
     waiting: tuple[QueueItem, ...] = ()
     backlog: Backlog | None = None
+    books: BooksStatus | None = None
 
 
 class QueueFilter(OutputModel):
@@ -202,7 +208,7 @@ class QueueFilter(OutputModel):
         return (
             self.counterparty in ("", trade and trade.counterparty_lei)
             and self.market in ("", trade and trade.market)
-            and self.cause in ("", item.cause, item.group)
+            and self.cause in ("", item.cause, item.group, item.books and QueueCause.BOOKS)
             and self.day in (None, item.day)
         )
 

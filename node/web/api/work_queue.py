@@ -14,6 +14,7 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import outcome_table
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.trade_notes.case import TradeCase
+from node.reporting.books.book_items import add_book_items
 from node.reporting.breaks.assignments import find_assignments, is_in_force
 from node.reporting.breaks.backlog import read_backlog
 from node.reporting.breaks.bilingual_text import words
@@ -118,6 +119,7 @@ class WorkQueueReader:
         further += self._list_guest_items(view, index, at, seconds_max)
         dismissed = filter_dismissed(view.connection, institution, (one.dismissible or "" for one in further))
         items |= {one.key: one for one in further if one.dismissible not in dismissed}
+        books = add_book_items(builder, index, items)
         if with_waiting:
             items = _with_waits(builder, items, breaks, failing)
         _add_notes_and_assignees(builder, items, listed, halves)
@@ -134,6 +136,7 @@ class WorkQueueReader:
             waiting=sort_items(waiting),
             complete=progress.is_whole and rejected.is_complete and self._revisions.is_complete,
             backlog=read_backlog(view, institution, at),
+            books=books,
         )
 
     def _list_guest_items(

@@ -14,6 +14,7 @@ from adapters.clock import epoch_microseconds, epoch_seconds, monotonic
 from adapters.errors import YakujoError
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.store import STORE_FILE, read_store
+from node.pipeline.clients.blotter_folder import read_blotters_mark
 from node.reporting.trade_index.pending_updates import LATE_SECONDS, LEFT_SECONDS
 
 LOOK_SECONDS = 0.1  # minimum between polls; callers in between share the last result
@@ -31,7 +32,7 @@ class StoreChangeWatcher:
         self._connection: sqlite3.Connection | None = None
         self._mark = epoch_microseconds()  # open pages may still hold marks from before a restart
         self._changed, self._is_waited_for = asyncio.Event(), asyncio.Event()
-        self._seen: tuple[int, int] | None = None
+        self._seen: tuple[int, int, int] | None = None
         self._next_look = 0.0
         self._again = list[float]()
 
@@ -83,7 +84,8 @@ class StoreChangeWatcher:
         except sqlite3.Error as error:
             self._cannot_read(error)
             return False
-        seen = version, int(epoch_seconds()) // 60  # pages say how many minutes are left
+        minute = int(epoch_seconds()) // 60  # pages say how many minutes are left
+        seen = version, minute, read_blotters_mark(self._file.parent)
         if seen != self._seen:
             self._seen, self._again = seen, [now + seconds for seconds in SETTLED_SECONDS]
             self.tell()

@@ -283,7 +283,11 @@ def _list_choices(
     counts = {
         "counterparty": Counter(one.counterparty_lei for one in trades),
         "market": Counter(one.market for one in trades if one.market),
-        "cause": Counter(one.cause.value for one in items),
+        "cause": Counter(
+            cause.value
+            for one in items
+            for cause in dict.fromkeys((one.cause, QueueCause.BOOKS if one.books else one.cause))
+        ),
         "day": Counter(str(one.day) for one in items),
     }
     for name, counted in counts.items():

@@ -105,6 +105,10 @@ class PageData:
                 await asyncio.sleep(IDLE_SECONDS)
                 await self._changes.after(mark)
 
+    def note_change(self) -> None:
+        """Drop the cached results after a change outside the store."""
+        self._changes.tell()
+
     @property
     def pause_seconds(self) -> float:
         """The pause between refreshes of open pages, which grows with the cost of queries.

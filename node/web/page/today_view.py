@@ -26,6 +26,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.page.affirm_view import awaits_answer
 from node.web.page.approvals_view import LapseNotice, list_lapse_notices
+from node.web.page.compare_view import build_books_values
 from node.web.page.queue_table import TodayQuery, build_table, load_queue
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
@@ -81,6 +82,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
         "to_affirm": sum(awaits_answer(one) for one in queue.items if one.to_affirm or reader.guest),
         "awaited_guests": _count_awaited_guests(queue),
+        **build_books_values(sources, reader, queue),
         "at": at,
         "zone": sources.time_zone,
     }

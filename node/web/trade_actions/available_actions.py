@@ -65,7 +65,7 @@ def find_available_actions(
     view: StoreReader,
     rights: AccessRights,
     trade: str,
-    is_wanted: Callable[[TradeAction], bool] = lambda _: True,
+    is_wanted: Callable[[TradeAction], bool] = lambda one: not one.is_by_books,
 ) -> AvailableActions:
     """Return the actions that a user may take on a trade; none while an earlier one is pending.
 

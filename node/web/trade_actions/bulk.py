@@ -32,6 +32,7 @@ class BulkAction(StrEnum):
     ACCEPT = "accept"
     PAIR = "pair"
     REINSTRUCT = "reinstruct"
+    FURTHER_TRADE = "further_trade"  # releases the possible duplicates that the firm's blotter has too
     WITHDRAW = "withdraw"
     DISPUTE = "dispute"
     CONSENT = "consent"
@@ -43,6 +44,7 @@ _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is avai
     BulkAction.ACCEPT: (*ACCEPTING, Act.PAIR),
     BulkAction.PAIR: (Act.PAIR,),
     BulkAction.REINSTRUCT: (Act.REINSTRUCT,),
+    BulkAction.FURTHER_TRADE: (Act.FURTHER_TRADE,),
     BulkAction.WITHDRAW: (Act.WITHDRAW,),
     BulkAction.DISPUTE: (Act.DISPUTE,),
     BulkAction.CONSENT: (Act.CONSENT, Act.CANCEL),
@@ -76,6 +78,7 @@ class Exclusion(StrEnum):
     UNCHANGED = "unchanged"
     SETTLED = "settled"
     NEEDS_AMENDMENT = "needs_amendment"
+    NOT_PROVED = "not_proved"
     NO_PROPOSAL = "no_proposal"
     OWN_PROPOSAL = "own_proposal"
     SEVERAL_PROPOSALS = "several_proposals"
@@ -135,8 +138,10 @@ def find_own_trade(view: StoreReader, rights: AccessRights, name: str) -> TradeS
 def _review(
     view: StoreReader, rights: AccessRights, action: BulkAction, trade: TradeSummary
 ) -> IncludedTrade | Exclusion:
-    acts = _ACTS[action]
-    now = find_available_actions(view, rights, trade.id, lambda one: one.act in acts)
+    acts, is_by_books = _ACTS[action], action is BulkAction.FURTHER_TRADE
+    now = find_available_actions(
+        view, rights, trade.id, lambda one: one.act in acts and one.is_by_books is is_by_books
+    )
     if now.standing is None:
         is_over = trade.status in (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
         return Exclusion.CANCELLED if is_over else Exclusion.NOT_FINAL
@@ -174,6 +179,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
     accepts, disputes = action is BulkAction.ACCEPT, action is BulkAction.DISPUTE
     has_figures = bool(figures_by_account(standing.heard, standing.matched))
     reasons = {
+        Exclusion.NOT_PROVED: action is BulkAction.FURTHER_TRADE,
         Exclusion.SETTLED: recalculates and due is not None and due.is_settled,
         Exclusion.CHANGE_PENDING: bool(standing.asked or standing.requested),
         Exclusion.NOT_POSSIBLE: action is BulkAction.REINSTRUCT,

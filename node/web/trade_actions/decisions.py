@@ -14,10 +14,11 @@ from node.core.store import instruction_table
 from node.core.store.decrypted_table import submissions_of
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.inbound.steps.unapproved_details import find_unapproved
-from node.pipeline.settlement.decisions import is_uncancelled
+from node.pipeline.settlement.decisions import BY_BOOKS, is_uncancelled
 from node.pipeline.settlement.on_hold import list_releasable
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_open_requests
+from node.reporting.books.results import is_proved_by_books
 from node.reporting.breaks.position_items import find_earlier_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.offers import REFERENCE_CHARACTERS, TradeAction
@@ -34,6 +35,8 @@ def list_decisions(
         if one.question in _ANSWERS:
             details = _list_details(view, one) if one.question == UNAPPROVED else ()
             yield TradeAction(_ANSWERS[one.question], (), funds, key=one.name, details=details)
+        if one.question == DUPLICATE and is_proved_by_books(view, lei, one.name):
+            yield TradeAction(Act.FURTHER_TRADE, (), funds, key=one.name + BY_BOOKS, is_by_books=True)
     if on_hold := list_releasable(view.connection, lei, trade):
         yield TradeAction(
             Act.RELEASE, (), instructions=on_hold, key=_digest(*(one.reference for one in on_hold))

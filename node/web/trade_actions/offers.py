@@ -174,6 +174,7 @@ class TradeAction:
     outdated: tuple[OutdatedInstruction, ...] = ()  # those that it replaces
     revised: AgreedTrade | None = None  # the record after a recalculation
     further: tuple[str, ...] = ()  # marks of the similar trades that its user has declared distinct
+    is_by_books: bool = False  # offered only in bulk, and only while the firm's blotter proves it
 
     @property
     def name(self) -> str:

@@ -1,0 +1,179 @@
+"""Reads a table as a blotter: the rows that stand in a firm's books. No message is built from them."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from datetime import date
+from decimal import Decimal
+from typing import Final, NamedTuple
+
+from adapters.formats.delimited.cell_values import is_blank
+from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.workbook import upgrade_xls
+from canonical.amounts import total
+from canonical.identifiers import FundAccount
+from canonical.message import Role
+from node.pipeline.tables import meanings
+from node.pipeline.tables.blotter_history import select_standing
+from node.pipeline.tables.book_rows import Block, BookRow
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    BLOCK_QUANTITY,
+    PRICE,
+    QUANTITY,
+    REFERENCE,
+    SIDE,
+    TRADE_DATE,
+)
+from node.pipeline.tables.row_groups import join_block_rows
+from node.pipeline.tables.rows import Row, RowReader
+from node.pipeline.tables.selection import select_rows
+from node.pipeline.tables.sheets import locate_line
+from node.pipeline.tables.terms import ALL_FUNDS, OFF_NETWORK, FileTerms
+from node.pipeline.tables.totals import check_totals
+from node.pipeline.tables.units import OF_BLOCK
+from node.pipeline.tables.unread import CANCEL, ask_about_comments
+
+_REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
+_AMOUNTS: Final = (
+    *(meanings.NET, meanings.GROSS, meanings.COMMISSION, meanings.TAX),
+    *(meanings.ACCRUED, meanings.SETTLEMENT_AMOUNT),
+)
+_SAMPLE_ROWS: Final = 200  # read while a column's meaning is open
+
+
+class BlotterTable(NamedTuple):
+    """A table as a blotter. rows: those that stand, by line. days: the trade dates that it speaks for.
+
+    read: all rows with counterparties on the network. others: the number of rows with each other one.
+    """
+
+    rows: dict[int, list[BookRow]]
+    days: set[date]
+    errors: list[Finding]
+    read: list[Row]
+    others: Counter[str]
+
+
+def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
+    """Read a layout without faults. The result is provisional while its form has open questions."""
+    limit = _SAMPLE_ROWS if any(one.topic == "column" for one in layout.form.open) else None
+    selection, reader = select_rows(layout), RowReader(layout)
+    terms, others = FileTerms(layout, signs_tell_side=False), Counter[str]()
+    read, outside = list[Row](), list[Row]()
+    for source in selection.trades[:limit]:
+        name = _get_text(layout, source, COUNTERPARTY)
+        if not is_blank(name) and terms.read_counterparty(name) == OFF_NETWORK:
+            others[name] += 1
+            outside.append(_read_outside(layout, source))
+        else:
+            read.append(reader.read(source, selection.actions.get(source.line, "")))
+    read = join_block_rows(layout, read, selection.skipped)
+    for row in read:
+        row.errors += () if row.errors else _check_row(layout, row)
+    standing = select_standing(layout, [one for one in read if not one.errors])
+    funds = _FundCodes(layout)
+    rows = {one.line: list(_build_rows(layout, one, funds)) for one in standing}
+    ask_about_comments(layout, upgrade_xls(file))
+    errors = [*layout.check_notes(), *selection.findings, *(one for row in read for one in row.errors)]
+    errors += () if layout.form.open else check_totals(layout, selection, _as_drafts((*read, *outside)))
+    # The cancellation of an earlier day's trade does not make the file a list of that whole day.
+    booked = [one for one in read if one.values[ACTION] != CANCEL and not one.errors]
+    days = _list_days(booked)
+    last = max(days, default=date.min)
+    days |= {one for one in _list_days([row for row in (*read, *outside) if not row.errors]) if one > last}
+    return BlotterTable(rows, days, errors, read, others)
+
+
+def _get_text(layout: Layout, source: GridRow, meaning: str) -> str:
+    return "" if (index := layout.column(meaning)) is None else source.cells[index].text
+
+
+def _read_outside(layout: Layout, source: GridRow) -> Row:
+    """Read only what the totals and the scope need: its security and fund may be unknown here."""
+    side = meanings.SIDES.get(_get_text(layout, source, SIDE).upper())
+    values = {
+        SIDE: meanings.OPPOSITE[side] if side and layout.reverses_side else side,
+        TRADE_DATE: layout.read_date(_get_text(layout, source, TRADE_DATE)),
+        REFERENCE: _get_text(layout, source, REFERENCE),
+    }
+    return Row(source, values)
+
+
+def _list_days(rows: Sequence[Row]) -> set[date]:
+    return {day for one in rows if (day := one.values.get(TRADE_DATE))}
+
+
+def _check_row(layout: Layout, row: Row) -> list[Finding]:
+    """Find what keeps a row from being compared. A cancellation may have only a number."""
+    if row.values[ACTION] == CANCEL and row.values.keys() & {REFERENCE, meanings.ALLOCATION_ID}:
+        return []
+    if any(unit.basis == OF_BLOCK for unit in layout.units.values()):
+        return [Finding("blotter_ratios", row.line)]
+    needed = [*_REQUIRED, *([ACCOUNT, QUANTITY] if ACCOUNT in layout.columns else [])]
+    needed += [] if layout.fund_columns or BLOCK_QUANTITY in row.values else [QUANTITY]
+    return [
+        Finding("missing", row.line, layout.column(one), {"meaning": meanings.label_of(one)})
+        for one in dict.fromkeys(needed)
+        if one not in row.values
+    ]
+
+
+class _FundCodes(dict[tuple[str, str], str]):
+    """The ledger's fund codes, by counterparty and the file's code. Empty for another manager's fund."""
+
+    def __init__(self, layout: Layout) -> None:
+        super().__init__()
+        self._known = layout.known
+
+    def __missing__(self, key: tuple[str, str]) -> str:
+        own = self._known.own
+        investor = own.lei if own.role is Role.INVESTOR else key[0]
+        found = self._known.directory.fund(investor, FundAccount(code=key[1]), own.lei)
+        return self.setdefault(key, found.code if found else "")
+
+
+def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow]:
+    """Yield a row's share for each fund. Amounts are left out if several funds share them."""
+    values, party = row.values, _find_counterparty(layout, row)
+    shares = {code: values.get(meanings.QUANTITY_OF + code) for code in layout.fund_columns.values()}
+    shares = shares or {values.get(ACCOUNT, ALL_FUNDS): values.get(QUANTITY, values.get(BLOCK_QUANTITY))}
+    filled: dict[str, Decimal] = {code: one for code, one in shares.items() if one}
+    amounts = {meanings.name_field(one): abs(values[one]) for one in _AMOUNTS if one in values}
+    if fees := [abs(values[one]) for one in meanings.FEES if one in values]:
+        amounts["fees"] = total(fees)
+    for code, quantity in filled.items():
+        if code != ALL_FUNDS and not funds[party, code]:
+            row.errors.append(Finding("unknown_fund", row.line, layout.column(ACCOUNT)))
+            continue
+        yield BookRow(
+            block=Block(values[TRADE_DATE], party, values[SIDE], values[SECURITY]),
+            fund="" if code == ALL_FUNDS else funds[party, code],
+            quantity=quantity,
+            price=values[PRICE],
+            currency=values[CURRENCY],
+            settlement_date=values.get(meanings.SETTLEMENT_DATE),
+            amounts=amounts if len(filled) == 1 else {},
+            reference=values.get(REFERENCE) or values.get(meanings.ALLOCATION_ID, ""),
+            line=locate_line("", row.line)[1] or 0,
+        )
+
+
+def _find_counterparty(layout: Layout, row: Row) -> str:
+    """Return the counterparty on the row's trade date: a guest may have become a member."""
+    directory, named = layout.known.directory, str(row.values[COUNTERPARTY])
+    twin, guests = directory.same_firms.get(named), directory.state.guests
+    guest = (guests.get(named) or guests.get(twin.lei or "")) if twin else None
+    return guest.get_firm(row.values[TRADE_DATE]) if guest else named
+
+
+def _as_drafts(rows: Sequence[Row]) -> list[Draft]:
+    """Group rows by their trade numbers, for the file's totals and counts."""
+    drafts = dict[object, Draft]()
+    for row in rows:
+        key = row.values.get(REFERENCE) or row.line
+        drafts.setdefault(key, Draft([], row.line, terms=row.values)).rows.append(row)
+    return list(drafts.values())

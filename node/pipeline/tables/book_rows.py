@@ -1,0 +1,28 @@
+"""The lines that a comparison with a firm's books is made of."""
+
+from datetime import date
+from decimal import Decimal
+from typing import NamedTuple
+
+
+class Block(NamedTuple):
+    """The terms that a firm's positions in several funds share. side: the fund's. security: its ISIN."""
+
+    trade_date: date
+    counterparty: str
+    side: str
+    security: str
+
+
+class BookRow(NamedTuple):
+    """A fund's share of a trade or fill. fund: empty for a whole block. amounts: by name, without signs."""
+
+    block: Block
+    fund: str
+    quantity: Decimal
+    price: Decimal
+    currency: str
+    settlement_date: date | None
+    amounts: dict[str, Decimal]
+    reference: str
+    line: int = 0

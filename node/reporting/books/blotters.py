@@ -1,0 +1,152 @@
+"""Read a file into a blotter: its rows, what it speaks for, and what could not be read."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from pydantic import BaseModel
+
+from adapters.formats.delimited.table import Table
+from canonical.problems import Problem, shortened
+from node.core.store.archive_table import count_entries
+from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.tables.blotter import BlotterTable, read_blotter_table
+from node.pipeline.tables.book_rows import Block, BookRow
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
+from node.pipeline.tables.contract import load_contract
+from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.layout import Layout
+from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.link_file import (
+    build_finding_problem,
+    build_question_problem,
+    describe_cell,
+    list_headings,
+    open_layout,
+)
+from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.meanings import ACCOUNT
+from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.terms import OFF_NETWORK
+from node.pipeline.tables.unread import CANCEL
+from node.reporting.breaks.book_models import BlotterSummary, UnreadRow
+from node.reporting.breaks.problem_texts import describe_problem
+from node.reporting.inspection.store_reader import StoreReader
+
+UNREAD_LISTED_MAX: Final = 100
+
+
+class Blotter(BaseModel):
+    """A firm's statement: "this is all that we have on these days". funds, counterparties: None for all.
+
+    differing: the blocks that differed at its first comparison; None before that.
+    """
+
+    summary: BlotterSummary
+    rows: list[BookRow] = []
+    funds: frozenset[str] | None = None
+    counterparties: frozenset[str] | None = None
+    differing: frozenset[Block] | None = None
+
+    def covers(self, row: BookRow) -> bool:
+        """Return whether the blotter speaks for a row's trade date, fund and counterparty."""
+        return (
+            row.block.trade_date in self.summary.days
+            and (self.funds is None or row.fund in self.funds)
+            and (self.counterparties is None or row.block.counterparty in self.counterparties)
+        )
+
+    def is_replaced_by(self, later: Sequence["Blotter"]) -> bool:
+        """Return whether later blotters speak for all that it does. Its sender replaces an unread file."""
+        if not self.summary.days:
+            return any(one.summary.source == self.summary.source for one in later)
+        wider = (
+            one
+            for one in later
+            if _includes(one.funds, self.funds) and _includes(one.counterparties, self.counterparties)
+        )
+        return {day for one in wider for day in one.summary.days} >= set(self.summary.days)
+
+    def save(self, folder: BlotterFolder) -> None:
+        """Put the blotter into force."""
+        folder.write(self.summary.id, READ, self.model_dump_json().encode())
+
+
+def _includes(wide: frozenset[str] | None, narrow: frozenset[str] | None) -> bool:
+    return wide is None or (narrow is not None and wide >= narrow)
+
+
+def read_link_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: bytes) -> Blotter:
+    """Read a link's file by its client's mapping. A row with an open question is unread."""
+    settings = next((one for one in view.settings.clients if one.name == origin.client), None)
+    if settings is None or settings.blotter is None or settings.institution != lei:
+        return build_unread(origin, [build_finding_problem(Finding("blotter_failed"))])
+    mapping = next(iter(build_client(settings, view.register.now, view.settings.provider_bic).reads.values()))
+    contract = view.register.contracts.at(count_entries(view.connection)).contract
+    known = build_lookup(view.register, lei, contract, codes=settings.counterparties)
+    if not isinstance(table := read_table(file, known, LINK_ROWS_MAX), Table):
+        return build_unread(origin, [*map(build_finding_problem, table)])
+    assert mapping.table is not None, "build_client has checked that"
+    others = {f"party:{shortened(one)}": OFF_NETWORK for one in settings.blotter.other_counterparties}
+    rule = mapping.table.model_copy(update={"answers": {**mapping.table.answers, **others}})
+    terms, today = replace(load_contract(rule), is_blotter=True), origin.received.astimezone(view.zone).date()
+    layout, form, faults = open_layout(
+        table, known, rule, terms, sampled=mapping.layout["columns"], today=today
+    )
+    read = None if faults else read_blotter_table(layout, file)
+    of_file = [build_question_problem(one, None) for one in form.unanswered[None].values()]
+    if read is None or of_file:
+        return build_unread(origin, [*map(build_finding_problem, faults), *of_file])
+    asked = list[Problem]()
+    for row in read.read:
+        for one in form.unanswered[row.line].values():
+            if (one.topic, row.values[ACTION]) != ("minus", CANCEL):  # the sign of a reversal is not read
+                asked.append(build_question_problem(one, row.line))
+                read.rows.pop(row.line, None)
+    return build_blotter(origin, layout, read, asked)
+
+
+def build_blotter(
+    origin: BlotterOrigin, layout: Layout, read: BlotterTable, asked: Sequence[Problem] = ()
+) -> Blotter:
+    """Build a table's blotter. Without a column for them, it speaks only for its own fund or counterparty."""
+    headings, rows = list_headings(layout.table), [row for each in read.rows.values() for row in each]
+    errors = read.errors or ([] if read.days or asked else [Finding("no_table")])
+    described = [describe_cell(layout, headings, _for_blotter(one)) for one in errors[:UNREAD_LISTED_MAX]]
+    facts = {
+        "days": tuple(sorted(read.days)),
+        "rows": len(read.rows),
+        "has_amounts": all("net" in one.amounts for one in rows),
+        "unread_count": len({one.line for one in errors} | {one.line for one in asked}),
+        "other_counterparties": dict(read.others.most_common(UNREAD_LISTED_MAX)),
+    }
+    funds = frozenset(one.fund for one in rows)
+    has_all_funds = (ACCOUNT in layout.columns or layout.fund_columns) and not origin.some_funds
+    has_all_parties = COUNTERPARTY in layout.columns or len(layout.known.partners) == 1
+    return Blotter(
+        summary=build_unread(origin, [*asked, *described]).summary.model_copy(update=facts),
+        rows=rows,
+        funds=None if has_all_funds or "" in funds else funds,
+        counterparties=None if has_all_parties else frozenset(one.block.counterparty for one in rows),
+    )
+
+
+def _for_blotter(error: Finding) -> Finding:
+    return replace(error, code="blotter_party") if error.code == "unknown_counterparty" else error
+
+
+def build_unread(origin: BlotterOrigin, problems: Sequence[Problem]) -> Blotter:
+    """Build the blotter of a file that could not be read. It speaks for no day."""
+    summary = BlotterSummary(
+        id=origin.id,
+        file=origin.file,
+        source=origin.client or origin.person,
+        received=origin.received,
+        unread=tuple(
+            UnreadRow(line=one.line, text=describe_problem(one)) for one in problems[:UNREAD_LISTED_MAX]
+        ),
+        unread_count=len(problems),
+        other_counterparties={},
+    )
+    return Blotter(summary=summary)

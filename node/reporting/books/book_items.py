@@ -1,0 +1,143 @@
+"""Put the recorded comparison of a firm's books into its work queue. Nothing is compared here."""
+
+from collections.abc import Iterator
+from datetime import date, timedelta
+from typing import Final
+
+from canonical.diagnosis.written import grouped
+from canonical.release.finding import DUPLICATE
+from node.consortium.network_state.market_rules import clock_for_security
+from node.reporting.books.results import BooksResult, load_result
+from node.reporting.breaks.bilingual_text import join_words, words
+from node.reporting.breaks.book_models import BookDifference, BooksState, BooksStatus
+from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.models import WaitsFor, Words
+from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
+from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
+from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
+from node.reporting.trade_index.index import TradeIndex
+
+PATH: Final = "/compare"
+DUPLICATE_GROUP: Final = f"settlement-{DUPLICATE}"
+
+
+def add_book_items(
+    builder: QueueItemBuilder, index: TradeIndex, items: dict[str, QueueItem]
+) -> BooksStatus | None:
+    """Add each difference to its trade's item, or as a new one. Return None for a firm without blotters."""
+    found = load_result(builder.view, builder.institution)
+    result = found or BooksResult(status=BooksStatus(state=BooksState.MISSING))
+    status = result.status
+    if status.state is not BooksState.COMPARING and (missing := _find_missing(builder, index, status)):
+        state = next(one for one in BooksState if one in (status.state, BooksState.MISSING))
+        status = status.model_copy(update={"state": state, "missing": missing})
+    elif found is None:
+        return None
+    queued = {one.trade.id: key for key, one in items.items() if one.trade and one.waits_for is WaitsFor.US}
+    added, names = list(_list_file_items(builder, status)), SecurityNames(builder.view.register)
+    for one in result.differences:
+        if key := next((queued.pop(line.trade) for line in one.trades if line.trade in queued), None):
+            items[key] = _with_note(items[key], describe_difference(one)).model_copy(update={"books": one})
+        else:
+            added.append(_build_item(builder, names, status, one))
+    releasable = set(status.releasable)
+    for key, item in items.items():
+        if item.group == DUPLICATE_GROUP and item.trade and item.trade.id in releasable:
+            items[key] = _with_note(item, words("books_proved"))
+    dismissed = filter_dismissed(builder.view.connection, builder.institution, (one.key for one in added))
+    items |= {one.key: one for one in added if one.key not in dismissed}
+    return status
+
+
+def describe_difference(one: BookDifference) -> Words:
+    """Say in one sentence what differs."""
+    is_text = one.field in ("currency", "settlement_date")
+    booked, traded = (value if is_text else grouped(value) for value in (one.in_books, one.in_trades))
+    text = words(f"books_kind_{one.kind}", field=field_name(one.field), booked=booked, traded=traded)
+    return words("books_about", subject=one.account, text=text) if one.account else text
+
+
+def _find_missing(builder: QueueItemBuilder, index: TradeIndex, status: BooksStatus) -> date | None:
+    """Return the firm's latest trade date whose blotter is due, unless its link or a user has sent it."""
+    view, now = builder.view, builder.at.astimezone(builder.view.zone)
+    links = {one.name: one.blotter for one in view.settings.clients if one.institution == builder.institution}
+    for name, link in links.items():
+        if link is None or link.due is None:
+            continue
+        last = now.date() - timedelta(days=link.days_after + (now.time() < link.due))
+        with index.with_pending(view, 0):
+            day = index.latest_day(builder.institution, last)
+        own = (
+            one for one in status.blotters if not link.some_funds or one.source not in links.keys() - {name}
+        )
+        if day is not None and day <= last and not any(day in one.days for one in own):
+            return day
+    return None
+
+
+def _list_file_items(builder: QueueItemBuilder, status: BooksStatus) -> Iterator[QueueItem]:
+    """Yield an item for each blotter that was not read completely, and for a missing one."""
+    found = [
+        ("unread", one.id, one.received, one.file, words("books_unread", cause=one.unread[0].text))
+        for one in status.blotters
+        if one.unread
+    ]
+    if day := status.missing:
+        found.append(("missing", str(day), builder.at, "", words("books_missing", day=str(day))))
+    for kind, name, arose, file, title in found:
+        key = build_item_key("books", name)
+        yield builder.without_trade(
+            arose,
+            QueueCause.BOOKS,
+            key=key,
+            dismissible=key,
+            group=f"books-{kind}",
+            reference=file or NO_NAME,
+            title=title,
+            step=words(f"books_{kind}_step"),
+            link=PATH,
+        )
+
+
+def _with_note(item: QueueItem, text: Words) -> QueueItem:
+    return item.model_copy(update={"note": join_words("join_sentences", filter(None, (text, item.note)))})
+
+
+def _build_item(
+    builder: QueueItemBuilder, names: SecurityNames, status: BooksStatus, one: BookDifference
+) -> QueueItem:
+    view, first = builder.view, (*one.trades, *one.rows)[0]
+    blotter = next(each for each in status.blotters if each.id == one.blotter)
+    security = Words(en=names.label(one.isin, None, "en"), ja=names.label(one.isin, None, "ja"))
+    title, trade, other = describe_difference(one), None, view.name_of(one.counterparty_lei)
+    if first.trade and first.settlement_date:
+        trade = QueuedTrade(
+            id=first.trade,
+            security=security,
+            side=one.side,
+            quantity=first.quantity,
+            is_bond=bond_terms_of(view.register, one.isin, None) is not None,
+            counterparty=other,
+            counterparty_lei=one.counterparty_lei,
+            market=clock_for_security(view.register.now, one.isin, one.trade_date, None).name,
+            settlement_date=first.settlement_date,
+        )
+    else:
+        title = words(
+            "books_block", side=words(f"side_{one.side}"), security=security, firm=other, text=title
+        )
+    return builder.without_trade(
+        blotter.received,
+        QueueCause.BOOKS,
+        key=one.key,
+        dismissible=one.key,
+        group=f"books-{one.kind}",
+        reference=first.reference or f"{blotter.file}:{first.line}",
+        day=one.trade_date,
+        title=title,
+        step=words("books_step" if trade else "books_step_unsent"),
+        trade=trade,
+        books=one,
+        link=f"{PATH}?difference={one.key}",
+    )
