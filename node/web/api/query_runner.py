@@ -63,7 +63,7 @@ class QueryRunner:
         """Run a query on one snapshot of the store. Raises RefusedError if it takes too long."""
         if self._clients is not None:
             served = tuple(one.settings for one in self._clients.values())
-            self._settings = self._settings.model_copy(update={"clients": served})
+            self.settings = self.settings.model_copy(update={"clients": served})
         return await self._answer(self._places, self._answered, question)
 
     async def ask_long(self, question: StoreQuery[Answer]) -> Answer:
