@@ -232,8 +232,14 @@ AuditOutcome = Literal[
 ]
 Awaited = Literal["trust_bank"]
 Bands = Literal["whole", "marginal"]
+BookDifferenceKind = Literal[
+    "uncancelled", "not_booked", "not_agreed", "quantity", "currency", "settlement_date", "price", "amount"
+]
+BooksState = Literal[
+    "comparing", "differs", "incomplete", "missing", "outdated", "partial", "pending", "agrees"
+]
 BulkAction = Literal[
-    "accept", "pair", "reinstruct", "withdraw", "dispute", "consent", "refuse", "recalculate"
+    "accept", "pair", "reinstruct", "further_trade", "withdraw", "dispute", "consent", "refuse", "recalculate"
 ]
 By = Literal["quantity", "gross"]
 Capacity = Literal[
@@ -267,6 +273,7 @@ Exclusion = Literal[
     "unchanged",
     "settled",
     "needs_amendment",
+    "not_proved",
     "no_proposal",
     "own_proposal",
     "several_proposals",
@@ -335,6 +342,7 @@ QueueCause = Literal[
     "waiting",
     "recalculation",
     "owed",
+    "books",
 ]
 Remainder = Literal["largest_fund", "larger_fraction", "larger_order", "receipt"]
 Resolution = Literal["tell", "propose"]
@@ -373,6 +381,7 @@ SettlementState = Literal[
 Side = Literal["buy", "sell"]
 Status = Literal["NMAT", "MISM", "MACH", "MTOL"]
 StepName = Literal["gross", "commission", "fee", "consumption_tax", "accrued", "net"]
+TradeLineState = Literal["open", "agreed", "changing", "held", "instructed", "uncancelled"]
 TradeStatus = Literal["NMAT", "PEND", "MISM", "DISQ", "MAGR", "CANC", "CREQ", "CANA", "UNKN"]
 TransactionType = Literal["trade", "collateral", "lending", "repurchase", "other"]
 WaitsFor = Literal["us", "them", "custodian", "nobody"]
@@ -739,6 +748,26 @@ class BlockResponse(TypedDict):
     replaces: NotRequired[str]
 
 
+class BlotterSummary(TypedDict):
+    """A blotter in force. source: its client or user. rows: those compared. unread: the first causes.
+
+    other_counterparties: the number of rows with each firm that is not on the network.
+    has_amounts: every row has a net amount. changed: how many blocks have changed since it was received.
+    """
+
+    id: str
+    file: str
+    source: str
+    received: str
+    days: list[str]
+    rows: int
+    has_amounts: bool
+    unread: list[UnreadRow]
+    unread_count: int
+    other_counterparties: dict[str, int]
+    changed: int
+
+
 class BondCompared(TypedDict):
     """The tolerances for a bond's terms. quantity_type: face amount or units.
 
@@ -759,6 +788,43 @@ class BondTerms(TypedDict):
 
     days_accrued: NotRequired[int]
     factor: NotRequired[str]
+
+
+class BookDifference(TypedDict):
+    """A difference in one security, side, counterparty and trade date, with the differing funds' lines.
+
+    account, field, in_books, in_trades: the first such fund, and its two values. blotter: the blotter's id.
+    """
+
+    key: str
+    kind: BookDifferenceKind
+    blotter: str
+    trade_date: str
+    counterparty_lei: str
+    side: Side
+    isin: str
+    account: str
+    field: str
+    in_books: str
+    in_trades: str
+    rows: list[ComparedLine]
+    trades: list[ComparedLine]
+    more_lines: int
+
+
+class BooksStatus(TypedDict):
+    """The comparison with a firm's books. blotters: the latest first; "agrees" is about that one's days.
+
+    last_agreed: when the latest blotter that agreed was received. missing: a trade date that lacks its
+    blotter. releasable: the ids of the possible duplicates that the books prove to be further trades.
+    """
+
+    state: BooksState
+    differences: int
+    last_agreed: NotRequired[str]
+    missing: NotRequired[str]
+    blotters: list[BlotterSummary]
+    releasable: list[str]
 
 
 class BulkActsTaken(TypedDict):
@@ -997,6 +1063,21 @@ class ComparedFund(TypedDict):
     quantity: str
     net: str
     currency: str
+
+
+class ComparedLine(TypedDict):
+    """A blotter's row, with its `line`, or a fund of a trade, with `trade` and `state`. amounts: by name."""
+
+    reference: str
+    account: str
+    quantity: str
+    price: str
+    currency: str
+    settlement_date: NotRequired[str]
+    amounts: dict[str, str]
+    line: NotRequired[int]
+    trade: NotRequired[str]
+    state: NotRequired[TradeLineState]
 
 
 class ComparedTrade(TypedDict):
@@ -2044,6 +2125,7 @@ class QueueItem(TypedDict):
     waits_for: "us" for all of the queue's `items`, even if the task is only to chase another party.
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
+    books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.
     """
 
     key: str
@@ -2076,6 +2158,7 @@ class QueueItem(TypedDict):
     difference: NotRequired[str]
     revised_funds: NotRequired[list[RevisedFund]]
     revised_date: NotRequired[str]
+    books: NotRequired[BookDifference]
 
 
 class QueuedGroup(TypedDict):
@@ -3294,6 +3377,13 @@ class TrustBankAffirmation(TypedDict):
     replaces: NotRequired[str]
 
 
+class UnreadRow(TypedDict):
+    """Why a row was not read. line: None if the cause concerns the whole file."""
+
+    line: NotRequired[int]
+    text: Words
+
+
 class Verification(TypedDict):
     """The result of checking statistics against a replay of the archive.
 
@@ -3332,6 +3422,7 @@ class WorkQueue(TypedDict):
     the `offset` of the following items; None at the end. complete: false while archived days are being read.
     waiting: on request, the other trades that wait for somebody else. No count includes them.
     backlog: set while more than a few received messages are being processed, or one has waited long.
+    books: the comparison with the firm's blotters; None if it has sent none, and none is due.
     """
 
     institution: str
@@ -3345,6 +3436,7 @@ class WorkQueue(TypedDict):
     complete: bool
     waiting: list[QueueItem]
     backlog: NotRequired[Backlog]
+    books: NotRequired[BooksStatus]
 
 
 class WrittenNote(TypedDict):

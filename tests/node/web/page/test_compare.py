@@ -107,9 +107,9 @@ class Books:
         return queue
 
     async def see(self, text, path="/"):
-        async with while_progressing():
-            while text not in (await self.firm.clerk.get(path)).text:  # noqa: ASYNC110 - the page polls too
-                await asyncio.sleep(0.2)
+        await self.firm.page.look()
+        shown = (await self.firm.clerk.get(path)).text
+        assert text in shown, shown.partition("<main")[2]
 
     async def send(self, state, *rows):
         await self.firm.node.arrives("investor", self.file(*rows))
@@ -215,7 +215,7 @@ async def test_only_a_complete_and_equal_blotter_releases_in_bulk_also_at_the_ap
     assert (await firm.bulk_api("act", {"acts": acts}))["changed"] == [*acts]
     await books.send("pending", second)
     await books.see('value="further_trade"')
-    assert "Release as a further" in (await firm.clerk.post("/bulk", action="further_trade", trade=name)).text
+    assert "Confirm as a further" in (await firm.clerk.post("/bulk", action="further_trade", trade=name)).text
     with firm.requiring("further_trade"):
         assert (await firm.bulk_api("act", {"acts": acts}))["proposed"] == [*acts]
     await books.scene.settled()
