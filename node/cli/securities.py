@@ -24,7 +24,7 @@ from node.reporting.inspection.securities import list_securities
 from node.reporting.inspection.store_reader import load_current_state, open_reader
 
 _SHOWN_MAX = 15
-_SINCE_HELP = "The first trade date of codes that move or are replaced. By default today."
+_SINCE_HELP = "The first trade date of codes that move or are replaced. A ticker moves only with a date."
 
 
 class _ListByDefault(TyperGroup):

@@ -30,6 +30,8 @@ from node.consortium.securities.venues import YEN, is_abroad, is_in_japan
 ISIN, OTHER = "isin", "other"  # schemes beside those of `SecurityScheme`
 UNDECIDED: Final = ("security_code_ambiguous", "security_code_needs_market", "security_market_unknown")
 """The causes for a known code that needs a market or currency."""
+CONTESTED: Final = "security_code_contested"
+"""The cause for a code that several securities have in one market, until a dated import decides."""
 CONTRADICTED: Final = ("security_fact_differs", "security_product_unsupported")
 """The causes for a known code that does not fit the rest of its trade."""
 
@@ -178,6 +180,8 @@ def _choose(directory: SecurityDirectory, codes: Sequence[StatedCode], facts: St
 def _accept_single(left: Sequence[Candidate], main: StatedCode, facts: StatedFacts, sign: str) -> Resolution:
     """Accept the only security that is left, unless the sender's own may be one that is not imported."""
     found = Resolution(left[0].isin, (main,), tuple(one.listing for one in left))
+    if (rivals := name_claimants(left)) and len({one.listing.key for one in left}) == 1:
+        return _reject(main, CodedText(CONTESTED, securities=rivals))
     if any(one.isin != found.isin for one in left):
         names = sorted({f"{one.isin} {one.listing.market}".strip() for one in left})[:_NAMED_MAX]
         return _reject(main, CodedText("security_code_ambiguous", securities=", ".join(names)))
@@ -188,6 +192,19 @@ def _accept_single(left: Sequence[Candidate], main: StatedCode, facts: StatedFac
     if facts.place and not facts.currency:
         return _reject(main, CodedText("security_market_unknown", isin=found.isin, stated=facts.place))
     return found
+
+
+def name_claimants(candidates: Sequence[Candidate]) -> str:
+    """Name the securities that contest a code; empty if market or currency tells all of them apart."""
+    isins = {one.isin for one in candidates if any(_are_rivals(one, other) for other in candidates)}
+    return ", ".join(sorted(isins)[:_NAMED_MAX])
+
+
+def _are_rivals(one: Candidate, other: Candidate) -> bool:
+    if one.isin == other.isin or one.listing.key != other.listing.key:
+        return False
+    currencies = {_get_currency(one), _get_currency(other)}
+    return len(currencies) == 1 or None in currencies
 
 
 def _find_objection(
@@ -280,7 +297,8 @@ def _narrow(found: list[Candidate], stated: StatedCode, facts: StatedFacts, sign
     there = [one for one in found if one.area in ("", get_code_area(place))]
     there = there or [one for one in found if _is_in(one, place)]
     if there or stated.market or list_countries(place) or _is_exchange(facts.market):
-        return [one for one in there if one.listing.currency == facts.currency != ""] or there
+        exact = [one for one in there if one.listing.currency == facts.currency != ""]
+        return [one for one in there if any(one is own or _are_rivals(one, own) for own in exact)] or there
     if _is_exchange(facts.venue) and facts.currency in ("", _EURO):  # it may give the code to another issuer
         return []
     return [one for one in found if _may_trade_in(one, facts.currency)]

@@ -22,7 +22,7 @@ _TYPES_SHOWN: Final = 8
 
 @dataclass(frozen=True, slots=True)
 class ImportOptions:
-    """How to read a list. since: the first trade date of codes that move; by default today."""
+    """How to read a list. since: the first trade date of codes that move; a ticker needs it."""
 
     since: date | None = None
     market: str = ""
@@ -65,10 +65,11 @@ def import_securities(
     reader.read(path, lambda done, total: progress(40 * done // total, 100))
     since = options.since or current_time(ZoneInfo(known.network.time_zone)).date()
     with write_cross_reference(data_folder) as stored:
-        merger = ListMerger(stored, known, reader.records, since)
+        merger = ListMerger(stored, known, reader.records, since, is_dated=options.since is not None)
         for batch in _batches(list(reader.records.values()), progress, 40):
             for record in batch:
                 merger.merge(record)
+        contests = list(merger.describe_contests())
         written = [one for isin, one in merger.after.items() if one != merger.before[isin]]
         for batch in () if options.is_dry_run else _batches(written, progress, 70):
             stored.save(batch)
@@ -87,7 +88,7 @@ def import_securities(
         rejected=len(reader.rejected),
         skipped=reader.skipped,
         changes=(*changes, *islice(added, LINES_MAX - len(changes))),
-        warnings=tuple(islice(chain(_list_warnings(reader, known), merger.warnings), LINES_MAX)),
+        warnings=tuple(islice(chain(contests, _list_warnings(reader, known), merger.warnings), LINES_MAX)),
         errors=tuple(reader.rejected[:LINES_MAX]),
     )
 

@@ -1,4 +1,8 @@
-"""Merge a list with the stored records. Nothing is deleted: a code that moves or is replaced gets an end."""
+"""Merge a list with the stored records. Nothing is deleted: a code that moves or is replaced gets an end.
+
+A ticker moves only with an explicit date, because a list of holdings may name a preferred share by its
+issuer's ticker. Without a date both securities have it, and a trade that states nothing else waits.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -7,7 +11,7 @@ from functools import cached_property
 
 from node.consortium.securities.cross_reference import CrossReferenceWriter
 from node.consortium.securities.descriptions import SENIOR_NAME, compare_names
-from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.directory import CODE_LENGTHS, SecurityDirectory
 from node.consortium.securities.markets import JAPAN
 from node.consortium.securities.record import (
     BLOOMBERG,
@@ -24,6 +28,7 @@ from node.consortium.securities.record import (
 class ListMerger:
     """Computes the records after an import. since: the first trade date of changes that state none.
 
+    is_dated: the operator has stated `since`.
     before, after: the stored and the merged form of each record that the list touches.
     """
 
@@ -33,8 +38,12 @@ class ListMerger:
         voted: SecurityDirectory,
         listed: Mapping[str, SecurityRecord],
         since: date,
+        *,
+        is_dated: bool,
     ) -> None:
         self._stored, self._voted, self._listed, self._since = stored, voted, listed, since.isoformat()
+        self._is_dated = is_dated
+        self._claims: list[tuple[str, Listing]] = []  # of tickers that another security has
         self.before: dict[str, SecurityRecord | None] = {}
         self.after: dict[str, SecurityRecord] = {}
         self.warnings: list[str] = []
@@ -42,8 +51,8 @@ class ListMerger:
     def merge(self, new: SecurityRecord) -> None:
         """Merge one record of the list. An empty value keeps the stored one."""
         old = self._load(new.isin)
-        if old == new:
-            return
+        if old == new and not (self._is_dated or any(one.since for one in new.listings)):
+            return  # with a date, even an unchanged row decides a contest
         listings = list(old.listings)
         for stated in new.listings:
             if holder := self._find_issuers_share(new, stated):
@@ -63,6 +72,16 @@ class ListMerger:
             (new.coupon or old.coupon) if kind.endswith("bond") else "",
             tuple(listings),
         )
+
+    def describe_contests(self) -> Iterator[str]:
+        """Yield a warning for each ticker that is still contested once the whole list is merged."""
+        for isin, stated in self._claims:
+            until = max(one.until for one in self.after[isin].listings if one.key == stated.key)
+            for other, _ in self._list_rivals(isin, stated._replace(until=until), self._since):
+                yield (
+                    f"{stated.code} is contested between {other} and {isin}, so trades with only this code "
+                    "wait: import the row of the right security with --from DATE or a valid_from"
+                )
 
     def _load(self, isin: str) -> SecurityRecord:
         """Return a record as merged so far, with its voted code, so that this can get an end too."""
@@ -97,35 +116,48 @@ class ListMerger:
         start, has_end = stated.since or self._since, stated.until != NO_END
         same = [one for one in listings if one[:4] == stated[:4]]
         current = next((one for one in same if one.until >= min(start, stated.until)), None)
-        has_moved = bool(stated.code) and self._end_other_holders(new.isin, stated, start)
+        rivals = self._list_rivals(new.isin, stated, start) if stated.code else []
+        is_contested = bool(rivals) and _may_be_shared(stated) and not (stated.since or self._is_dated)
+        has_moved = bool(rivals) and not is_contested
+        if is_contested:
+            self._claims.append((new.isin, stated))
+        else:
+            self._end_listings(rivals, start)
         if has_moved and not stated.since:
             self.warnings.append(
                 f"{stated.code} moves from another security to {new.isin}: if that is only the same "
-                "issuer's bond or preferred share, import the list of shares again"
+                "issuer's bond or preferred share, import the list of shares again with --from"
             )
         if current is not None:
-            since = stated.since or (min(current.since, start) if has_moved else current.since)
+            is_successor = has_moved and any(held.since < current.since for _, held in rivals)
+            since = min(current.since, start) if has_moved else current.since
+            since = stated.since or (start if is_successor else since)
             merged = current._replace(since=since, until=stated.until if has_end else current.until)
             return [merged if one is current else one for one in listings]
         if stated.scheme in BY_MARKET and start <= stated.until:
             listings = [_end(one, start) if _is_replaced(one, stated, new) else one for one in listings]
-        if stated.code and not stated.since:
+        if is_contested:
+            stated = stated._replace(since=start)
+        elif stated.code and not stated.since:
             ends = [one.until for _, one in self._list_other_holders(new.isin, stated)]
             if ends := [one for one in ends if one < stated.until]:
                 stated = stated._replace(since=_shift(max(ends), 1))
         return [*listings, stated]
 
-    def _end_other_holders(self, isin: str, stated: Listing, start: str) -> bool:
-        """End a code at the securities for which the list does not repeat it; return whether any had it."""
-        has_moved = False
+    def _list_rivals(self, isin: str, stated: Listing, start: str) -> list[tuple[str, Listing]]:
+        """List the other securities that have a code from a day on, unless the list repeats it for them."""
+        rivals = list[tuple[str, Listing]]()
         for other, held in self._list_other_holders(isin, stated):
             repeated = self._listed[other].listings if other in self._listed else ()
-            overlaps = start <= held.until and max(start, held.since) <= stated.until
+            overlaps = max(start, held.since) <= min(held.until, stated.until)
             if overlaps and all(one.key != held.key for one in repeated):
-                record, has_moved = self.after[other], True
-                ended = (_end(one, start) if one == held else one for one in record.listings)
-                self.after[other] = record._replace(listings=tuple(ended))
-        return has_moved
+                rivals.append((other, held))
+        return rivals
+
+    def _end_listings(self, rivals: list[tuple[str, Listing]], start: str) -> None:
+        for other, held in rivals:
+            ended = (_end(one, start) if one == held else one for one in self.after[other].listings)
+            self.after[other] = self.after[other]._replace(listings=tuple(ended))
 
     def _list_other_holders(self, isin: str, stated: Listing) -> Iterator[tuple[str, Listing]]:
         key = stated.key
@@ -134,6 +166,11 @@ class ListMerger:
             others.append(voted)
         for other in others:
             yield from ((other, one) for one in self._load(other).listings if one.key == key)
+
+
+def _may_be_shared(listing: Listing) -> bool:
+    """Return whether lists use a code for an issuer. A CUSIP, SEDOL or Japanese code names one issue."""
+    return listing.scheme not in CODE_LENGTHS and not listing.is_japanese
 
 
 def _is_replaced(old: Listing, stated: Listing, new: SecurityRecord) -> bool:

@@ -47,7 +47,9 @@ _NEEDED: Final = (REFERENCE, ACTION, COUNTERPARTY, TRADE_DATE, SIDE, SECURITY, P
 _UNKNOWN: Final = {
     "unknown_fund": (Rule.UNKNOWN_ACCOUNT, "account.code"),
     "unknown_counterparty": (Rule.UNKNOWN_PARTY, "counterparty"),
-    **dict.fromkeys(("unknown_security", "code_abroad"), (Rule.UNKNOWN_INSTRUMENT, "terms.instrument")),
+    **dict.fromkeys(
+        ("unknown_security", "code_abroad", "code_contested"), (Rule.UNKNOWN_INSTRUMENT, "terms.instrument")
+    ),
 }
 _RULES: Final = {
     "missing": Rule.REQUIRED,

@@ -93,6 +93,7 @@ _ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT"
 _FUND_CODE: Final = re.compile(r"[A-Z_-]*[0-9][0-9A-Z_-]*")  # a mistyped code is an error, and no name
 _CAUSES: Final = {
     "security_codes_differ": "other_security",
+    "security_code_contested": "code_contested",
     "security_code_abroad": "code_abroad",
     "security_fact_differs": "fact_differs",
     "security_product_unsupported": "derivative",

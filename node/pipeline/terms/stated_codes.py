@@ -24,6 +24,7 @@ from node.consortium.securities.descriptions import read_product
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.markets import JAPAN, list_countries
 from node.consortium.securities.resolver import (
+    CONTESTED,
     CONTRADICTED,
     ISIN,
     OTHER,
@@ -164,7 +165,7 @@ class SecurityReading:
                 cause.code == "security_code_abroad" or find_foreign_sign(self._codes, self._facts)
             )
             is_ticker = one.scheme == _SYMBOL and (self._codes or self._facts.place)
-            if cause.code in (*UNDECIDED, *CONTRADICTED) or is_foreign or is_ticker:
+            if cause.code in (*UNDECIDED, CONTESTED, *CONTRADICTED) or is_foreign or is_ticker:
                 return [_blame_mapped(one, cause)]
         return []
 

@@ -1,16 +1,19 @@
 """List the work queue's items for unknown codes: one for each code, however many messages wait for it."""
 
 from collections.abc import Iterator
+from datetime import date
 from urllib.parse import urlencode
 
 from canonical.guest_ids import is_guest_id
 from canonical.identifiers import FundAccount
+from node.consortium.securities.resolver import name_claimants
 from node.pipeline.funds.records import format_code
 from node.pipeline.history.waiting_messages import list_waiting
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.pipeline.trade_view.waiting_corrections import list_delaying_codes
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key
+from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.inspection.unknown_codes import list_awaited_codes
@@ -25,8 +28,7 @@ def list_waiting_items(builder: QueueItemBuilder, only: TradeSummary | None = No
         if delaying is not None and one.code not in delaying:
             continue
         if one.kind == "security":
-            title, link = words("waiting_security", code=one.code, count=one.count), None
-            step = words("waiting_add_security")
+            (title, step), link = _describe_security(builder, one.code, one.count), None
         elif one.kind == "counterparty":
             title = words("waiting_counterparty", code=one.code, count=one.count)
             link = f"/settings/guests/new?{urlencode(one.model_dump(include={'code', 'scheme'}))}"
@@ -58,3 +60,11 @@ def list_waiting_items(builder: QueueItemBuilder, only: TradeSummary | None = No
             deadline=one.deadline,
             link=link,
         )
+
+
+def _describe_security(builder: QueueItemBuilder, code: str, count: int) -> tuple[Words, Words]:
+    """Return title and step for a security's code, which is either contested or unknown."""
+    if rivals := name_claimants(builder.view.register.securities.list_candidates(code, date.max)):
+        title = words("waiting_contested", code=code, securities=rivals, count=count)
+        return title, words("waiting_decide_ticker")
+    return words("waiting_security", code=code, count=count), words("waiting_add_security")

@@ -28,6 +28,7 @@ from node.consortium.securities.cross_reference import (
     open_cross_reference,
     write_cross_reference,
 )
+from node.consortium.securities.resolver import StatedCode, StatedFacts, resolve_security
 from node.consortium.setup.settings import load_settings
 from node.core.keys.node_keys import new_encryption_key
 from node.core.store.store import STORE_FILE, close_store, open_store
@@ -443,6 +444,26 @@ def test_a_ticker_moves_to_a_successor_but_not_to_a_senior_security(tmp_path, ro
     done = load(tmp_path, f"Ticker,ISIN,Name,Type,Valid From\nAAPL,DE0001102580,{rows}", market="XNAS")
     assert state_of(tmp_path).securities.find_by_code("ticker", "AAPL", "XNAS") == holder
     assert any(f"AAPL stays with {APPLE}" in one for one in done.warnings) == (holder == APPLE)
+
+
+@pytest.mark.parametrize("winner", [APPLE, "DE0001102580"])
+def test_a_ticker_is_contested_until_an_import_has_a_date(tmp_path, winner):
+    load(tmp_path, f"Ticker,ISIN\nAAPL,{APPLE}", market="XNAS")
+    done = load(tmp_path, "Ticker,ISIN,Currency\nAAPL,DE0001102580,USD", market="XNAS", since=None)
+    assert f"AAPL is contested between {APPLE} and DE0001102580" in done.warnings[0]
+
+    def resolve(*isins):
+        codes = [*(StatedCode("isin", one) for one in isins), StatedCode("ticker", "AAPL")]
+        found = resolve_security(
+            state_of(tmp_path).securities, codes, StatedFacts(market="XNAS", currency="USD")
+        )
+        return found.cause or found.isin
+
+    assert (resolve(), resolve(winner)) == ("security_code_contested", winner)
+    load(tmp_path, f"Ticker,ISIN\nAAPL,{winner}", market="XNAS", since=None)
+    assert resolve() == "security_code_contested"
+    load(tmp_path, f"Ticker,ISIN\nAAPL,{winner}", market="XNAS")
+    assert resolve() == winner
 
 
 def test_a_ticker_that_moves_is_reported_and_can_be_moved_back(tmp_path):
