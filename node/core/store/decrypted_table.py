@@ -165,6 +165,15 @@ def submissions_with(connection: sqlite3.Connection, reference: str, sender: str
     return _submissions(connection, statement, reference, sender)
 
 
+def find_first_position(connection: sqlite3.Connection, reference: str, sender: str) -> int | None:
+    """Return where a sender first used a reference; None if the ledger does not have it."""
+    query = "SELECT MIN(position) FROM reference WHERE reference = ?1 AND sender = ?2"
+    [(position,)] = fetch_all(
+        connection, declare(query, "reference", reference=1, party=2), reference, sender
+    )
+    return None if position is None else int(position)
+
+
 def submissions_not_in(
     connection: sqlite3.Connection, reference: str, sender: str, outcome: str
 ) -> Iterator[Submission]:

@@ -16,7 +16,7 @@ from canonical.message import Kind
 from canonical.problems import Problem
 from canonical.result import Source
 from node.pipeline.clients.client import Client
-from node.pipeline.history.message_state import REPLACES, MessageState
+from node.pipeline.history.message_state import CANCELS, REPLACES, MessageState
 
 NO_REFERENCE = "UNKNOWN"
 
@@ -66,6 +66,8 @@ def build_rejection(
     )
     if replaced := read_reference({"reference": said.document.get("replaces")}):
         echo = {**echo, REPLACES: replaced}
+    if Kind.CANCELLATION in said.kinds or said.document.get("cancels"):
+        echo = {CANCELS: read_reference({"reference": said.document.get("cancels")}), **echo}
     fits_no_answer = unread or not said.reference
     return DirectReply(
         "" if client.format.last_refusal and fits_no_answer else name, echo, answer, content=said

@@ -461,7 +461,8 @@ def reject_valid_message(client: Client, ready: ParsedSubmission, problem: Probl
     if not client.format.unmapped and not client.format.carried_alone:
         field = find_native_field(client.mapping(ready.name), problem.path.replace(".", "/"))
         problem = problem.model_copy(update={"field": field or problem.field})
-    said = MappingResult((), (problem,), first.reference, None, (first.kind,), {"replaces": first.replaces})
+    targets = {"replaces": first.replaces, "cancels": getattr(first, "cancels", None)}
+    said = MappingResult((), (problem,), first.reference, None, (first.kind,), targets)
     return build_rejection(client, ready.name, said, ready.source, ready.echo, (problem,))
 
 

@@ -50,6 +50,7 @@ _FILE = re.compile(
 WHOLE = "@whole"  # echo key: the source of the message that this one is a part of
 CHANGE = "@change"  # echo key: the change of an agreed trade that this message partly consents to
 REPLACES = "@replaces"  # echo key: the reference that a rejected message was to replace
+CANCELS = "@cancels"  # echo key: the reference that a rejected message was to cancel; empty if unreadable
 _FUNDS = "@funds"  # echo key: the funds consented to, as JSON
 
 _CONSENTED = """

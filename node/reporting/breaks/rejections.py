@@ -23,6 +23,7 @@ from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
+from node.reporting.breaks.rejected_changes import RejectedChange, list_change_rows, read_rejected_change
 from node.reporting.breaks.resubmissions import extract_amounts
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
@@ -54,6 +55,7 @@ class ScannedRejection(NamedTuple):
     amounts: its formatted numbers, converted to plain decimals. beside: the sources of the accepted messages
     that arrived with it. rows: the tokens of each row with a digit, if a whole file was rejected unread.
     text: its own lines, with its reference and the rejected values.
+    change: what it was to cancel or replace. change_rows: those of `rows` that seem to be changes.
     """
 
     refusal: RejectionSummary
@@ -64,6 +66,12 @@ class ScannedRejection(NamedTuple):
     beside: frozenset[str]
     rows: tuple[frozenset[bytes], ...] = ()
     text: bytes = b""
+    change: RejectedChange | None = None
+    change_rows: frozenset[int] = frozenset()
+
+    def list_all_words(self) -> set[bytes]:
+        """Return the tokens of all its lines, also of those without its reference."""
+        return set(_WORDS.findall(self.text))
 
     def mentions(self, name: str) -> bool:
         """Return whether the message has a reference or order number as a whole word."""
@@ -119,7 +127,9 @@ class RejectionFinder:
                 raw = next((raw for (raw,) in fetch_all(view.connection, statement, source, client)), 0)
                 if raw not in arrivals:
                     arrivals[raw] = _read_arrival(view, raw, client)
-                found[name] = _scan(name, reference, at, load_problems(*problems), arrivals[raw])
+                scanned = _scan(name, reference, at, load_problems(*problems), arrivals[raw])
+                change = read_rejected_change(view.connection, client, source, scanned.refusal.problems)
+                found[name] = scanned._replace(change=change)
                 if arrivals[raw].is_final:
                     self._known[name] = found[name]
         if len(self._known) > KEPT_MAX + len(found):
@@ -188,10 +198,13 @@ def _scan(
     words = frozenset(word for row in own for word in _WORDS.findall(row))
     amounts = frozenset(amount for row in own for amount in extract_amounts(row))
     is_whole = not known and not arrival.accepted and len(arrival.rows) <= FILE_ROWS_MAX
-    rows = tuple(frozenset(_WORDS.findall(row)) for row in arrival.rows if is_whole and _DIGIT.search(row))
+    lines = [row for row in arrival.rows if is_whole and _DIGIT.search(row)]
+    rows = tuple(frozenset(_WORDS.findall(row)) for row in lines)
     values = (one.encode(errors="replace") for one in (known, *(each.value for each in problems)))
     text = b"\n".join((*(arrival.rows if arrival.is_single else own), *values))
-    return ScannedRejection(refusal, known, at, words, amounts, arrival.accepted, rows, text)
+    return ScannedRejection(
+        refusal, known, at, words, amounts, arrival.accepted, rows, text, change_rows=list_change_rows(lines)
+    )
 
 
 def _own_rows(rows: Sequence[bytes], reference: bytes) -> Sequence[bytes]:

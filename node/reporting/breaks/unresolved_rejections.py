@@ -1,15 +1,18 @@
 """Track an institution's rejected messages, of any age, until they are resent, cancelled or dismissed.
 
 A rejection is resolved once its sender has sent another message with one of its identifiers, or with the same
-trade. A checkpoint in the trade index lists the unresolved ones, so each submission is examined only once.
+trade. A cancellation or replacement needs an accepted change (`rejected_changes`). A checkpoint in the trade
+index lists the unresolved ones, so each submission is examined only once.
 """
 
 import json
+import sqlite3
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from datetime import timedelta
+from functools import cached_property
 from typing import Any, Final, NamedTuple
 
 from pydantic import BaseModel
@@ -23,11 +26,13 @@ from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
+from node.pipeline.clients.rejection_log import latest_rejection
 from node.pipeline.history.message_state import filter_cancelled
 from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.continued_rejections import filter_continued
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade import RejectionSummary
+from node.reporting.breaks.rejected_changes import AcceptedChange, is_change, read_accepted_change
 from node.reporting.breaks.rejections import (
     NUMBER_CHARACTERS_MIN,
     RejectionFinder,
@@ -74,13 +79,14 @@ class UnresolvedRejections(NamedTuple):
 class _Waiting(BaseModel):
     """An unresolved rejection. position: where on the ledger the search for its resubmission continues.
 
-    resent: the rows of an unreadable file that were sent again so far.
+    resent: the rows of an unreadable file that were sent again so far. first: where the search began.
     """
 
     client: str
     reference: str
     position: int
     resent: list[int] = []
+    first: int = 0
 
 
 class _Checkpoint(BaseModel):
@@ -105,7 +111,7 @@ def track_rejections(
     saved, size = index.load_checkpoint(name), count_entries(view.connection)
     state = _resume(view, institution, saved)
     if state.size <= size:  # else another process has seen a later snapshot
-        _add_new(view, state, size)
+        _add_new(view, state, finder, size)
         _drop_gone(view, institution, state)
         until = monotonic() + seconds_max
         while _resolve_some(view, institution, state, finder, size) and monotonic() < until:
@@ -139,7 +145,7 @@ def list_trade_rejections(view: StoreReader, institution: str, trade: IndexedTra
         with suppress(IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
             saved = index.load_checkpoint(f"rejections {institution}")
     state, names = _resume(view, institution, saved), list_trade_names(view.connection, trade)
-    _add_new(view, state, size)
+    _add_new(view, state, finder, size)
     _drop_gone(view, institution, state)
     found = finder.load(view, (name for name in state.waiting if name in later))
     state.waiting = {
@@ -158,7 +164,7 @@ def _resume(view: StoreReader, institution: str, saved: str | None) -> _Checkpoi
     return state if state is not None and state.clients == clients else _Checkpoint(clients=clients)
 
 
-def _add_new(view: StoreReader, state: _Checkpoint, size: int) -> None:
+def _add_new(view: StoreReader, state: _Checkpoint, finder: RejectionFinder, size: int) -> None:
     """Add the rejections since the checkpoint. A message that is rejected repeatedly is kept once."""
     trading, custodians = state.clients
     rows = fetch_all(view.connection, _NEW, state.row, state.at, json.dumps([*trading, *custodians]))
@@ -172,10 +178,20 @@ def _add_new(view: StoreReader, state: _Checkpoint, size: int) -> None:
                 state.answers[name] = client
         elif faults - {_RESEND}:
             if reference not in ("", NO_REFERENCE):
-                state.waiting.pop(latest.get((client, reference), ""), None)
+                earlier = latest.get((client, reference))
+                if earlier is not None and not _would_hide_change(view, finder, earlier, name):
+                    state.waiting.pop(earlier, None)
                 latest[client, reference] = name
             position = bisect_right(range(size), at, key=times.at)
-            state.waiting[name] = _Waiting(client=client, reference=reference, position=position)
+            state.waiting[name] = _Waiting(
+                client=client, reference=reference, position=position, first=position
+            )
+
+
+def _would_hide_change(view: StoreReader, finder: RejectionFinder, earlier: str, later: str) -> bool:
+    """Return whether a rejected new trade has the reference of a rejected change, as table rows can."""
+    changes = [name for name, one in finder.load(view, (earlier, later)).items() if one.change is not None]
+    return changes == [earlier]
 
 
 def _drop_gone(view: StoreReader, institution: str, state: _Checkpoint) -> None:
@@ -198,41 +214,87 @@ def _resolve_some(
     if first >= size:
         return False
     end = min(first + POSITIONS_AT_ONCE, size)
-    later = _LaterMessages(decrypted_table.texts_from(view.connection, first, institution, end - 1))
+    later = _LaterMessages(view.connection, institution, first, end - 1)
     due = finder.load(view, [name for name, one in state.waiting.items() if one.position < end])
     references = {one.reference for one in state.waiting.values()}
     for name, rejection in due.items():
         waiting = state.waiting[name]
         since, waiting.position = waiting.position, end
         waiting.resent = sorted({*waiting.resent, *later.find_rows(rejection, since)})
-        if (
-            0 < len(rejection.rows) == len(waiting.resent)
-            or later.has_identifier(rejection, since)
-            or later.take_trade(rejection, since, references)
-        ):
+        if _leaves_trade_live(view, institution, waiting.client, rejection):
+            is_resolved = later.has_change(rejection, since, waiting.first)
+        else:
+            is_resolved = not rejection.change_rows and (
+                later.has_identifier(rejection, since) or later.take_trade(rejection, since, references)
+            )
+        if is_resolved or 0 < len(rejection.rows) == len(waiting.resent):
             del state.waiting[name]
     return end < size
+
+
+def _leaves_trade_live(view: StoreReader, institution: str, client: str, rejection: ScannedRejection) -> bool:
+    """Return whether a message was a change. The replacement of a rejected message counts as new."""
+    change, connection = rejection.change, view.connection
+    if change is None or change.is_cancellation or change.target in ("", rejection.reference):
+        return change is not None
+    is_known = decrypted_table.find_first_position(connection, change.target, institution) is not None
+    return is_known or not latest_rejection(connection, client, change.target)
 
 
 class _LaterMessages:
     """Accepted submissions, searchable by identifier and by amount."""
 
-    def __init__(self, texts: list[tuple[int, str]]) -> None:
+    def __init__(self, connection: sqlite3.Connection, sender: str, first: int, last: int) -> None:
+        self._connection, self._sender = connection, sender
+        self._unread_changes = list[tuple[int, Mapping[str, Any]]]()
         self._sources: dict[int, str] = {}
         self._references = defaultdict[str, list[int]](list)
         self._numbers = defaultdict[bytes, list[int]](list)
         self._deals = defaultdict[bytes, list[TradeFingerprint]](list)
         self._taken = set[str]()
-        for position, text in texts:
+        for position, text in decrypted_table.texts_from(connection, first, sender, last):
             submission = from_json(text)
             self._sources[position] = submission["source"]
             for message in submission["messages"]:
                 self._references[message["reference"]].append(position)
+                if is_change(message):
+                    self._unread_changes.append((position, message))
                 for number in _list_numbers(message):
                     self._numbers[number].append(position)
                 if (deal := build_fingerprint(message, position)) is not None:
                     for amount in deal.amounts:
                         self._deals[amount].append(deal)
+
+    @cached_property
+    def _changes(self) -> Mapping[bytes, list[AcceptedChange]]:
+        """The changes by each of their numbers. They are read only if a change was rejected."""
+        found = defaultdict[bytes, list[AcceptedChange]](list)
+        for position, message in self._unread_changes:
+            change = read_accepted_change(self._connection, self._sender, position, message)
+            for number in change.numbers:
+                found[number.encode()].append(change)
+        return found
+
+    def has_change(self, rejection: ScannedRejection, since: int, first: int) -> bool:
+        """Return whether the trade of a rejected change was changed after all. first: as in `_Waiting`.
+
+        If the rejected reference names no message, a common order number decides. The changed trade must then
+        be older than the rejection, or it may be the rebooking.
+        """
+        assert rejection.change is not None
+        target, is_cancellation = rejection.change
+        known = decrypted_table.find_first_position(self._connection, target, self._sender)
+        is_own_number = not is_cancellation and target == rejection.reference
+        if is_own_number and known in self._sources and self._follows(known, rejection, since):
+            return True  # a row corrected a trade that had never been sent, and has come again as new
+        words = {one for one in rejection.list_all_words() if len(one) >= NUMBER_CHARACTERS_MIN}
+        for word in (*words, target.encode(), rejection.reference.encode()):
+            for one in self._changes.get(word, ()):
+                is_named = target in one.targets or one.reference == rejection.reference
+                is_by_order = one.opened < first and known is None
+                if (is_named or is_by_order) and self._follows(one.position, rejection, since):
+                    return True
+        return False
 
     def has_identifier(self, rejection: ScannedRejection, since: int) -> bool:
         """Return whether a message from a position on has the rejected one's reference or order number."""
@@ -243,7 +305,12 @@ class _LaterMessages:
     def find_rows(self, rejection: ScannedRejection, since: int) -> Iterator[int]:
         """Yield the rows of a rejected file that have the reference or order number of a later message."""
         for row, words in enumerate(rejection.rows):
-            if any(position >= since for word in words for position in self._numbers.get(word, ())):
+            numbers = [one for one in words if len(one) >= NUMBER_CHARACTERS_MIN]
+            if row in rejection.change_rows:
+                positions = [one.position for word in numbers for one in self._changes.get(word, ())]
+            else:
+                positions = [one for word in numbers for one in self._numbers.get(word, ())]
+            if any(position >= since for position in positions):
                 yield row
 
     def take_trade(self, rejection: ScannedRejection, since: int, references: set[str]) -> bool:
