@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from canonical.settlement.identifiers import REFERENCE_CHARACTERS, cancellation_reference
 from node.core.store.compression import compress
-from node.core.store.position_key import name_position
+from node.core.store.position_key import read_index_keys
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
@@ -59,15 +59,16 @@ def insert_next(connection: sqlite3.Connection, row: tuple[object, ...]) -> None
     query = """INSERT INTO main.instruction VALUES (?1, ?2, ?3, ?4, (
         SELECT IFNULL(MAX(number), 0) + 1 FROM instruction
         WHERE institution = ?2 AND trade = ?3 AND account = ?4),
-        ?5, ?6, ?7, ?8, ?5, '', '', '', ?9, '', '')"""
-    values = (*row[:5], compress(row[5]), *row[6:], name_position(str(row[5])))
+        ?5, ?6, ?7, ?8, ?5, '', '', '', ?9, '', '', ?10, ?11, 0)"""
+    values = (*row[:5], compress(row[5]), *row[6:], *read_index_keys(str(row[5])))
     connection.execute(declare(query, "instruction", text=(1, 3)), values)
 
 
 def insert_unknown(connection: sqlite3.Connection, row: tuple[object, ...]) -> bool:
     """Store an instruction unless its reference is known, and return whether it was new."""
-    query = "INSERT OR IGNORE INTO instruction VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', '', '', ?, '', '')"
-    values = (*row[:6], compress(row[6]), *row[7:], name_position(str(row[6])))
+    query = """INSERT OR IGNORE INTO instruction
+        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', '', '', ?, '', '', ?, ?, 0)"""
+    values = (*row[:6], compress(row[6]), *row[7:], *read_index_keys(str(row[6])))
     return bool(connection.execute(declare(query, "instruction", text=(1, 3)), values).rowcount)
 
 
@@ -89,10 +90,11 @@ def store_row(connection: sqlite3.Connection, row: InstructionRow) -> None:
     """Store an instruction as its sender has it."""
     if not insert_unknown(connection, row):
         query = """UPDATE instruction SET position = ?, instruction = ?, standing = ?, latest = ?,
-            exposure = '' WHERE reference = ?"""
+            price = ?, settlement_date = ?, exposure = '' WHERE reference = ?"""
+        terms = read_index_keys(row.content)[1:]
         connection.execute(
-            declare(query, "instruction", text=5),
-            (row.position, compress(row.content), row.standing, row.latest, row.reference),
+            declare(query, "instruction", text=7),
+            (row.position, compress(row.content), row.standing, row.latest, *terms, row.reference),
         )
         touch_instructions(connection, (row.reference,))
 
@@ -146,11 +148,13 @@ def mark_cancelling(connection: sqlite3.Connection, reference: str | None, posit
     connection.execute(declare(query, "instruction", text=2, changes="reference = ?2"), (position, reference))
 
 
-def clear_exposures(connection: sqlite3.Connection, parties: tuple[str, str], trade: str) -> None:
+def clear_exposures(
+    connection: sqlite3.Connection, parties: tuple[str, str], trade: str, *, is_agreed: bool
+) -> None:
     """Note that a trade has a new result, so that its instructions must be assessed again."""
-    assessed = "institution IN (?1, ?2) AND trade = ?3 AND exposure <> ''"
-    query = f"UPDATE main.instruction SET exposure = '' WHERE {assessed}"  # noqa: S608 - a constant
-    connection.execute(declare(query, "instruction", changes=assessed), (*parties, trade))
+    assessed = "institution IN (?1, ?2) AND trade = ?3 AND (exposure <> '' OR has_changed < ?4)"
+    query = f"UPDATE main.instruction SET exposure = '', has_changed = MAX(has_changed, ?4) WHERE {assessed}"  # noqa: S608 - a constant
+    connection.execute(declare(query, "instruction", changes=assessed), (*parties, trade, int(not is_agreed)))
 
 
 def set_exposure(connection: sqlite3.Connection, reference: str, exposure: str, orders: str) -> None:
@@ -162,9 +166,11 @@ def set_exposure(connection: sqlite3.Connection, reference: str, exposure: str, 
 
 def set_content(connection: sqlite3.Connection, reference: str, content: str) -> None:
     """Replace the JSON of an instruction."""
-    query = "UPDATE main.instruction SET instruction = ? WHERE reference = ?"
+    query = """UPDATE main.instruction SET instruction = ?1, price = ?3, settlement_date = ?4
+        WHERE reference = ?2"""
     connection.execute(
-        declare(query, "instruction", text=2, changes="reference = ?2"), (compress(content), reference)
+        declare(query, "instruction", text=2, changes="reference = ?2"),
+        (compress(content), reference, *read_index_keys(content)[1:]),
     )
 
 

@@ -19,7 +19,7 @@ import structlog
 from adapters.mapping.short_references import lookup_digest
 from node.core.base.systemd import notify
 from node.core.store import slice_counts
-from node.core.store.position_migration import add_positions
+from node.core.store.position_migration import add_positions, index_instruction_terms
 from node.core.store.seal import wal_path
 
 FIRST_VERSION = 7  # the first release's schema version
@@ -403,6 +403,12 @@ def _index_queues(connection: sqlite3.Connection) -> None:
     connection.execute("CREATE INDEX outbox_sender ON outbox (sender, kind)")
 
 
+def _index_open_work(connection: sqlite3.Connection) -> None:
+    _index_queues(connection)
+    index_instruction_terms(connection)
+    connection.execute("ALTER TABLE custodian_answer ADD COLUMN is_manual INTEGER DEFAULT NULL")
+
+
 # In order, starting from FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -417,7 +423,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_add_set_aside),
     Migration(_add_agreed_records, _bytes_of_inherited),
     Migration(add_positions, _bytes_of_positions),
-    Migration(_index_queues),
+    Migration(_index_open_work, _bytes_of_positions),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

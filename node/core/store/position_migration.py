@@ -1,7 +1,8 @@
-"""The migration to store version 19: positions, holds and clearances."""
+"""The migrations of instructions: positions, holds and clearances (version 19), and their terms (20)."""
 
 import sqlite3
 
+from node.core.store.connections import define_expand
 from node.core.store.position_key import name_position
 
 _ROWS_AT_ONCE = 5_000
@@ -43,6 +44,28 @@ def add_positions(connection: sqlite3.Connection) -> None:
     )
     connection.execute("CREATE INDEX clearance_trade ON clearance (trade)")
     connection.execute("CREATE INDEX clearance_due ON clearance (due)")
+
+
+def index_instruction_terms(connection: sqlite3.Connection) -> None:
+    """Index the changing instructions by price, and the live ones by settlement date."""
+    for column in ("price", "settlement_date"):
+        connection.execute(f"ALTER TABLE instruction ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
+    connection.execute("ALTER TABLE instruction ADD COLUMN has_changed INTEGER NOT NULL DEFAULT 0")
+    define_expand(connection)
+    connection.execute(
+        """UPDATE instruction SET price = IFNULL(expand(instruction) ->> '$.price.value', ''),
+            settlement_date = IFNULL(expand(instruction) ->> '$.terms.settlement_date', ''),
+            has_changed = trade IN (SELECT trade FROM outcome WHERE status = 'CREQ')
+        WHERE standing <> 'cancelled'"""
+    )
+    connection.execute(
+        "CREATE INDEX instruction_changed ON instruction (institution, exposure, price)"
+        " WHERE standing <> 'cancelled' AND has_changed + (standing IN ('cancelling', 'kept'))"
+    )
+    connection.execute(
+        "CREATE INDEX instruction_due ON instruction (institution, recipients, settlement_date)"
+        " WHERE standing = 'instructed' AND recipients <> ''"
+    )
 
 
 def _allow_compression(connection: sqlite3.Connection) -> None:

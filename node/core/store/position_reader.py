@@ -2,7 +2,7 @@
 
 import json
 import sqlite3
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -14,6 +14,8 @@ _OTHERS: Final = "FROM instruction WHERE position_key = ?1 AND trade <> ?2"
 _OF_FUNDS: Final = "+account IN (SELECT value FROM json_each(?4))"
 _MAY_BE_LIVE: Final = """standing <> 'incomplete' AND NOT EXISTS (
     SELECT 1 FROM hold WHERE hold.reference = instruction.reference AND awaits_release)"""
+# The condition of the index `instruction_changed`, word for word. SQLite would split an OR; not a sum.
+_CHANGED: Final = "standing <> 'cancelled' AND has_changed + (standing IN ('cancelling', 'kept'))"
 
 
 class PositionRow(NamedTuple):
@@ -25,6 +27,18 @@ class PositionRow(NamedTuple):
     standing: str
     exposure: str
     orders: str
+
+
+class ChangedRow(NamedTuple):
+    """An instruction whose trade has been changed, or was asked to be. position: where it was written."""
+
+    row: PositionRow
+    position: int
+    quantity: str
+    price: str | None
+    security: str
+    counterparty: str
+    movement: str
 
 
 _COLUMNS: Final = ", ".join(PositionRow._fields)
@@ -97,6 +111,32 @@ class PositionReader:
 
     def _fetch(self, statement: DeclaredStatement, *values: str) -> list[Any]:
         return fetch_all(self._connection, statement, *self._own, *map(str, values))
+
+
+def has_changed_instructions(connection: sqlite3.Connection, lei: str) -> bool:
+    """Return whether any instruction of a firm may be changing. Such a trade is never archived."""
+    query = f"""SELECT 1 FROM instruction
+        WHERE institution = ? AND exposure IN ('', 'changing') AND {_CHANGED} LIMIT 1"""  # noqa: S608 - a constant
+    return bool(fetch_all(connection, declare(query, "instruction"), lei))
+
+
+def list_changed(
+    connection: sqlite3.Connection, lei: str, own: str, exposure: str, prices: Iterable[str]
+) -> list[ChangedRow]:
+    """List such instructions of other trades than `own`, at one of these prices or without a stored one.
+
+    A trade's last account comes first, as in `PositionReader.find_related`.
+    """
+    query = f"""SELECT {_COLUMNS}, position, json_extract(expand(instruction), '$.quantity', '$.price.value',
+            '$.terms.instrument.isin', '$.terms.instrument.japan_code', '$.counterparty.lei', '$.movement')
+        FROM instruction WHERE institution = ? AND trade <> ? AND exposure = ? AND price = ?
+        AND {_CHANGED}"""  # noqa: S608 - constants
+    statement, found = declare(query, "instruction"), list[ChangedRow]()
+    for stored in {"", *prices}:
+        for *row, position, terms in fetch_all(connection, statement, lei, own, str(exposure), stored):
+            quantity, price, isin, japan_code, *rest = json.loads(terms)
+            found.append(ChangedRow(PositionRow(*row), position, quantity, price, isin or japan_code, *rest))
+    return sorted(found, key=lambda one: (one.row.trade, one.row.account, one.position), reverse=True)
 
 
 def list_exposures(connection: sqlite3.Connection, lei: str, trade: str) -> list[PositionRow]:

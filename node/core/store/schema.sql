@@ -354,6 +354,8 @@ CREATE INDEX IF NOT EXISTS refused_reference ON refused (reference);
 -- position: of the result that it follows from. standing: see canonical/settlement/next_step.py. taken_back: the reference
 -- of the message that takes it back, sent or not. latest: the position of the last result by which its custodian was told
 -- anything of it. sender, recipients (JSON), dispatched: see DispatchState in node.core.store.instruction_table.
+-- price, settlement_date: copies for the indexes; empty if unknown. has_changed: its trade has had a result since that is no
+-- agreement, such as a request to cancel.
 CREATE TABLE IF NOT EXISTS instruction (
     reference TEXT PRIMARY KEY,
     institution TEXT NOT NULL,
@@ -370,9 +372,14 @@ CREATE TABLE IF NOT EXISTS instruction (
     dispatched TEXT NOT NULL DEFAULT '',
     position_key TEXT NOT NULL DEFAULT '',
     exposure TEXT NOT NULL DEFAULT '',
-    orders TEXT NOT NULL DEFAULT ''
+    orders TEXT NOT NULL DEFAULT '',
+    price TEXT NOT NULL DEFAULT '',
+    settlement_date TEXT NOT NULL DEFAULT '',
+    has_changed INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 CREATE INDEX IF NOT EXISTS instruction_position ON instruction (position_key, exposure, orders, trade, account);
+CREATE INDEX IF NOT EXISTS instruction_changed ON instruction (institution, exposure, price) WHERE standing <> 'cancelled' AND has_changed + (standing IN ('cancelling', 'kept'));
+CREATE INDEX IF NOT EXISTS instruction_due ON instruction (institution, recipients, settlement_date) WHERE standing = 'instructed' AND recipients <> '';
 CREATE INDEX IF NOT EXISTS instruction_trade ON instruction (institution, trade, account, number);
 CREATE INDEX IF NOT EXISTS instruction_taken_back ON instruction (taken_back);
 CREATE INDEX IF NOT EXISTS instruction_cancelling ON instruction (institution) WHERE standing = 'cancelling';
@@ -420,6 +427,7 @@ CREATE TABLE IF NOT EXISTS instructing (
     since INTEGER NOT NULL
 ) STRICT;
 -- What custodians have answered. about: the reference of the instruction, or of the message that takes it back.
+-- is_manual: see StoredResponse in node.pipeline.settlement.records; NULL in rows of releases up to 0.6.0.
 CREATE TABLE IF NOT EXISTS custodian_answer (
     position INTEGER PRIMARY KEY,
     institution TEXT NOT NULL,
@@ -427,6 +435,7 @@ CREATE TABLE IF NOT EXISTS custodian_answer (
     about TEXT NOT NULL,
     reference TEXT NOT NULL,
     answer TEXT NOT NULL,
+    is_manual INTEGER DEFAULT NULL,
     UNIQUE (institution, about, reference)
 ) STRICT;
 

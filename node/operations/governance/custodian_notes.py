@@ -28,7 +28,7 @@ from node.pipeline.settlement.instructing_range import (
     build_start_entry,
     load_instructing_range,
 )
-from node.pipeline.settlement.notes import CustodianResponseNote, HandoverInstruction
+from node.pipeline.settlement.notes import CustodianResponseNote, HandoverInstruction, RecordedResponse
 from node.pipeline.settlement.records import find_instruction, load_responses
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -126,7 +126,10 @@ def _list_handover_instructions(
                 latest=latest,
                 standing=Standing(standing),
                 instruction=instruction,
-                answers=tuple(load_responses(view.connection, lei, instruction.reference)),
+                answers=tuple(
+                    RecordedResponse(position=one.position, day=one.day, answer=one.answer)
+                    for one in load_responses(view.connection, lei, instruction.reference)
+                ),
             ),
         )
 

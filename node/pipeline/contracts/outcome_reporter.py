@@ -11,7 +11,7 @@ from canonical.contracts.state import Working
 from canonical.finality import with_finality
 from canonical.hearing import unheard_of
 from canonical.message import Role
-from canonical.result import AnyOutcome, Result
+from canonical.result import AnyOutcome, Result, TradeStatus
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
 from node.core.store import instruction_table
@@ -66,7 +66,8 @@ class OutcomeReporter:
         """Queue both parties' deliveries for outcomes. is_new: just matched, and possibly a resend."""
         alone = Alone(Working(partial(self._records.get, connection))) if outcomes else None
         for result in (one for one in outcomes if isinstance(one, Result)):  # before any is instructed
-            instruction_table.clear_exposures(connection, (result.broker, result.investor), result.trade)
+            parties, is_agreed = (result.broker, result.investor), result.status is TradeStatus.MATCH_AGREED
+            instruction_table.clear_exposures(connection, parties, result.trade, is_agreed=is_agreed)
         for stored in outcomes:
             assert alone is not None, "there are outcomes"
             outcome = drop_broken_diagnosis(stored, partial(raise_error_alarm, connection))

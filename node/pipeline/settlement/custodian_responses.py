@@ -51,6 +51,7 @@ from node.pipeline.settlement.notes import (
     CustodianResponseNote,
     HandoverInstruction,
     RecordedResponse,
+    has_manual_reference,
 )
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.routine_answers import is_routine, keeps_plan
@@ -257,8 +258,8 @@ def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse
         return False
     name = f"{answer.reference}~{one.position}" if said else answer.reference
     names = (one.position, lei, one.day.isoformat(), answer.about, name)
-    query = "INSERT OR IGNORE INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?)"
-    return bool(connection.execute(query, (*names, text)).rowcount)
+    query = "INSERT OR IGNORE INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?, ?)"
+    return bool(connection.execute(query, (*names, text, has_manual_reference(answer))).rowcount)
 
 
 def _since_the_opposite(said: list[str], answer: CustodianAnswer) -> Iterator[str]:

@@ -14,13 +14,11 @@ from canonical.settlement.next_step import Standing
 from node.consortium.setup.page_settings import Act
 from node.core.store.store import fetch_all
 from node.pipeline.publishing.outbox import queue_custodian
-from node.pipeline.settlement.notes import CustodianResponseNote
+from node.pipeline.settlement.notes import CustodianResponseNote, name_reversal, name_stand_in
 from node.pipeline.settlement.records import (
     InstructionRecord,
     find_instruction,
     load_responses,
-    name_reversal,
-    name_stand_in,
 )
 from node.pipeline.trade_notes.clearance import give_clearance
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
@@ -88,11 +86,17 @@ def build_cancelled(reference: str, how: str) -> CustodianAnswer:
 
 
 def _reverse(connection: sqlite3.Connection, record: InstructionRecord) -> Iterator[CustodianAnswer]:
-    """Yield the reversal of each confirmation that still counts, named unlike any that was denied."""
+    """Yield the reversal of each confirmation that still counts.
+
+    A reversal that repeated the reference of a denied one would be dropped as a duplicate. So each attempt
+    numbers its reversals above all earlier ones. For example, the first attempt reverses one confirmation as
+    R0. The custodian's denial is a second answer, and voids two manual ones, so the next begins at R4.
+    """
     answers, before = list(record.answers), record.progress
     reference = record.instruction.reference
     denied = len(load_responses(connection, record.institution, reference)) - len(answers)
-    for number, one in enumerate(record.answers, denied * len(answers)):
+    first_number = denied * len(answers)
+    for number, one in enumerate(record.answers, first_number):
         if one.settled is not None and not one.takes_back and before.has_moved:
             reversal = replace(one, reference=name_reversal(reference, number), takes_back=True)
             after = progress_of(record.instruction, (*answers, reversal), is_taken_back=record.is_taken_back)

@@ -1,5 +1,6 @@
 """Settlement records that an institution's providers share on the ledger, readable only by them."""
 
+import re
 from datetime import date
 from typing import Annotated, Literal
 
@@ -53,3 +54,23 @@ BEGUN = TypeAdapter(InstructingNotice)
 NOTE: TypeAdapter[CustodianResponseNote | HandoverInstruction] = TypeAdapter(
     Annotated[CustodianResponseNote | HandoverInstruction, Field(discriminator="said")]
 )
+
+
+def name_stand_in(cancellation: str) -> str:
+    """Return the reference of a confirmation that a person, or a delivery, gives in a custodian's place."""
+    return f"T{cancellation[1:]}"
+
+
+def name_reversal(instruction: str, number: int) -> str:
+    """Return the reference of a reversal that a person records in a custodian's place."""
+    return f"R{number}-{instruction[4:]}"
+
+
+def has_manual_reference(answer: CustodianAnswer) -> bool:
+    """Return whether a note's response has one of those references, and so is not from the custodian.
+
+    The ledger marks it only in this way, because release 0.6.0 cannot read a note with a further field.
+    """
+    if answer.takes_back and (numbered := re.match(r"R([0-9]+)-", answer.reference)):
+        return answer.reference == name_reversal(answer.about, int(numbered[1]))
+    return answer.reference == name_stand_in(answer.about)

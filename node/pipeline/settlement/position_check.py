@@ -65,6 +65,7 @@ from node.pipeline.settlement.final_results import (
 )
 from node.pipeline.settlement.holds import find_hold
 from node.pipeline.settlement.manual_funds import list_manual_funds
+from node.pipeline.settlement.rebookings import RebookingFinder
 from node.pipeline.trade_notes.clearance import (
     find_cleared_position,
     list_unaware,
@@ -119,10 +120,11 @@ class PositionCheck:
         funds = [account_key(one.account) for one in result.funds if one.status.is_matched]
         others = PositionReader(connection, new.reference, funds)
         manual = self._list_manual(connection, others.key, result.trade, funds)
-        if others.is_empty() and not manual:
+        rebooked = RebookingFinder(connection, result, new)
+        if others.is_empty() and not manual and not rebooked.has_candidates():
             return []
         proof = self._read_proof(connection, result.trade)
-        if finding := self._find_change(connection, result, new, others, proof.orders):
+        if finding := self._find_change(connection, result, new, others, rebooked, proof.orders):
             return [finding]
         for one in (one for one in manual if one.exposure == Exposure.CHANGING):
             return [self._describe_wait(connection, new, one)]
@@ -137,13 +139,16 @@ class PositionCheck:
         result: Result,
         new: SettlementInstruction,
         others: PositionReader,
+        rebooked: RebookingFinder,
         orders: str,
     ) -> Finding | None:
         """Return the wait for another trade's instruction. If it is kept for good, ask the firm."""
         lei, cleared = new.owner.lei or "", list[str]()
-        for trade in sorted(others.list_unassessed()):
+        for trade in sorted(others.list_unassessed() | rebooked.list_unassessed()):
             self._assess(connection, lei, trade)
-        while (last := others.find_related(Exposure.CHANGING, orders, cleared)) is not None:
+        while last := (
+            others.find_related(Exposure.CHANGING, orders, cleared) or rebooked.find_rebooked(orders, cleared)
+        ):
             if self._assess(connection, lei, last.trade)[last.reference] is Exposure.CHANGING:
                 if last.standing != Standing.KEPT:
                     return self._describe_wait(connection, new, last)

@@ -1,10 +1,9 @@
 """Load settlement instructions from the store, each with its state."""
 
 import datetime
-import re
 import sqlite3
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from canonical.settlement.answer import CustodianAnswer, Stage
 from canonical.settlement.identifiers import cancellation_reference, released_instruction
@@ -14,7 +13,7 @@ from canonical.settlement.next_step import Instructed, Standing, standing_at
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.holds import HOLD, InstructionHold, parse_hold
-from node.pipeline.settlement.notes import RecordedResponse
+from node.pipeline.settlement.notes import has_manual_reference
 
 _COLUMNS: Final = (
     f"account, institution, trade, expand(instruction), standing, latest > position, {HOLD}, number"
@@ -25,7 +24,7 @@ _OF_TRADE: Final = f"""
 _OF_FUND: Final = _OF_TRADE.replace("ORDER BY", "AND account = ? ORDER BY")
 _NAMED: Final = f"SELECT {_COLUMNS} FROM instruction WHERE reference = ?1 OR taken_back = ?1"  # noqa: S608 - as above
 _ANSWERS: Final = """
-    SELECT position, day, answer FROM custodian_answer
+    SELECT position, day, answer, is_manual FROM custodian_answer
     WHERE institution = ?1 AND about IN (?2, ?3) ORDER BY position
 """
 _STATES: Final = {
@@ -93,6 +92,19 @@ class InstructionRecord:
         return is_unmarked and self.progress.state is State.REJECTED
 
 
+class StoredResponse(NamedTuple):
+    """A response about an instruction. position, day: of its ledger entry.
+
+    is_manual: the custodian has not sent it. A person has recorded the cancellation or reversal, or the
+    custodian's file lets a delivered cancellation count as confirmed.
+    """
+
+    position: int
+    day: datetime.date
+    answer: CustodianAnswer
+    is_manual: bool
+
+
 def load_instructions(
     connection: sqlite3.Connection, lei: str, trade: str, only: str | None = None
 ) -> dict[str, list[InstructionRecord]]:
@@ -111,26 +123,23 @@ def find_instruction(connection: sqlite3.Connection, reference: str) -> Instruct
     return next((_record(connection, row) for row in fetch_all(connection, statement, reference)), None)
 
 
-def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> list[RecordedResponse]:
+def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> list[StoredResponse]:
     """Load the custodian's responses to an instruction and to its cancellation, in ledger order."""
-    return [
-        RecordedResponse(
-            position=position,
-            day=datetime.date.fromisoformat(day),
-            answer=CustodianAnswer.model_validate_json(text),
-        )
-        for position, day, text in fetch_all(
-            connection, _ANSWERS, lei, reference, cancellation_reference(reference)
-        )
-    ]
+    rows = fetch_all(connection, _ANSWERS, lei, reference, cancellation_reference(reference))
+    found = list[StoredResponse]()
+    for position, day, text, stored in rows:
+        answer = CustodianAnswer.model_validate_json(text)
+        is_manual = has_manual_reference(answer) if stored is None else bool(stored)
+        found.append(StoredResponse(position, datetime.date.fromisoformat(day), answer, is_manual))
+    return found
 
 
 def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> InstructionRecord:
     key, lei, trade, text, stored, was_taken_back, held, number = row
     instruction, standing = SettlementInstruction.model_validate_json(text), Standing(stored)
     is_taken_back = bool(was_taken_back) or standing is Standing.CANCELLING
-    every = [one.answer for one in load_responses(connection, lei, instruction.reference)]
-    answers = _without_denied(every, instruction.reference)
+    every = load_responses(connection, lei, instruction.reference)
+    answers = _without_denied(every)
     hold = parse_hold(held) if held is not None and not answers else None
     if answers:
         progress = progress_of(instruction, answers, is_taken_back=is_taken_back)
@@ -144,26 +153,17 @@ def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> Instruction
     )
 
 
-def name_stand_in(cancellation: str) -> str:
-    """Return the reference of a confirmation that a person, or a delivery, gives in a custodian's place."""
-    return f"T{cancellation[1:]}"
+def _without_denied(responses: list[StoredResponse]) -> tuple[CustodianAnswer, ...]:
+    """Drop each manual response after which the custodian has denied the cancellation: it knows best.
 
-
-def name_reversal(instruction: str, number: int) -> str:
-    """Return the reference of a reversal that a person records in a custodian's place."""
-    return f"R{number}-{instruction[4:]}"
-
-
-def _without_denied(answers: list[CustodianAnswer], instruction: str) -> tuple[CustodianAnswer, ...]:
-    """Drop each such confirmation or reversal after which the custodian has denied the cancellation."""
+    For example, a user records a settlement as reversed after a telephone call, and an MT548 then denies the
+    cancellation. The amount counts as settled again.
+    """
     found, is_denied = list[CustodianAnswer](), False
-    for one in reversed(answers):
-        is_reversal = one.takes_back and re.sub(r"^R\d+-", "R0-", one.reference) == name_reversal(
-            instruction, 0
-        )
-        if not (is_denied and (is_reversal or one.reference == name_stand_in(one.about))):
-            found.append(one)
-        is_denied |= any(status.stage is Stage.CANCEL_REFUSED for status in one.statuses)
+    for response in reversed(responses):
+        if not (is_denied and response.is_manual):
+            found.append(response.answer)
+        is_denied |= any(status.stage is Stage.CANCEL_REFUSED for status in response.answer.statuses)
     return tuple(reversed(found))
 
 

@@ -6,6 +6,7 @@ from typing import Final
 
 from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
+from node.consortium.setup.settings import ClientSettings
 from node.core.store import instruction_table
 from node.core.store.alarms import sync_alarms
 from node.core.store.store import read_setting, save_setting
@@ -47,6 +48,11 @@ def _confirms_cancellations(custodian: Client) -> bool:
     if (stated := custodian.settings.confirms_cancellations) is not None:
         return stated
     return any(one.custodian and not native.startswith(_SETTLED) for native, one in custodian.reads.items())
+
+
+def reads_confirmations(custodian: ClientSettings) -> bool:
+    """Return whether a custodian's file reads a confirmation of settlement."""
+    return any(name.startswith(_SETTLED) for pair in custodian.reads.items() for name in pair)
 
 
 def raise_silence_alarms(connection: sqlite3.Connection, now: int) -> None:

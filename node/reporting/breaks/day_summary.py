@@ -40,6 +40,7 @@ from node.reporting.breaks.settlement_fails import GONE, list_settlement_fails
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.breaks.unlinked_rejections import group_rejections
 from node.reporting.breaks.unresolved_rejections import track_rejections
+from node.reporting.breaks.unsettled_items import UNSETTLED_GROUP
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import find_trade_ids
 from node.reporting.trade_index.index import TradeIndex
@@ -109,12 +110,15 @@ def summarize_day(
 def _group_queued(items: Sequence[QueueItem], day: date) -> dict[str, Any]:
     """Group the queue's items that a day's breaks, rejections and settlement exceptions do not cover."""
     groups = defaultdict[tuple[date, Words], list[QueueItem]](list)
+    first_days = dict[str, date]()
     for one in items:
         is_covered = (one.trade and not one.proposal) or one.cause in (
             QueueCause.REJECTED,
             QueueCause.SETTLEMENT,
         )
-        if one.day != day or not is_covered:
+        if one.group.startswith(UNSETTLED_GROUP):  # one for each custodian, whatever the trade dates
+            groups[first_days.setdefault(one.group, one.day), one.title].append(one)
+        elif one.day != day or not is_covered:
             title = words("cause_rejected") if one.cause is QueueCause.REJECTED else one.title
             groups[one.day, title].append(one)
     first = tuple(

@@ -34,6 +34,7 @@ from node.reporting.breaks.settlement_fails import CHASED, CUSTODIAN
 from node.reporting.breaks.trade_settlement import read_settlement
 from node.reporting.breaks.unlinked_rejections import build_rejection_item
 from node.reporting.breaks.unresolved_rejections import list_trade_rejections
+from node.reporting.breaks.unsettled_items import UnsettledItems
 from node.reporting.breaks.waiting_items import list_waiting_items
 from node.reporting.trade_index.trades import IndexedTrade
 
@@ -106,6 +107,7 @@ def _list_items(
         *list_waiting_items(builder, trade),
         *(build_rejection_item(builder, one, {}) for one in list_trade_rejections(view, lei, trade)),
         *filter(None, [build_revision_item(builder, trade)]),
+        *UnsettledItems().list_items(builder, trade.id),
     )
     return [one for one in items if not filter_dismissed(view.connection, lei, [one.dismissible or one.key])]
 

@@ -37,6 +37,7 @@ from node.reporting.breaks.relationship_items import list_relationship_items
 from node.reporting.breaks.revision_items import RevisionItems
 from node.reporting.breaks.ssi_items import list_choice_items, list_market_items, list_ssi_items
 from node.reporting.breaks.unresolved_rejections import track_rejections
+from node.reporting.breaks.unsettled_items import UnsettledItems
 from node.reporting.breaks.waiting_items import list_waiting_items
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
@@ -83,6 +84,7 @@ class WorkQueueReader:
         self._institution = institution
         self._facts = OpenTradeReader()
         self._settlement = SettlementItems()
+        self._unsettled = UnsettledItems()
         self._revisions = RevisionItems()
         self._approvals = ApprovalItems()
         self._uploads = UnsentUploadItems()
@@ -114,6 +116,7 @@ class WorkQueueReader:
         items |= {one.key: one for one in breaks if one.waits_for is WaitsFor.US}
         items |= {one.key: one for one in self._approvals.list_items(builder, items)}
         items |= {one.key: one for one in self._settlement.list_items(builder, failing, rejected)}
+        items |= {one.key: one for one in self._unsettled.list_items(builder)}
         items |= {one.key: one for one in self._uploads.list_items(builder)}
         further = [one for list_items in ITEM_SOURCES for one in list_items(builder)]
         further += self._list_guest_items(view, index, at, seconds_max)

@@ -246,7 +246,7 @@ async def test_a_rebooking_into_another_fund_waits_for_the_cancellation(tmp_path
     scene = build_scene(tmp_path, "AB")
     async with running(scene):
         await play(scene, [*allocated("A", funds=["A 1000"]), cancel("broker", "A"), answer("manager", "XA")])
-        await play(scene, allocated("B", order, funds=funds))
+        await play(scene, allocated("B", order, funds=funds, price="2000"))
         assert [list_functions(scene, one) for one in FIRMS] == [early, early]
         await scene.sp1.arrives("broker", status(list_sent(scene, "broker")[1][2], "CPRC//CAND"))
         await until(lambda: list_functions(scene, "broker") == "NC" + "N" * len(funds))

@@ -1,0 +1,78 @@
+"""Find the changing instructions that a trade may rebook although they are in another position.
+
+A rebooking often corrects the very terms that name a position: trade date, side, security, fund or
+counterparty. It usually keeps quantity and price, and either the security or the order. For example, a
+purchase of 1,000 shares at 2,845 is cancelled and booked again for the day before. If the new instruction
+left before the old one had ended, the fund could pay twice.
+
+Only an instruction that is changing counts, so two equal orders never wait for each other. With another
+counterparty the side must be the same too: a broker's purchase for one client and its sale for another are
+the two halves of a cross.
+"""
+
+import sqlite3
+from collections.abc import Collection
+from decimal import Decimal
+from functools import cache
+
+from canonical.agreed.record import AgreedTrade
+from canonical.amounts import plain
+from canonical.result import Result
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.next_step import Standing
+from canonical.settlement.position import Exposure
+from node.core.store.position_reader import ChangedRow, PositionRow, has_changed_instructions, list_changed
+from node.pipeline.history.agreed_trades import load_agreed, load_last_revision
+
+
+class RebookingFinder:
+    """Compares a trade with its firm's changing instructions. new: one of the trade's instructions."""
+
+    def __init__(self, connection: sqlite3.Connection, result: Result, new: SettlementInstruction) -> None:
+        self._connection, self._trade, self._new = connection, result.trade, new
+        self._lei = new.owner.lei or ""
+        is_needed = has_changed_instructions(connection, self._lei)
+        self._figures = _list_figures(load_agreed(connection, result) if is_needed else None)
+
+    def has_candidates(self) -> bool:
+        """Return whether an instruction at the same price may be changing."""
+        return bool(self._list(Exposure.UNKNOWN) or self._list(Exposure.CHANGING))
+
+    def list_unassessed(self) -> set[str]:
+        """Return the trades at the same price whose instruction has no stored exposure."""
+        return {one.row.trade for one in self._list(Exposure.UNKNOWN)}
+
+    def find_rebooked(self, orders: str, cleared: Collection[str]) -> PositionRow | None:
+        """Return an instruction that the trade may rebook. cleared: trades whose kept ones do not count."""
+
+        @cache
+        def shares_figures(trade: str, position: int) -> bool:
+            earlier = load_last_revision(self._connection, trade, position)
+            return not self._figures.isdisjoint(_list_figures(earlier))
+
+        for one in self._list(Exposure.CHANGING):
+            is_cleared = one.row.standing == Standing.KEPT and one.row.trade in cleared
+            if is_cleared or not self._is_related(one, orders):
+                continue
+            # An instruction that a former provider has handed over has no agreed record here.
+            is_same_fund_figures = (Decimal(one.quantity), one.price) in self._figures
+            if is_same_fund_figures or shares_figures(one.row.trade, one.position):
+                return one.row
+        return None
+
+    def _list(self, exposure: Exposure) -> list[ChangedRow]:
+        prices = {price for _, price in self._figures}
+        return list_changed(self._connection, self._lei, self._trade, exposure, prices) if prices else []
+
+    def _is_related(self, old: ChangedRow, orders: str) -> bool:
+        new = self._new
+        if old.counterparty != new.counterparty.lei and old.movement != new.movement:
+            return False
+        is_same_order = not set(orders.split()).isdisjoint(old.row.orders.split())
+        return is_same_order or old.security == (new.terms.instrument.isin or new.terms.instrument.japan_code)
+
+
+def _list_figures(trade: AgreedTrade | None) -> set[tuple[Decimal, str]]:
+    """Return quantity and price of a trade's block and of each fund, since a rebooking may split it anew."""
+    parts = (trade.block, *trade.funds) if trade is not None else ()
+    return {(one.quantity, plain(one.price.value)) for one in parts if one.price is not None}
