@@ -59,8 +59,8 @@ async def test_only_a_change_of_its_trade_resolves_a_rejected_change(tmp_path, f
 
 @pytest.mark.parametrize("action", ["Cancel", "Amend"])
 def test_a_tables_rejected_row_is_recorded_as_a_change(tmp_path, action):
-    head = "Action,Trade ID,ISIN,Side,Trade Date,Settlement Date,Currency,Price,Fund,Quantity"
-    row = "{},JP3633400001,Buy,2026-11-20,2026-11-25,JPY,2845.5,{},1000"
+    head = "Action,Trade ID,Side,Fund,Quantity"
+    row = "{},Buy,{},1000"
     with add(tmp_path, sample := table(head, row.format("New,T-100", "F1"))) as link:
         assert link.send(sample) == ["F1=1000"]
         link.send(table(head, row.format(f"{action},T-1009", "F1")))
