@@ -4,6 +4,9 @@ The lost host may have rejected it, and its sender may then have sent the trade 
 If the cause of the rejection is gone by now, reading the message again would instruct that trade twice. The
 lost host may equally never have seen it. Only the sender knows, so the operator asks, and then releases or
 dismisses the message. A replay whose verdict is known never comes here: its origin is stored already.
+
+For example, A1 was rejected for an unknown fund, and sent again as A2 once the fund was added. A replay of A1
+would now be accepted beside A2.
 """
 
 import sqlite3

@@ -1,6 +1,9 @@
 """Recognise a resend from the record of what was received, before any other step can interpret it.
 
 Resent parts are held apart from new ones, so that a whole set is repeated on the ledger only once.
+
+A resend must not become a second trade. For example, a client loses its connection before the answer, and
+sends the same allocation again. It is still one allocation.
 """
 
 import sqlite3

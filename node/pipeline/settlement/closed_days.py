@@ -3,6 +3,8 @@
 Such a date is usually a mistake that both sides' systems share, and the custodian would reject or move it.
 It may also be right, as on a holiday that was lifted. So each instructing firm is asked, and one answer
 releases both sides. A day counts as closed only if that is certain: nothing is held without a calendar.
+
+For example, both sides count two weekdays from 29 December and state 31 December, when Tokyo is closed.
 """
 
 import sqlite3

@@ -1,4 +1,8 @@
-"""Instructions that a later SSI or message contradicts. A person decides whether to replace them."""
+"""Instructions that a later SSI or message contradicts. A person decides whether to replace them.
+
+The change may be meant only for later trades, and a replacement near the cut-off can make a trade fail. For
+example, a fund's SSI gets a new account on Tuesday. Monday's instruction stays live, and is queued.
+"""
 
 import sqlite3
 from collections.abc import Iterable, Iterator

@@ -1,6 +1,9 @@
 """Hold a trade's instructions while a correction that an unknown code has delayed is undecided.
 
 Without the delay, the correction would have kept the trade from being agreed with its old figures.
+
+For example, a manager moves an allocation from F1 to F9, which is not yet registered. The broker's
+confirmation of F1 agrees the trade, but F1 is not instructed while the correction waits.
 """
 
 import sqlite3

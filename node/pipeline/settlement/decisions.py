@@ -68,7 +68,11 @@ def is_uncancelled(record: InstructionRecord) -> bool:
 
 
 def confirm_cancellation(connection: sqlite3.Connection, record: InstructionRecord, how: str) -> None:
-    """Record on the ledger that an instruction's open rest is cancelled, or else that it is reversed."""
+    """Record on the ledger that an instruction's open rest is cancelled, or else that it is reversed.
+
+    This releases the instructions that wait for it, since some custodians answer only by other means. For
+    example, one confirms by telephone, a user records that, and the rebooking leaves.
+    """
     reversals = _reverse(connection, record) if record.has_ended else ()
     for answer in (*reversals, build_cancelled(record.instruction.reference, how)):
         content = canonical_bytes(CustodianResponseNote(answer=answer))

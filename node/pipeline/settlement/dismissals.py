@@ -1,4 +1,8 @@
-"""Record on the ledger that an operator has dismissed an instruction, so that no successor sends it."""
+"""Record on the ledger that an operator has dismissed an instruction, so that no successor sends it.
+
+The firm then instructs by hand. For example, it faxes a dismissed instruction, and a standby takes over that
+night. Without the record, the standby would send it too.
+"""
 
 import sqlite3
 

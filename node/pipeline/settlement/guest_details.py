@@ -1,6 +1,9 @@
 """Compare a sponsor's instruction, and its trade's messages, with the SSI that it has approved for a guest.
 
 The instruction takes the guest's payment details only from that SSI (`enrich_instruction`).
+
+A message must not redirect a delivery, because no second person has checked it. For example, a guest's file
+names another account than its approved SSI, and the instruction is held.
 """
 
 import sqlite3

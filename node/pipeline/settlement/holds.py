@@ -64,7 +64,11 @@ class InstructionHold(NamedTuple):
         return self.reason in (HoldReason.DISMISSED, HoldReason.OVERDUE) or self.doubt is KindDoubt.OVERDUE
 
     def expire(self) -> "InstructionHold":
-        """Return the hold that follows this one after the settlement date, and is never released."""
+        """Return the hold that follows this one after the settlement date, and is never released.
+
+        By then the firm may have settled by hand. For example, an instruction that was due on Tuesday is not
+        sent when its security is imported on Friday.
+        """
         if self.doubt is not None:
             return InstructionHold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
         return InstructionHold(HoldReason.OVERDUE, findings=self.findings)

@@ -2,6 +2,9 @@
 
 Two providers' links have no common order. So the other provider holds a cancellation or release until the
 ledger has that report, or a response. A firm with one provider needs no reports.
+
+For example, one provider's link is down with an instruction in its queue. If the other sent the cancellation,
+the custodian would reject that as unknown, and later settle the instruction.
 """
 
 import sqlite3

@@ -1,6 +1,9 @@
 """The range of ledger positions in which an institution has its custodians instructed.
 
 Trades agreed within the range are instructed, including all their later changes.
+
+Earlier trades were instructed by other means. For example, a firm adds its custodian on Tuesday. Monday's
+trades are not sent, because the custodian has them already.
 """
 
 import sqlite3

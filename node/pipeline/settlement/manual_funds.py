@@ -1,6 +1,9 @@
 """Agreed funds that a firm instructs by other means. They count in their positions, without an instruction.
 
 This module alone writes the table `manual_fund`.
+
+Otherwise a correction would pass as the first trade. For example, a trade is marked as not to be instructed,
+and its confirmation comes again as new, without the mark. That one is held as a possible duplicate.
 """
 
 import json

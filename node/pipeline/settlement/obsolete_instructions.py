@@ -1,4 +1,8 @@
-"""Recognise instructions that must not reach a custodian again, for resends and for alarms."""
+"""Recognise instructions that must not reach a custodian again, for resends and for alarms.
+
+A custodian may take a copy for a new instruction. For example, an operator resends the morning's messages. An
+instruction that was cancelled at noon is left out.
+"""
 
 import sqlite3
 

@@ -2,6 +2,9 @@
 
 The action's audit record is the request. It is on the ledger for all of the firm's providers, and names the
 instructions that its user saw: one that replaces them is on hold again.
+
+For example, a seller instructs on hold until lent shares are back, and then releases 1,000. If the trade is
+amended to 2,000, nobody has checked that quantity, so it needs its own release.
 """
 
 import sqlite3

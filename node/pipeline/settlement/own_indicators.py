@@ -28,7 +28,11 @@ def list_own_indicators(
 def check_stamp_status(
     connection: sqlite3.Connection, instruction: SettlementInstruction, stated: Sequence[StatedAnnotation]
 ) -> Iterator[Finding]:
-    """Hold a purchase if the seller alone states another stamp status than the buyer's SSI."""
+    """Hold a purchase if the seller alone states another stamp status than the buyer's SSI.
+
+    The buyer owes the duty, so the seller cannot decide it. For example, a broker states an exemption for a
+    fund whose SSI says that it is liable.
+    """
     status = instruction.conditions.stamp_duty if instruction.conditions else None
     if status is None or instruction.movement is not Movement.RECEIVE:
         return

@@ -1,4 +1,8 @@
-"""Run the release check of parties and conditions (canonical.release.parties) with facts from the store."""
+"""Run the release check of parties and conditions (canonical.release.parties) with facts from the store.
+
+Right figures can still go to the wrong bank. For example, a fund's SSI names one custodian, and the file that
+would carry its instruction is another's. The instruction is held.
+"""
 
 import sqlite3
 from collections.abc import Sequence

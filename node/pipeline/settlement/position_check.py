@@ -102,7 +102,12 @@ class PositionCheck:
     def check(
         self, connection: sqlite3.Connection, result: Result, new: SettlementInstruction, *, asks_always: bool
     ) -> list[Finding]:
-        """List why an instruction must wait, if it must. asks_always: the firm accepts no proof."""
+        """List why an instruction must wait, if it must. asks_always: the firm accepts no proof.
+
+        A trade with an open request waits, because its instruction could settle before it is cancelled. For
+        example, a replacement becomes due while the broker asks to bust the trade. It leaves only if the
+        manager rejects that.
+        """
         if isinstance(change := self._deliveries.find_record(connection, change_key(result.trade)), Change):
             asked = Supplier.INVESTOR if change.by is Role.BROKER else Supplier.BROKER
             return [build_finding(OWN_REQUEST, asked, firm=change.by.value)]
@@ -142,7 +147,11 @@ class PositionCheck:
         rebooked: RebookingFinder,
         orders: str,
     ) -> Finding | None:
-        """Return the wait for another trade's instruction. If it is kept for good, ask the firm."""
+        """Return the wait for another trade's instruction. If it is kept for good, ask the firm.
+
+        The new trade may replace the other, and both could settle. For example, a trade is cancelled and
+        rebooked at another price. The rebooking leaves once the custodian confirms the cancellation.
+        """
         lei, cleared = new.owner.lei or "", list[str]()
         for trade in sorted(others.list_unassessed() | rebooked.list_unassessed()):
             self._assess(connection, lei, trade)
@@ -160,7 +169,11 @@ class PositionCheck:
     def _find_unconfirmed_decrease(
         self, connection: sqlite3.Connection, result: Result, new: SettlementInstruction
     ) -> PositionRow | None:
-        """If a fund gains, return an instruction of its trade that can settle more than its fund now has."""
+        """If a fund gains, return an instruction of its trade that can settle more than its fund now has.
+
+        The block must never be instructed for more than its quantity. For example, 600 and 400 become 400 and
+        600. The second fund's 600 wait until the first fund's are cancelled, or 1,200 could settle.
+        """
         side = (new.owner.lei or "", result.trade)
         if new.quantity > find_cancelled_quantity(connection, *side, account_key(new.account)):
             for row, quantity in list_uncancelled(connection, *side):
@@ -232,7 +245,11 @@ class PositionCheck:
         role: Role,
         other: PositionRow,
     ) -> Finding | None:
-        """Ask a party whether a trade is a further one, unless it has said so of either revision."""
+        """Ask a party whether a trade is a further one, unless it has said so of either revision.
+
+        A correction that is sent as new looks like a further trade, and only the firm knows which it is. For
+        example, a second confirmation of one order is affirmed without a second allocation.
+        """
         firm = self._register.now.by_lei[result.broker if role is Role.BROKER else result.investor]
         if set(list_unaware(connection, firm)) >= {one.sp for one in firm.delegations}:
             role = new.role  # no provider of that party can show it the question

@@ -5,6 +5,9 @@ node accepts and matches, but instructs nobody and signs nobody in until people 
 
 The state is a file in the data folder, so that it outlasts the store, and is in backups and the mirror. Only
 commands write it. The node copies it into the store, where the check of instructions reads it.
+
+For example, a node is rebuilt from last night's backup, and clients resend the morning's trades. Their
+instructions wait, because the custodian may have got them from the lost host.
 """
 
 import sqlite3

@@ -1,6 +1,9 @@
 """Decide which messages to custodians go out again at the end of a restore or takeover.
 
 The sender marks each one that stays queued as a possible duplicate, or holds it for a person.
+
+For example, a host fails after it has sent an MT541 and before it has recorded that. To drop the message
+could make the trade fail, and to send it unmarked could settle it twice.
 """
 
 import sqlite3

@@ -1,4 +1,8 @@
-"""Run the release check (canonical.release) on an instruction, with messages and rules from the store."""
+"""Run the release check (canonical.release) on an instruction, with messages and rules from the store.
+
+Both sides can agree on a mistake. For example, a manager affirms a fund at 2,485.5 in a block at 2,845.5. The
+trade is agreed, but its instruction is held.
+"""
 
 import sqlite3
 from collections.abc import Callable, Iterable, Sequence

@@ -1,4 +1,8 @@
-"""Find what is left of funds that have settled on other terms than are agreed now. No instruction follows."""
+"""Find what is left of funds that have settled on other terms than are agreed now. No instruction follows.
+
+Only the parties can say how a difference is made up. For example, 8,000 of 20,000 shares settle, and the
+price is then amended. A replacement for 20,000 would deliver 8,000 twice.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date

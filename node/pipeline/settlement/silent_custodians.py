@@ -28,6 +28,9 @@ def confirm_delivered(
 
     One from before an upgrade or restore, or past its settlement date, stays for a person: its replacement
     may have been instructed by hand.
+
+    Without this rule no replacement would ever leave. For example, a custodian takes files and returns none.
+    An amended trade is instructed once the file with its cancellation is delivered.
     """
     if (since := read_setting(connection, _COUNTED_SINCE)) is None:
         save_setting(connection, _COUNTED_SINCE, since := str(epoch_microseconds()))

@@ -5,6 +5,9 @@ response as consent to the whole change, so it waits here until all affected fun
 is passed on at once and applies to the whole change. One message about several funds counts as one response.
 
 The consent then replaces all of its sender's messages about the trade.
+
+For example, a broker amends two funds and the manager affirms the first. Neither instruction is replaced
+until it has affirmed the second too.
 """
 
 import sqlite3

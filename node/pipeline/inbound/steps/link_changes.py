@@ -1,4 +1,8 @@
-"""Acts on the verdict about a trade from a link's table. Where the page asks, a link rejects."""
+"""Acts on the verdict about a trade from a link's table. Where the page asks, a link rejects.
+
+A link has nobody to ask, and a wrong guess cancels or doubles a trade. For example, a CANCEL row without a
+key may mean either of two equal fills, so it changes neither.
+"""
 
 import json
 import sqlite3

@@ -1,4 +1,8 @@
-"""Recognises an outdated amendment from the ledger, since only one provider has its fingerprint."""
+"""Recognises an outdated amendment from the ledger, since only one provider has its fingerprint.
+
+It would bring back old figures. For example, a price is amended to 101 and then to 102, and the first
+amendment comes again through the firm's other provider. It is rejected.
+"""
 
 import sqlite3
 

@@ -2,6 +2,9 @@
 
 The matching recognises a repetition by its figures alone. It would report the confirmation as affirmed, while
 the agreed date settles.
+
+For example, a fund is agreed for Tuesday and confirmed again, as new, for Wednesday. The broker must amend it
+instead.
 """
 
 import sqlite3

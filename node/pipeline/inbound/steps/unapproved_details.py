@@ -2,6 +2,9 @@
 
 The mark travels with the message, so both sides' nodes hold their instructions until a second person of the
 sender has approved the details (node.pipeline.settlement.checks).
+
+One person or system must not be able to redirect a delivery. For example, an allocation names account 7002
+where the SSI has 7001.
 """
 
 import hashlib

@@ -1,4 +1,8 @@
-"""Tell from their references whether a message supersedes a waiting one, or must stay behind it."""
+"""Tell from their references whether a message supersedes a waiting one, or must stay behind it.
+
+A message that overtook a waiting one could revive a trade. For example, an allocation waits for its fund and
+is then cancelled. The cancellation ends it, so adding the fund later books nothing.
+"""
 
 from collections.abc import Sequence
 
