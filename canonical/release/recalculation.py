@@ -76,7 +76,7 @@ class Recalculation:
         """Whether an amount or the settlement date changes."""
         return bool(self.new_date or self.funds)
 
-    def is_asked_by(self, messages: Iterable[Message]) -> bool:
+    def matches_request(self, messages: Iterable[Message]) -> bool:
         """Return whether a request to amend the trade states the new date and net amounts, or adopts them."""
         if not self.differs:
             return False

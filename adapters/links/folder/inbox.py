@@ -146,7 +146,7 @@ class FolderInbox:
 
     def _list(self, count_max: int) -> tuple[list[str], list[str]]:
         self._record.verify(self.client.in_folder)
-        return list_names(self.client.in_folder, self._is_meant, count_max)
+        return list_names(self.client.in_folder, self._accepts_name, count_max)
 
     def _find_unwritable(self) -> OSError | None:
         """Return the error that keeps files from being written or archived, such as an unmounted share."""
@@ -188,7 +188,7 @@ class FolderInbox:
     def _shown(self) -> str:
         return normpath(self.client.in_folder)
 
-    def _is_meant(self, name: str) -> bool:
+    def _accepts_name(self, name: str) -> bool:
         return not is_unfinished(name) and self.client.takes(name)
 
     async def _take(self, name: str, receive: Receive) -> bool:

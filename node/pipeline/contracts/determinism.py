@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "d29d4a6ec65c9c49fba84f46207caa4df7fc3e43dc8602c989cbc556415b56e4"
+JUDGED = "bef05689ca4784c91ff23bb58a053f811a1c6c715859aa15c93575e48c596c77"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

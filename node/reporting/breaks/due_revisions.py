@@ -103,6 +103,6 @@ def _iter_refusals(view: StoreReader, trade: TradeSummary, found: Recalculation)
         request = result.block.sources[0]
         sent = (one.messages for one in decrypted_table.submissions_of(connection, request.raw))
         asked = (each for each in sent if any(one.reference == request.reference for one in each))
-        if any(map(found.is_asked_by, asked)):
+        if any(map(found.matches_request, asked)):
             answers = decrypted_table.submissions_at(connection, result.position)
             yield next((one.remarks for each in answers for one in each.messages if one.remarks), "")

@@ -308,7 +308,9 @@ def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequen
             effect, choice = describe_action(one.standing, one.offer), f"{one.trade.id}.{one.offer.name}"
             needs_consent = action == BulkAction.WITHDRAW and one.standing.is_agreed
             request = request_action(one.trade.id, one.offer.name, one.offer.act)
-            due = one.standing.revision if action == BulkAction.RECALCULATE else one.standing.asked_revision
+            due = (
+                one.standing.revision if action == BulkAction.RECALCULATE else one.standing.requested_revision
+            )
             is_special = due is not None and due.recalculation.was_off_rules and action != BulkAction.REFUSE
             rows.append(
                 BulkRow(label(one.trade), choice, effect, request, needs_consent, was_off_rules=is_special)

@@ -163,7 +163,7 @@ def _recalculates(standing: PartyTradeState, offer: TradeAction) -> bool:
     """Return whether an action asks for the recalculation, or consents to that and to nothing else."""
     if offer.act is Act.RECALCULATE:
         return True
-    if (due := standing.asked_revision) is None or due.is_settled:
+    if (due := standing.requested_revision) is None or due.is_settled:
         return False
     expected = list_changes(standing, replace(offer, revised=due.recalculation.new))
     return all(one in expected or one.field == "gross" for one in list_changes(standing, offer))
@@ -174,7 +174,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
     if now.wrong_amounts:
         return Exclusion.WRONG_AMOUNT
     if action in (BulkAction.CONSENT, BulkAction.REFUSE):
-        return Exclusion.SETTLED if standing.asked_revision else Exclusion.NOT_ASKED
+        return Exclusion.SETTLED if standing.requested_revision else Exclusion.NOT_ASKED
     due, recalculates = standing.revision, action is BulkAction.RECALCULATE
     accepts, disputes = action is BulkAction.ACCEPT, action is BulkAction.DISPUTE
     has_figures = bool(figures_by_account(standing.heard, standing.matched))

@@ -177,7 +177,7 @@ def _is_recalculation(view: StoreReader, trade: str, messages: Group) -> bool:
     """Return whether messages ask to amend an agreed trade to corrected rules or calendars."""
     stored = read_trade(view.connection, trade)
     found = recalculate_trade(view, stored.summary) if stored is not None else None
-    return found is not None and found.differs and found.is_asked_by(messages)
+    return found is not None and found.differs and found.matches_request(messages)
 
 
 def _trade_before(view: StoreReader, institution: str, messages: Group, simulation: MatchRun) -> _Trade:

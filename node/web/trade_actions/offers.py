@@ -125,10 +125,10 @@ class PartyTradeState:
     adopted: AgreedTrade | None = None  # the record after consent, if `asked` adopts the calculation
 
     @property
-    def asked_revision(self) -> DueRevision | None:
+    def requested_revision(self) -> DueRevision | None:
         """The revision, if the counterparty has asked for it."""
         due = self.revision
-        return due if due is not None and due.recalculation.is_asked_by(self.asked) else None
+        return due if due is not None and due.recalculation.matches_request(self.asked) else None
 
     @property
     def has_sent(self) -> bool:
@@ -198,7 +198,7 @@ class TradeAction:
 def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build the actions that a trade's state allows: accept, affirm, confirm or answer a change."""
     if standing.asked:
-        if (due := standing.asked_revision) is not None and due.has_moved:
+        if (due := standing.requested_revision) is not None and due.has_moved:
             return (_answering(standing, Act.REFUSE),)  # a consent would cancel the rest of its instructions
         consenting = Act.CANCEL if standing.cancels else Act.CONSENT
         return tuple(_answering(standing, act) for act in (consenting, Act.REFUSE))
@@ -273,7 +273,7 @@ def _answering(standing: PartyTradeState, act: Act) -> TradeAction:
         answers=asking.reference,
         agreed=act is not Act.REFUSE,
     )
-    if act is Act.REFUSE and (due := standing.asked_revision) is not None and due.is_settled:
+    if act is Act.REFUSE and (due := standing.requested_revision) is not None and due.is_settled:
         message = message.model_copy(update={"remarks": SETTLED_REMARK})
     funds = figures_by_account(standing.asked) if act is not Act.REFUSE else {}
     told = tuple(part for of in funds.values() for part in of)

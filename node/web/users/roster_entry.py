@@ -61,7 +61,7 @@ def apply_changes(files: Entries, changes: Iterable[PeopleChange]) -> Entries:
             del entries[name]
         elif action is PeopleAction.ROLES:
             entries[name] = _change_roles(entry, change)
-        elif action is PeopleAction.RESET and _is_meant(entry, change):
+        elif action is PeopleAction.RESET and _is_same_holder(entry, change):
             has_newer_password = digest_password(files.get(name)) not in ("", change.proposal.file_password)
             entries[name] = entry if has_newer_password else _invite(entry, change)
     return entries
@@ -83,14 +83,14 @@ def _add(change: PeopleChange) -> RosterEntry:
 def _change_roles(entry: RosterEntry, change: PeopleChange) -> RosterEntry:
     """Apply only the granted and revoked roles, so that the operator's edits of the others still count."""
     before, after = set(change.proposal.roles_before), set(change.proposal.roles).intersection(FIRM_ROLES)
-    granted = after - before if _is_meant(entry, change) else set[PageRole]()
+    granted = after - before if _is_same_holder(entry, change) else set[PageRole]()
     roles = (entry.person.roles | granted) - (before - after) or frozenset({PageRole.LOOK})
     allowed = get_access_rights(StaffMember(roles, change.institution)).allowed
     rights = replace(entry.person.rights, allowed=allowed)
     return _update(entry, change, person=entry.person.model_copy(update={"roles": roles, "rights": rights}))
 
 
-def _is_meant(entry: RosterEntry, change: PeopleChange) -> bool:
+def _is_same_holder(entry: RosterEntry, change: PeopleChange) -> bool:
     """Return whether the login still belongs to the same person: the operator may have reused it."""
     return is_same_person((entry.person.full_name,), (change.proposal.full_name,))
 
