@@ -27,6 +27,7 @@ from node.core.base.private_file import write_private
 from node.core.base.toml_files import validate_model
 from node.core.keys.files import load_keys
 from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.new_client.blotter_client import list_blotter_remarks, mark_as_blotter
 from node.onboarding.new_client.client_files import REQUEST_SUFFIX, ClientFiles, NewClient
 from node.onboarding.new_client.contract_text import list_remarks
 from node.onboarding.new_client.drafts import (
@@ -85,6 +86,7 @@ def add(
     host: Annotated[str, _option("ADDRESS", "FIX: the session's address. By default 127.0.0.1.")] = "",
     port: Annotated[int | None, _option("NUMBER", "FIX: its port. By default 9876.")] = None,
     allow: Annotated[list[str] | None, _option("NETWORK", "FIX: the client's addresses. Repeatable.")] = None,
+    blotter: Annotated[bool, typer.Option("--blotter", help="Only compare its files with trades.")] = False,
     replace: Annotated[bool, typer.Option("--replace", help="Overwrite this client's draft.")] = False,
 ) -> None:
     """Draft a client from a sample, with its mappings and one signing request, and try the sample.
@@ -102,9 +104,11 @@ def add(
     partner, choices = new.check_request(has_lists=bool(funds or ssis)), _sort_choices(column)
     proposals = propose_first_data(new.firm, funds, ssis, prepared_by, print_remark, choices)
     session = {"sender": sender, "host": host, "port": port, "allowed_addresses": allow}
-    options = DraftOptions(choices[""], partner, is_proved=True, answers=[*map(_split_answer, answer or ())])
-    banks = new.check_banks(custodian or ())
+    answers, banks = [*map(_split_answer, answer or ())], new.check_banks(custodian or ())
+    options = DraftOptions(choices[""], partner, is_proved=True, answers=answers, is_blotter=blotter)
     draft = _draft(client, new.firm, sample, fields, banks, session, options=options)
+    if blotter:
+        mark_as_blotter(draft)
     if securities:
         run_import(securities, folder, ImportOptions())
     new.save(draft, proposals)
@@ -176,10 +180,13 @@ class _Addition:
                 run.parser.directory.state, self.firm.lei, run.parser.contract, codes=dict(self._codes)
             )
             survey = hold_interview(
-                TableSample(draft.sample, known, options.counterparty, plan.today), options
+                TableSample(
+                    draft.sample, known, options.counterparty, plan.today, is_blotter=options.is_blotter
+                ),
+                options,
             )
         print_contract(self.files.name, survey)
-        for remark in list_remarks(survey):
+        for remark in list_blotter_remarks(survey.file) if options.is_blotter else list_remarks(survey):
             print_prose(f"Check: {escape_controls(remark)}")
         mappings = draft.mappings | {INBOUND_FILE: render_table_mapping(survey)}
         self.files.save(draft := NewClient(draft.settings, mappings, sample=draft.sample))
@@ -196,13 +203,16 @@ class _Addition:
             self.files, self.firm, self._state, self._settings.provider_bic, self._plan().try_table
         )
         exit_on_problems(self.files, problems)
+        steps = "the firm runs `yakujo client sign` on the request; then " if self._needs_request else ""
+        if "blotter" in draft.settings:
+            print_prose(f"Next: {steps}`yakujo client activate`.")
+            return
         if draft.sample:
             _infer_codes(self._plan(), self.files, draft, self._named)
             print_prose("The draft reads the sample.")
             _write_guest_import(self._plan(), self.files)
         _print_run(report := run_samples(self._plan(), self.files.name if draft.sample else ""))
         first = "remove the obstacles, and repeat this with --replace; then " if report.obstacles else ""
-        steps = "the firm runs `yakujo client sign` on the request; then " if self._needs_request else ""
         print_prose(f"Next: {first}{steps}`yakujo client activate`.")
 
     def _plan(self) -> PlannedNode:
@@ -261,6 +271,8 @@ def _quote_command(context: typer.Context) -> Iterator[str]:
         for value in map(str, given if isinstance(given, list | tuple) else [given] if given else []):
             if not flag.startswith("--"):
                 yield shlex.quote(value)
+            elif flag == "--blotter":
+                yield flag
             elif flag not in ("--answer", "--column", "--replace") or value.startswith(("funds.", "ssis.")):
                 yield f"{flag} {shlex.quote(value)}"
 

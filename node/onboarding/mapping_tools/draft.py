@@ -108,13 +108,14 @@ class DraftOptions:
 
     columns: assigned pairs of field and heading. counterparty: the LEI for a sample that names none.
     is_proved: the sample will be run against master data, so the node may derive what the sample omits.
-    answers: to the questions about a table, by name.
+    answers: to the questions about a table, by name. is_blotter: its rows are compared, and never sent.
     """
 
     columns: Sequence[tuple[str, str]] = ()
     counterparty: str = ""
     is_proved: bool = False
     answers: Sequence[tuple[str, str]] = ()
+    is_blotter: bool = False
 
 
 class MappingDraft:

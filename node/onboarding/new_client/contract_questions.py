@@ -97,6 +97,8 @@ def list_contract_questions(file: LinkFile, given: Mapping[str, str]) -> Iterato
 def list_optional_questions(file: LinkFile, given: Mapping[str, str]) -> dict[str, Question]:
     """List the questions whose default is safe, and so keep no draft from being ready."""
     layout, found = file.layout, list[Question]()
+    if layout.contract.is_blotter:
+        return {}
     for column in layout.table.columns if ALLOCATION_ID not in layout.columns else ():
         if layout.meanings[column.index] == REFERENCE and splits_blocks(file, column.index):
             found.append(_ask_for_field(file, column, "reference", "allocation_id"))

@@ -26,16 +26,13 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
     """Yield the contract's terms, each with a label."""
     rule, layout = survey.rule, survey.file.layout
     headings = {field: heading for heading, field in rule.columns.items()}
-    yield "Key", _describe_key(rule.key, headings)
-    yield (
-        "Block",
-        (
-            f"Rows with the same “{headings[REFERENCE]}” are one block trade."
-            if REFERENCE in headings
-            else "Rows with the same terms are one block trade."
-        ),
-    )
-    yield "Files", _describe_files(survey)
+    if layout.contract.is_blotter:
+        yield "Files", "Each lists all trades of its trade dates. It is compared, and never books or cancels."
+    else:
+        shared = f"“{headings[REFERENCE]}”" if REFERENCE in headings else "terms"
+        yield "Key", _describe_key(rule.key, headings)
+        yield "Block", f"Rows with the same {shared} are one block trade."
+        yield "Files", _describe_files(survey)
     yield from _describe_codes(survey, headings)
     yield (
         "Counterparty",

@@ -46,7 +46,7 @@ def find_draft_problems(
         if findings := [one for path in own if path.exists() for one in check_mapping_file(str(path))]:
             return [f"{one.file}:{one.line or 1}: {one.text}" for one in findings]
         client = build_client(settings, network, provider_bic)
-        if settings.drop_copy:
+        if settings.drop_copy or settings.blotter is not None:
             return []
         if is_fix_log(files.sample):
             return find_log_problems(files.sample, settings, firm.role, state)

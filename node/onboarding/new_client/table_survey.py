@@ -75,7 +75,10 @@ class TableSurvey(NamedTuple):
 class TableSample:
     """A client's sample. counterparty: the LEI for files that name none. Raises SampleError."""
 
-    def __init__(self, raw: bytes, known: MasterDataLookup, counterparty: str, today: date) -> None:
+    def __init__(
+        self, raw: bytes, known: MasterDataLookup, counterparty: str, today: date, *, is_blotter: bool = False
+    ) -> None:
+        self._is_blotter = is_blotter
         table = read_table(raw, known, LINK_ROWS_MAX)
         if not isinstance(table, Table):
             raise SampleError(" ".join(build_finding_problem(one).text for one in table))
@@ -162,7 +165,15 @@ class TableSample:
         return self._open(rule.model_copy(update={"columns": stated.columns})), rule
 
     def _open(self, rule: TableRule) -> LinkFile:
-        return LinkFile(self._table, self._raw, self._known, rule, headings=None, today=self._today)
+        return LinkFile(
+            self._table,
+            self._raw,
+            self._known,
+            rule,
+            headings=None,
+            today=self._today,
+            is_blotter=self._is_blotter,
+        )
 
 
 def _list_columns(file: LinkFile) -> Iterator[tuple[str, str]]:

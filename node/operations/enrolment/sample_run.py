@@ -72,7 +72,7 @@ def _run_samples(plan: PlannedNode, only: str) -> SampleReport:
     active = [one for one in plan.settings.clients if one.instructions and one.institution in plan.firms]
     clients = [*active, *plan.drafts]
     with plan.run([*clients, *_assume_custodians(plan, clients, report)]) as run:
-        for client in plan.drafts:
+        for client in (one for one in plan.drafts if one.blotter is None):
             if only in ("", client.name) or client.institution != plan.firm.lei:
                 _send_sample(plan, run, client)
         report.obstacles += _list_rejections(plan, run)

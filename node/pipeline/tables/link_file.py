@@ -19,6 +19,7 @@ from adapters.mapping.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
+from node.pipeline.tables.blotter import read_blotter_table
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
 from node.pipeline.tables.contract import TableContract, load_contract
 from node.pipeline.tables.drafts import KINDS, Draft
@@ -87,7 +88,10 @@ _OPTIONS_SHOWN: Final = 8
 
 
 class LinkFile:
-    """One table, read by a mapping's [table]. headings: the sample's. problems: those of the whole file."""
+    """One table, read by a mapping's [table]. headings: the sample's. problems: those of the whole file.
+
+    blotter: its rows, if it is read as one. It then has no drafts.
+    """
 
     def __init__(
         self,
@@ -98,13 +102,16 @@ class LinkFile:
         *,
         headings: Sequence[str] | None,
         today: date,
+        is_blotter: bool = False,
     ) -> None:
-        self.layout, self.form, faults = open_layout(
-            table, known, rule, load_contract(rule), sampled=headings, today=today
+        contract = replace(load_contract(rule), is_blotter=is_blotter)
+        self.layout, self.form, faults = _open_layout(
+            table, known, rule, contract, sampled=headings, today=today
         )
         self.headings = list_headings(self.layout.table)
+        self.blotter = read_blotter_table(self.layout, raw) if is_blotter and not faults else None
         self.drafts, errors, _, self.identities = (
-            TableTrades([], faults, (), {}) if faults else read_trades(self.layout, raw)
+            TableTrades([], faults, (), {}) if faults or is_blotter else read_trades(self.layout, raw)
         )
         self._groups = defaultdict[int, list[Draft]](list)
         for draft in (one for one in self.drafts if one.group):
@@ -224,7 +231,7 @@ class LinkFile:
         return describe_cell(self.layout, self.headings, finding)
 
 
-def open_layout(
+def _open_layout(
     table: Table,
     known: MasterDataLookup,
     rule: TableRule,

@@ -11,19 +11,18 @@ from canonical.problems import Problem, shortened
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.tables.blotter import BlotterTable, read_blotter_table
+from node.pipeline.tables.blotter import BlotterTable
 from node.pipeline.tables.book_rows import Block, BookRow
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
-from node.pipeline.tables.contract import load_contract
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import (
+    LinkFile,
     build_finding_problem,
     build_question_problem,
     describe_cell,
     list_headings,
-    open_layout,
 )
 from node.pipeline.tables.master_data import build_lookup
 from node.pipeline.tables.meanings import ACCOUNT
@@ -90,21 +89,19 @@ def read_link_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: 
     assert mapping.table is not None, "build_client has checked that"
     others = {f"party:{shortened(one)}": OFF_NETWORK for one in settings.blotter.other_counterparties}
     rule = mapping.table.model_copy(update={"answers": {**mapping.table.answers, **others}})
-    terms, today = replace(load_contract(rule), is_blotter=True), origin.received.astimezone(view.zone).date()
-    layout, form, faults = open_layout(
-        table, known, rule, terms, sampled=mapping.layout["columns"], today=today
+    today = origin.received.astimezone(view.zone).date()
+    link = LinkFile(
+        table, file, known, rule, headings=mapping.layout["columns"], today=today, is_blotter=True
     )
-    read = None if faults else read_blotter_table(layout, file)
-    of_file = [build_question_problem(one, None) for one in form.unanswered[None].values()]
-    if read is None or of_file:
-        return build_unread(origin, [*map(build_finding_problem, faults), *of_file])
+    if (read := link.blotter) is None or link.problems:
+        return build_unread(origin, link.problems)
     asked = list[Problem]()
     for row in read.read:
-        for one in form.unanswered[row.line].values():
+        for one in (link.form.unanswered[row.line] | link.form.unanswered[(row.block or row).line]).values():
             if (one.topic, row.values[ACTION]) != ("minus", CANCEL):  # the sign of a reversal is not read
                 asked.append(build_question_problem(one, row.line))
                 read.rows.pop(row.line, None)
-    return build_blotter(origin, layout, read, asked)
+    return build_blotter(origin, link.layout, read, asked)
 
 
 def build_blotter(

@@ -109,7 +109,7 @@ class Books:
     async def see(self, text, path="/"):
         await self.firm.page.look()
         shown = (await self.firm.clerk.get(path)).text
-        assert text in shown, shown.partition("<main")[2]
+        assert text in shown
 
     async def send(self, state, *rows):
         await self.firm.node.arrives("investor", self.file(*rows))
@@ -152,7 +152,7 @@ async def test_an_expected_blotter_is_missing_until_it_comes_and_reaches_nobody_
 
 async def test_a_difference_on_the_page_has_both_sides_and_ends_when_the_trade_comes(books):
     name, clerk = await books.agree(1000, allocates=True), books.firm.clerk
-    fills = (books.row(1001, 200), books.row(1004, 400), books.row(5, broker="<b>Far</b>"))
+    fills = (books.row(1001, 200), books.row(1004, 400), books.row(5, broker="Far < East"))
     await confirmed(clerk, (await clerk.drop("/compare", "books.csv", books.file(*fills))).to)
     [item] = (await books.expect("differs"))["items"]
     assert item["title"]["en"] == f"{books.fund}: Your books have 1,200, but 600 are agreed."
@@ -161,7 +161,7 @@ async def test_a_difference_on_the_page_has_both_sides_and_ends_when_the_trade_c
         ["600"],
     ]
     assert f"J{name}" in (await clerk.get(item["link"])).text
-    await books.see("&lt;b&gt;Far", "/compare")
+    await books.see("Far &lt; East", "/compare")
     await books.agree(1003, allocates=True)
     assert (await books.expect("agrees"))["items"] == []
     assert (await clerk.drop("/compare", "again.csv", books.file())).to == "/compare"  # the layout is saved
