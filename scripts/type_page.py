@@ -277,7 +277,11 @@ def run_page(page: str, folder: Path, *, write: bool) -> Iterator[tuple[Step, st
 
 def normalize_output(seen: str, folder: Path) -> str:
     """Tidy terminal output, replacing local paths with those that the manual uses."""
-    for place, instead in ((sys.prefix, f"{HOME}/.venv"), (str(folder.resolve()), HOME)):
+    for place, instead in (
+        (sys.prefix, f"{HOME}/.venv"),
+        (str(folder.resolve()), HOME),
+        (str(ROOT.resolve() / "conf"), f"{HOME}/conf"),
+    ):
         seen = seen.replace(place, instead)
     return "".join(f"{line.rstrip()}\n" for line in seen.strip("\n").splitlines())
 

@@ -97,7 +97,7 @@ async def test_a_trade_is_whole_once_it_affirms(tmp_path: Path):
         assert "<Cd>WAFF</Cd>" in agreed["iso"]
         told = shown(scene.sp1, "B-1")
         assert "awaiting the trust bank's affirmation" in told["trades"]
-        assert "1 PEND; 1 wait for a trust bank's affirmation" in told["status"]
+        assert "something is missing: 1; 1 wait for a trust bank's affirmation" in told["status"]
         assert "both sides agree; awaiting the trust bank's affirmation" in told["trace"]
 
         refusal = response("T-1", "NAFI", ExctgPtyTxId="B-1/2")
