@@ -61,3 +61,10 @@ async def pressed(browser: Browser, text: str) -> str:
     assert '/now"' in text, " ".join(re.sub("<[^>]*>", " ", text.partition("<main")[2]).split())
     [(path, seen)] = re.findall(r'action="(/send/[^"]+/now)".*?name="seen" value="(\w+)"', text, re.DOTALL)
     return (await browser.post(path, seen=seen)).to
+
+
+def fill_review(text: str) -> dict[str, str]:
+    """Return the fields that send every row of a review, and declare each a separate trade."""
+    form = text.partition('/bulk/send"')[2].partition("</form>")[0]
+    fields = re.findall(r'<input type="\w+" name="([^"]+)" value="([^"]+)"', form)
+    return {f"{name}-{value}" if name == "chosen" else name: value for name, value in fields}

@@ -66,7 +66,9 @@ async def _show_form(sources: PageData, call: HttpRequest, reader: Viewer) -> Vi
         return see_other(ACTING_PATH.format(guest=call.query["guest"]) + PATH)
     rows, say = list[dict[str, str]](), get_translator(reader.language)
     if trade := call.query.get("trade", ""):
-        rows = await sources.ask(lambda store, _: build_prefilled_rows(store, reader.rights, trade, say))
+        rows = await sources.ask(
+            lambda store, _: build_prefilled_rows(store, reader.rights, trade, say, say.day)
+        )
     columns = dict.fromkeys((*COLUMNS, *(meaning for row in rows for meaning, text in row.items() if text)))
     values = {
         "trade": trade,

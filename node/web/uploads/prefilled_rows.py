@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable
+from datetime import date
 from decimal import Decimal
 from itertools import chain
 
@@ -21,12 +22,13 @@ _Row = dict[str, str]
 
 
 def build_prefilled_rows(
-    store: StoreReader, rights: AccessRights, name: str, say: Callable[[str], str]
+    store: StoreReader, rights: AccessRights, name: str, say: Callable[[str], str], day: Callable[[date], str]
 ) -> list[_Row]:
     """Return a row for each fund, by column meaning; none unless the firm has an open trade of this name.
 
     A block without funds gives one row with an empty fund. Withheld figures are never used. A bond's price
     is left to the user, as the firm's saved layout decides whether it is a percentage.
+    say, day: give a word and a date in the user's language.
     """
     trade = find_own_trade(store, rights, name)
     state = load_party_state(store, rights.institution, trade.id) if trade else None
@@ -41,8 +43,8 @@ def build_prefilled_rows(
         meanings.REFERENCE: (own or stated)[0].reference,
         meanings.ORDER: min(orders) if len(orders) == 1 else "",
         COUNTERPARTY: store.name_of(trade.broker if rights.institution == trade.investor else trade.investor),
-        meanings.TRADE_DATE: terms.trade_date.isoformat(),
-        meanings.SETTLEMENT_DATE: terms.settlement_date.isoformat(),
+        meanings.TRADE_DATE: day(terms.trade_date),
+        meanings.SETTLEMENT_DATE: day(terms.settlement_date),
         meanings.SIDE: say(f"value_{terms.side}"),
         SECURITY: terms.instrument.isin or terms.instrument.japan_code or "",
         meanings.FACTOR: plain(terms.bond.factor) if terms.bond and terms.bond.factor else "",

@@ -11,10 +11,11 @@ from guest_scene import add_guests, new_guest
 from instructed_custodians import told
 from messages import fix, report
 from network_setup import BROKER
-from page_forms import pressed, previewed
+from page_forms import fill_review, pressed, previewed
 from playwright.async_api import expect
 
 from adapters.clock import epoch_seconds
+from node.pipeline.inbound.backlog import BacklogReader
 from node.web.users.sessions import PageSessions
 
 # ruff: noqa: F811 - fixtures
@@ -39,13 +40,6 @@ async def read_notice(provider: Provider, login: str) -> str:
 
 def count_instructions(provider: Provider, name: str) -> int:
     return len(told(provider.scene.sp1, BROKER.lower(), f"BUYR//({name})"))
-
-
-def fill_in(text: str) -> dict[str, str]:
-    """Return the fields that send every row of a review, and declare each a separate trade."""
-    form = text.partition('/bulk/send"')[2].partition("</form>")[0]
-    fields = re.findall(r'<input type="\w+" name="([^"]+)" value="([^"]+)"', form)
-    return {f"{name}-{value}" if name == "chosen" else name: value for name, value in fields}
 
 
 def split_fix(raw: bytes) -> list[tuple[str, str]]:
@@ -144,9 +138,9 @@ async def test_possible_duplicates_are_answered_before_the_click(provider, brows
 async def test_an_answer_covers_no_trade_that_was_not_shown(provider):
     _, login = await add_guest(provider, "HAGI", "U1", "U2", order="MANUAL")
     user = await provider.visit(login)
-    form = fill_in((await user.get("/affirm")).text)
+    form = fill_review((await user.get("/affirm")).text)
     await provider.report("U3", investor="HAGIJPJT", order="MANUAL")
-    later = fill_in((await user.get("/affirm")).text)
+    later = fill_review((await user.get("/affirm")).text)
     for sent in ({"action": "affirm"} | {name: later[name] for name in later.keys() - form.keys()}, form):
         await user.post("/bulk/send", **sent)
         await provider.settle()
@@ -165,7 +159,7 @@ async def test_withheld_figures_are_neither_offered_nor_filled_in(provider):
 
 async def test_only_the_figures_that_were_shown_are_affirmed(provider):
     user = await provider.visit((await add_guest(provider, "MAKI", "M1", "M2"))[1])
-    form = fill_in((await user.get("/affirm")).text)
+    form = fill_review((await user.get("/affirm")).text)
     await provider.scene.sp1.arrives("broker", amend("M2", order="M2", investor="MAKIJPJT"))
     await provider.settle()
     assert "sent=1&skipped=1" in (await user.post("/bulk/send", **form)).to
@@ -181,7 +175,7 @@ async def test_a_sponsor_affirms_in_bulk_with_a_reason_and_a_colleague(provider)
         f"/guests/{update.guest.id}",
     )
     assert f'"{path}/affirm"' in (await clerk.get("/")).text
-    form = fill_in(shown := (await clerk.get(f"{path}/affirm")).text)
+    form = fill_review(shown := (await clerk.get(f"{path}/affirm")).text)
     assert shown.count("Instructions to be sent: 2") == 2
     assert "write a reason" in (await clerk.post(f"{path}/bulk/send", **form)).text
     assert "proposed=2" in (await clerk.post(f"{path}/bulk/send", **form, reason="Abe by mail")).to
@@ -189,10 +183,10 @@ async def test_a_sponsor_affirms_in_bulk_with_a_reason_and_a_colleague(provider)
     assert count_instructions(provider, "KAYA") == 0
     trades = re.findall(r'name="trade" value="([^"]+)"', (await lead.get(f"{path}/affirm")).text)
     chosen = {f"trade-{one}": one for one in trades}
-    assert fill_in((await clerk.post(f"{path}/bulk", action="approve", **chosen)).text) == {}
+    assert fill_review((await clerk.post(f"{path}/bulk", action="approve", **chosen)).text) == {}
     review = (await lead.post(f"{path}/bulk", action="approve", **chosen)).text
     assert review.count("this is a separate trade") == 2
-    assert "sent=2" in (await lead.post(f"{path}/bulk/send", **fill_in(review))).to
+    assert "sent=2" in (await lead.post(f"{path}/bulk/send", **fill_review(review))).to
     await provider.settle()
     assert count_instructions(provider, "KAYA") == 4
     assert "declared distinct" in (await lead.get("/audit.csv?trade=S1")).text
@@ -211,7 +205,8 @@ async def test_other_figures_and_funds_start_from_the_brokers(provider):
     user = await provider.visit(login)
     links = re.findall(r'href="(/send\?trade=[^"]+)', (await user.get("/affirm")).text)
     edits = (("56910\t5691\t56972601", "50000\t5000\t56965000"), ("\t\t30000", "\tF1\t30000"))
-    for link, edit in zip(links, edits, strict=True):
+    for link, edit, language in zip(links, edits, ("ja", "en"), strict=True):
+        await user.get(f"/language/{language}")
         assert "JP3" not in (await (await provider.visit("mori")).get(link)).text
         [lines] = re.findall("<textarea.*?>(.*)</textarea>", (await user.get(link)).text, re.DOTALL)
         upload = (await user.post("/send", lines=unescape(lines).replace(*edit))).to
@@ -219,3 +214,11 @@ async def test_other_figures_and_funds_start_from_the_brokers(provider):
         await provider.settle()
     assert "+6,910" in (await user.get("/")).text
     assert "not confirmed all funds" in (await user.get("/?tab=them")).text
+
+
+async def test_nothing_invites_an_affirmation_while_the_firms_messages_are_unread(provider, monkeypatch):
+    monkeypatch.setattr(BacklogReader, "may_have_sent", lambda *_: True)
+    user = await provider.visit((await add_guest(provider, "TOGA", "B1"))[1])
+    assert (await user.get("/affirm")).to == "/"
+    for path in ("/", "/trades/B1"):
+        assert not re.search('To affirm|href="/affirm"', (await user.get(path)).text)

@@ -18,6 +18,7 @@ from lxml import html
 from memory_ledger import MemoryLedger
 from messages import fix
 from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from page_forms import fill_review
 from page_tables import read_table
 from page_users import person
 from page_views import viewing
@@ -446,3 +447,18 @@ async def test_the_firms_reference_outlasts_consents_without_one(scene, firms, p
             await scene.settled()
         assert firm.status(name) == "MAGR"
         assert [one.reference for one in queue_of(firm, name)] == [f"J{first}"]
+
+
+async def test_an_answer_given_with_the_affirmation_is_approved_and_serves_both_providers(firms, position):
+    firm, name = firms[INVESTOR], f"S{next(NUMBERS)}"
+    await position.affirm("2500")
+    await position.play(report(name, **position.terms("2501")))
+    await firm.page.look()
+    trade = firm.trade(name).trade
+    table = await firm.clerk.post("/bulk", action="affirm", trade=trade)
+    with firm.requiring("further_trade"):
+        assert "proposed=1" in (await firm.clerk.post("/bulk/send", **fill_review(table.text))).to
+        await position.expect([2500], [2500])
+        review = await firm.approver.post("/bulk", action="approve", trade=trade)
+        await firm.approver.post("/bulk/send", **fill_review(review.text))
+    await position.expect([2500, 2501], [2500, 2501])
