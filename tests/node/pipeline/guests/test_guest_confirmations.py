@@ -36,6 +36,7 @@ async def test_each_change_names_the_confirmation_that_it_replaces(tmp_path):
         assert await read() == []
         text = await desk.read(desk.guest, "/trades/A1")
         assert re.search("your account G-700.*agent BAGTJPJT, account B-100", text)
+        assert "your account G-700" in await desk.read(desk.guest, "/affirm")
         await desk.submit(desk.guest, text, "Affirm")
         [first] = await read()
         text = await desk.read(desk.guest, "/trades/A1")
