@@ -11,7 +11,8 @@ import sqlite3
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from canonical.message import Cancellation, Kind, Role
+from canonical.contracts.facade import CONSENT_KINDS
+from canonical.message import Cancellation, Role
 from canonical.problems import Problem
 from canonical.result import Result
 from node.core.store import decrypted_table, outcome_table
@@ -75,19 +76,24 @@ def list_change_rows(rows: Iterable[bytes]) -> frozenset[int]:
     )
 
 
-def is_change(message: Mapping[str, Any]) -> bool:
-    """Return whether a message's JSON is that of a cancellation, a replacement or a consent."""
-    is_consent = message.get("kind") == Kind.CHANGE_RESPONSE and message.get("agreed")
+def may_be_change(message: Mapping[str, Any]) -> bool:
+    """Return whether a message's JSON is that of a cancellation, a replacement or a possible consent."""
+    is_consent = message.get("kind") in CONSENT_KINDS
     return bool(is_consent or message.get("cancels") or message.get("replaces"))
 
 
 def read_accepted_change(
     connection: sqlite3.Connection, sender: str, position: int, message: Mapping[str, Any]
-) -> AcceptedChange:
-    """Describe a change by its JSON and by the messages that it changes."""
+) -> AcceptedChange | None:
+    """Describe a change by its JSON and by the messages that it changes; None if it has changed nothing."""
+    query = "SELECT 1 FROM outcome WHERE position = ? AND kind = 'rejection'"
+    if fetch_all(connection, declare(query, "outcome", position=1), position):
+        return None
     numbers = {message["reference"], *(link["value"] for link in message.get("links", ()))}
     named = message.get("cancels") or message.get("replaces")
     pending = [named] if named else sorted(_list_cancelled_references(connection, sender, position))
+    if not pending:
+        return None
     targets, count_max = set[str](), len(pending) + VERSIONS_MAX
     while pending and len(targets) < count_max:
         targets.add(target := pending.pop())

@@ -32,7 +32,7 @@ from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.continued_rejections import filter_continued
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade import RejectionSummary
-from node.reporting.breaks.rejected_changes import AcceptedChange, is_change, read_accepted_change
+from node.reporting.breaks.rejected_changes import AcceptedChange, may_be_change, read_accepted_change
 from node.reporting.breaks.rejections import (
     NUMBER_CHARACTERS_MIN,
     RejectionFinder,
@@ -257,7 +257,7 @@ class _LaterMessages:
             self._sources[position] = submission["source"]
             for message in submission["messages"]:
                 self._references[message["reference"]].append(position)
-                if is_change(message):
+                if may_be_change(message):
                     self._unread_changes.append((position, message))
                 for number in _list_numbers(message):
                     self._numbers[number].append(position)
@@ -271,6 +271,8 @@ class _LaterMessages:
         found = defaultdict[bytes, list[AcceptedChange]](list)
         for position, message in self._unread_changes:
             change = read_accepted_change(self._connection, self._sender, position, message)
+            if change is None:
+                continue
             for number in change.numbers:
                 found[number.encode()].append(change)
         return found
