@@ -123,6 +123,8 @@ class Position:
 async def position(scene):
     yield Position(scene, next(UNUSED))
     await assert_plans_at_rest(scene)
+    for node in (scene.sp1, scene.sp2):  # the next test has the same figures, and would count as a rebooking
+        node.change("UPDATE instruction SET price = 'of an earlier test'")
 
 
 def queue_of(firm, name):
