@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
+from desk_books import BOOK_FAILURES, BookOutcome, judge_books
 from desk_conversation import CustodianAnswer, DeskConversation, Step
 from desk_messages import read_reason, split_delivery
 from desk_truth import TAG, Habits
@@ -27,12 +28,15 @@ class Verdict(NamedTuple):
     outcomes: frozenset[Outcome]
     is_queued: bool
     log: tuple[str, ...]
+    books: frozenset[BookOutcome] = frozenset()
 
     @property
     def is_failure(self) -> bool:
         """Whether it has an outcome that the node must prevent."""
-        return Outcome.WRONG in self.outcomes or (
-            self.habits.is_standard and Outcome.DOUBLED in self.outcomes
+        return (
+            Outcome.WRONG in self.outcomes
+            or bool(self.books & BOOK_FAILURES)
+            or (self.habits.is_standard and Outcome.DOUBLED in self.outcomes)
         )
 
 
@@ -121,6 +125,7 @@ class DeskTraffic:
     async def judge(self) -> list[Verdict]:
         """Read the firms' work queues, and return each conversation's verdict."""
         queued, suspected = set[str](), set[str]()
+        books = {tag: frozenset[BookOutcome]() for tag in self._talks}
         for firm in (BROKER, INVESTOR):
             host = await self._network.await_active(self._network.list_providers(firm)[0])
             for item in host.list_queue(firm):
@@ -134,7 +139,17 @@ class DeskTraffic:
                     queued.add(tag[0])
                 if _POSSIBLE_DUPLICATE.search(text):
                     suspected.add(tag[0])
+            for name, outcome in (
+                judge_books(host, firm, self._talks) if self._network.plan.has_blotters else ()
+            ):
+                books[name] |= {outcome}
         return [
-            Verdict(one.habits, one.checker.judge(is_suspected=tag in suspected), tag in queued, (*one.log,))
+            Verdict(
+                one.habits,
+                one.checker.judge(is_suspected=tag in suspected),
+                tag in queued,
+                (*one.log,),
+                books[tag],
+            )
             for tag, one in self._talks.items()
         ]

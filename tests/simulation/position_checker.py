@@ -95,6 +95,18 @@ class PositionChecker:
         """Return whether the custodians have exactly what is in the books."""
         return self._count_exposed() == Counter(_list_lines(self._books.values()))
 
+    def compare_with_books(self, firm: str) -> tuple[int, int]:
+        """Count a firm's exposed instructions that are not wanted, and its real trades that have none."""
+        real, standing = (
+            Counter(_list_lines(self._books.values())),
+            self._count_exposed(self._being_cancelled),
+        )
+        surplus, missing = (
+            sum(count for line, count in lines.items() if line.position.firm == firm)
+            for lines in (self._count_exposed() - (standing & real), real - standing)
+        )
+        return surplus, missing
+
     def judge(self, *, is_suspected: bool) -> frozenset[Outcome]:
         """Return the outcomes that apply. is_suspected: a firm's queue asks about a possible duplicate."""
         real, exposed = Counter(_list_lines(self._books.values())), self._count_exposed()

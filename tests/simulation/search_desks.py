@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import groupby
 
 import structlog
+from desk_books import BookOutcome
 from desk_traffic import Verdict
 from desk_truth import draw_habits
 from position_checker import Outcome
@@ -34,7 +35,7 @@ def search(arguments: Sequence[str]) -> int:
     verdicts, faults, has_failed, began = list[Verdict](), Counter[str](), False, time.process_time()
     numbers = range(options.first, options.first + options.count)
     for seed, group in groupby(numbers, lambda number: number // PER_NETWORK):
-        plan = draw_desk_plan(seed, [draw_habits(number) for number in group])
+        plan = replace(draw_desk_plan(seed, [draw_habits(number) for number in group]), has_blotters=True)
         story = simulate(replace(plan, rounds=(), standby=None) if options.no_faults else plan)
         verdicts += story.verdicts
         faults += story.faults
@@ -60,7 +61,8 @@ def format_conversation(verdict: Verdict) -> str:
 
 
 def _describe(verdict: Verdict) -> str:
-    return "; ".join(one for one in Outcome if one in verdict.outcomes) or "right throughout"
+    found = [one for one in Outcome if one in verdict.outcomes] or ["right throughout"]
+    return "; ".join((*found, *sorted(verdict.books)))
 
 
 def format_report(verdicts: Sequence[Verdict]) -> str:
@@ -79,6 +81,7 @@ def format_report(verdicts: Sequence[Verdict]) -> str:
         rows.append((indent + outcome, found))
         if outcome in _NEED_QUEUE_ITEM:
             rows.append((f"{indent}  with no queue item", [one for one in found if not one.is_queued]))
+    rows += [(outcome, [one for one in verdicts if outcome in one.books]) for outcome in BookOutcome]
     lines = [f"{'':48}{'standard':>16}{'sloppy':>16}"]
     for name, found in rows:
         cells, examples = "", []

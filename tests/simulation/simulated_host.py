@@ -5,9 +5,9 @@ import json
 import shutil
 import sqlite3
 import traceback
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager, closing, suppress
+from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -188,12 +188,16 @@ class SimulatedHost(Node):
         except sqlite3.OperationalError as error:
             raise find_udf_error(error) or error from error
 
+    @contextmanager
+    def open_view(self) -> Iterator[StoreReader]:
+        """Read the store, by the host's own clock."""
+        with self._own_context(), closing(read_store(self.folder / STORE_FILE)) as connection:
+            yield StoreReader(self.settings, self.network, connection)
+
     def list_queue(self, firm: str) -> tuple[QueueItem, ...]:
         """Return a firm's work queue and its waits for a custodian, as the page and the API show them."""
-        with self._own_context(), closing(read_store(self.folder / STORE_FILE)) as connection:
-            view = StoreReader(self.settings, self.network, connection)
-            with TradeIndex(self.folder) as index:
-                queue = WorkQueueReader(firm).read(view, index, current_time(), 600, with_waiting=True)
+        with self.open_view() as view, TradeIndex(self.folder) as index:
+            queue = WorkQueueReader(firm).read(view, index, current_time(), 600, with_waiting=True)
         return (*queue.items, *(one for one in queue.waiting if one.waits_for == "custodian"))
 
     def explain_unfinished(self, only_uti: str) -> list[tuple[str, str, TradeExplanation | None]]:

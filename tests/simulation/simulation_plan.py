@@ -64,6 +64,7 @@ class SimulationPlan:
     has_guests: bool = False
     desks: tuple[Habits, ...] = ()
     has_only_desks: bool = False
+    has_blotters: bool = False  # the desks' day ends with each firm's true blotter
     loses_host: bool = False
     has_link_records: bool = False
 

@@ -9,6 +9,7 @@ from dataclasses import replace
 import desk_traffic
 import pytest
 import search_desks
+from desk_books import BookOutcome
 from desk_truth import TAG, Habits, draw_habits
 from position_checker import Outcome
 from simulated_custodians import SimulatedCustodians
@@ -38,7 +39,9 @@ def play(*desks: Habits, **changes) -> list[desk_traffic.Verdict]:
 
 
 def test_standard_desks_are_never_doubled_through_restore_and_takeover():
-    story = simulate(draw_desk_plan(0, [draw_habits(number) for number in range(24)]))
+    story = simulate(
+        replace(draw_desk_plan(0, [draw_habits(number) for number in range(24)]), has_blotters=True)
+    )
     assert story.finding is None, story.format()
     assert {"restore", "takeover"} <= set(story.faults)
     assert len(story.verdicts) == 24
@@ -75,10 +78,15 @@ def test_a_rebooking_that_nobody_cancels_is_doubled_and_a_second_trade_is_not():
     """The node gets the same messages for both, so only the truth tells them apart."""
     sloppy = {"broker_corrects": "new-only", "manager_corrects": "new-only"}
     rebooked, second = play(
-        Habits(0, ("rebook-order",), **sloppy), Habits(1, ("second",)), rounds=(), standby=None
+        Habits(0, ("rebook-order",), **sloppy),
+        Habits(1, ("second",)),
+        rounds=(),
+        standby=None,
+        has_blotters=True,
     )
     assert rebooked.outcomes == {Outcome.DOUBLED, Outcome.DOUBLED_AT_END, Outcome.OUTDATED}
     assert not second.outcomes
+    assert (rebooked.books, second.books) == ({BookOutcome.FOUND}, set())
     assert not rebooked.is_failure
     report = search_desks.format_report([rebooked, second])
     assert re.search(

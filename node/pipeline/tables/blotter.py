@@ -49,6 +49,7 @@ class BlotterTable(NamedTuple):
     """A table as a blotter. rows: those that stand, by line. days: the trade dates that it speaks for.
 
     read: all rows with counterparties on the network. others: the number of rows with each other one.
+    named: the counterparty and fund of every row, also of a cancelled one.
     """
 
     rows: dict[int, list[BookRow]]
@@ -56,6 +57,7 @@ class BlotterTable(NamedTuple):
     errors: list[Finding]
     read: list[Row]
     others: Counter[str]
+    named: set[tuple[str, str]]
 
 
 def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
@@ -85,7 +87,10 @@ def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
     days = _list_days(booked)
     last = max(days, default=date.min)
     days |= {one for one in _list_days([row for row in (*read, *outside) if not row.errors]) if one > last}
-    return BlotterTable(rows, days, errors, read, others)
+    named = {(one.block.counterparty, one.fund) for each in rows.values() for one in each}
+    for row in (one for one in read if one.values[ACTION] == CANCEL and one.values.keys() >= {*_REQUIRED}):
+        named.update((one.block.counterparty, one.fund) for one in _build_rows(layout, row, funds))
+    return BlotterTable(rows, days, errors, read, others, named)
 
 
 def _get_text(layout: Layout, source: GridRow, meaning: str) -> str:

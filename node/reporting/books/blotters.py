@@ -118,14 +118,14 @@ def build_blotter(
         "unread_count": len({one.line for one in errors} | {one.line for one in asked}),
         "other_counterparties": dict(read.others.most_common(UNREAD_LISTED_MAX)),
     }
-    funds = frozenset(one.fund for one in rows)
+    funds = frozenset(fund for _, fund in read.named)
     has_all_funds = (ACCOUNT in layout.columns or layout.fund_columns) and not origin.some_funds
     has_all_parties = COUNTERPARTY in layout.columns or len(layout.known.partners) == 1
     return Blotter(
         summary=build_unread(origin, [*asked, *described]).summary.model_copy(update=facts),
         rows=rows,
         funds=None if has_all_funds or "" in funds else funds,
-        counterparties=None if has_all_parties else frozenset(one.block.counterparty for one in rows),
+        counterparties=None if has_all_parties else frozenset(party for party, _ in read.named),
     )
 
 

@@ -99,16 +99,19 @@ def _add_up_by(field: str, rows: Sequence[BookRow]) -> dict[str | date, Decimal]
 def _compare_money(
     rows: Sequence[BookRow], ours: Sequence[BookRow], tolerance: Decimal
 ) -> Iterator[FundMismatch]:
-    """Compare the net amount, which is what settles. Without it, compare the price and each stated part."""
+    """Compare the net amount, which is what settles. Without it, compare the price and each stated part.
+
+    A cell that is empty in only some of the rows counts as zero, so that it cannot hide the others.
+    """
     for currency in sorted({one.currency for one in rows}):
         booked, traded = ([one for one in side if one.currency == currency] for side in (rows, ours))
         rounding = Decimal(ROUNDING_UNITS * max(len(booked), len(traded)))
         allowed = rounding.scaleb(-MINOR_UNITS.get(currency, 0)) + tolerance
-        has_net = all("net" in one.amounts for one in booked)
+        has_net = any("net" in one.amounts for one in booked)
         if not has_net:
             yield from _compare_prices(booked, traded, tolerance)
         for name in (*(("net",) if has_net else _PARTS_OF_NET), "settlement_amount"):
-            if all(name in one.amounts for one in (*booked, *traded)):
+            if any(name in one.amounts for one in booked) and all(name in one.amounts for one in traded):
                 stated, agreed = _add_up(booked, name), _add_up(traded, name)
                 tax = _add_up(traded, "consumption_tax") if name == "commission" else _ZERO  # may be included
                 if min(abs(stated - agreed), abs(stated - agreed - tax)) > allowed:

@@ -1,0 +1,104 @@
+"""Blotters as firms export them, against two purchases for F1: 100 Toyota and 200 Sony at 2,000 yen."""
+
+import asyncio
+from contextlib import closing
+
+import pytest
+import pytest_asyncio
+from blotter_files import compare_file, read_blotter
+from busy_provider import SONY, TOYOTA, build_provider, side
+from network_setup import BROKER, INVESTOR
+from scene import running
+
+from node.pipeline.clients.blotter_folder import BlotterFolder
+from node.reporting.books.results import load_result
+from node.reporting.inspection.store_reader import StoreReader
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+HEAD, TERMS = "Trade Date,Broker,Side,Currency,ISIN,Fund,Quantity,Price", "2026-11-20,BRKAJPJT,Buy,JPY"
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def node(tmp_path_factory):
+    async with running(scene := build_provider(tmp_path_factory.mktemp("layouts"))):
+        for number, isin in ((1, TOYOTA), (2, SONY)):
+            for name in ("broker", "fix"):
+                await scene.sp1.arrives(name, side(name, number, isin=isin))
+        await scene.settled()
+    return scene.sp1
+
+
+@pytest.fixture
+def view(node):
+    BlotterFolder(node.settings.data_folder, INVESTOR).clear()
+    with closing(node.reading()) as connection:
+        yield StoreReader(node.settings, node.network, connection)
+
+
+def write(column, sony, *toyota):
+    rows = (f"{SONY},F1,200,2000,{sony}", *(f"{TOYOTA},{one}" for one in toyota))
+    return "\n".join([f"{HEAD},{column}", *(f"{TERMS},{one}" for one in rows), ""]).encode()
+
+
+def outcome(view, file, **options):
+    result = compare_file(view, INVESTOR, file, **options)
+    return " ".join(one.kind for one in result.differences) or result.status.state
+
+
+NET, ACTION = ("Net Amount", "400220"), ("Trade Ref,Action", "T9,NEW")
+
+
+@pytest.mark.parametrize(
+    ("layout", "rows", "expected"),
+    [
+        (NET, ["F1,100,2000,-200222"], "agrees"),
+        (NET, ["F1,100,2000,200223"], "amount"),
+        (NET, ["F1,50,2000,100112", "F1,50,2000,100112"], "agrees"),
+        (NET, ["F1,50,2000,900000", "F1,50,2000,"], "amount"),
+        (NET, ["F1,101,2000,200220"], "quantity"),
+        (NET, ["F2,100,2000,200220"], "not_booked"),
+        (NET, [], "not_booked"),
+        (("Commission", "200"), ["F1,100,2000,250"], "amount"),
+        (("Commission", "200"), ["F1,100,2000.01,200"], "price"),
+        (("Settlement Date", "2026-11-25"), ["F1,100,2000,2026-11-26"], "settlement_date"),
+        (ACTION, ["F1,100,2000,T1,NEW", "F1,100,2000,T1,CANCEL"], "not_booked"),
+        (ACTION, ["F1,100,2000,T1,NEW", "F1,100,2000,T1,CANCEL", "F1,100,2000,T1,NEW"], "agrees"),
+        (ACTION, ["F1,300,1990,T1,NEW", "F1,100,2000,T1,AMEND"], "agrees"),
+        (ACTION, ["F1,50,2000,T1,NEW", "F1,50,2000,T1,NEW", "F1,50,2001,T1,AMEND"], "incomplete"),
+        (("Status", "Filled"), ["F1,700,1990,Cancelled", "F1,100,2000,Filled"], "agrees"),
+    ],
+)
+async def test_rows_are_added_up_and_compared(view, layout, rows, expected):
+    assert outcome(view, write(*layout, *rows), status="cancel") == expected
+
+
+@pytest.mark.parametrize(("answer", "expected"), [("void", "agrees"), ("reverses", "not_booked")])
+async def test_the_firm_says_what_an_unnumbered_cancellation_does(view, answer, expected):
+    file = write("Action", "NEW", "F1,100,2000,NEW", "F1,100,2000,CANCEL")
+    with pytest.raises(AssertionError, match="cancelled_rows"):
+        read_blotter(view, INVESTOR, file)
+    assert outcome(view, file, cancelled_rows=answer) == expected
+
+
+@pytest.mark.parametrize(("stated", "expected"), [(305, "agrees"), (405, "incomplete")])
+async def test_a_total_includes_other_counterparties_and_shows_a_lost_row(view, stated, expected):
+    more = f"2026-11-20,Far East,Buy,JPY,{SONY},F1,5,2000,10000\nTotal,,,,,,{stated},,\n"
+    assert outcome(view, write(*NET, "F1,100,2000,200220") + more.encode()) == expected
+
+
+async def test_a_japanese_list_of_blocks_agrees_and_the_broker_at_the_same_provider_sees_nothing(view):
+    rows = "約定日,証券会社,売買,銘柄コード,数量,単価,通貨\r\n" + "".join(
+        f'2026/11/20,BRKAJPJT,買,{code},{quantity},"2,000",JPY\r\n'
+        for code, quantity in ((7203, 100), (SONY, 200))
+    )
+    assert outcome(view, rows.encode("cp932"), fund="*", decimal_mark="point") == "agrees"
+    assert load_result(view, BROKER) is None
+
+
+async def test_a_blotter_of_some_funds_says_nothing_of_the_others(view):
+    only_cancelled = f"{HEAD},Action\n{TERMS},{SONY},F2,5,2000,CANCEL\n".encode()
+    assert outcome(view, only_cancelled, some_funds=True) == "partial"
+    await asyncio.sleep(1)  # a blotter is named by the time of its receipt
+    assert outcome(view, write(*NET, "F1,100,2000,200220"), some_funds=True) == "agrees"
+    await asyncio.sleep(1)
+    assert outcome(view, only_cancelled.replace(b"F2", b"F1"), some_funds=True) == "not_booked not_booked"
