@@ -153,8 +153,10 @@ def _print_rows(found: Sequence[TradeExplanation]) -> None:
 
 def _sides(one: TradeExplanation, language: str) -> str:
     """Name the viewing institution and each side's reference."""
-    is_near_match = (one.cause or "").startswith(Kind.NEARLY)
-    code = "terminal_not_paired" if is_near_match else "terminal_nothing_sent"
+    codes = {Kind.NEARLY: "terminal_not_paired", Kind.PROCESSING: "terminal_processing"}
+    code = next(
+        (codes[kind] for kind in codes if (one.cause or "").startswith(kind)), "terminal_nothing_sent"
+    )
     nothing = render(language, "terminal_affirmed" if one.status in ONCE_AGREED else code)
     own, theirs = one.yours[:1] or (nothing,), one.theirs[:1] or (nothing,)
     return escape_controls(f"{one.institution}: {own[0]}; {one.counterparty}: {theirs[0]}")

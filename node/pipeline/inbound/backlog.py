@@ -10,10 +10,11 @@ from typing import Final
 from node.consortium.setup.settings import ClientSettings
 from node.core.base.output_model import OutputModel
 from node.core.store import raw_table
-from node.core.store.store import fetch_all, settings_matching
+from node.core.store.store import drop_setting, fetch_all, save_setting, settings_matching
 from node.pipeline.clients.action_origins import staff_name
 
 FILE_PROGRESS: Final = "file/"  # a setting for each client
+_FILE_REST: Final = "file rest/"  # the same
 _QUEUED: Final = """
     SELECT DISTINCT IIF(sender = broker, investor, broker), value ->> '$.terms.instrument.isin'
     FROM outbox, json_each(CAST(body AS TEXT), '$.messages')
@@ -53,6 +54,27 @@ def list_file_progress(connection: sqlite3.Connection) -> list[FileProgress]:
     """Return the progress of each large file that is being read."""
     stored = settings_matching(connection, f"{FILE_PROGRESS}*")
     return [FileProgress.model_validate_json(value) for value in stored.values()]
+
+
+def save_file_rest(connection: sqlite3.Connection, client: str, count: int) -> None:
+    """Record how many messages of the long arrival that a client is amid are not stored yet."""
+    if count:
+        save_setting(connection, f"{_FILE_REST}{client}", str(count))
+    else:
+        drop_setting(connection, f"{_FILE_REST}{client}")
+
+
+def count_unread_messages(connection: sqlite3.Connection, senders: Collection[str]) -> tuple[int, int | None]:
+    """Count what some senders have unread, and return when the first of it was received.
+
+    A file counts once until it is begun, and then with its remaining messages or rows.
+    """
+    count, received = raw_table.count_unread(connection, senders)
+    rests = settings_matching(connection, f"{_FILE_REST}*")
+    for name in raw_table.filter_unread(connection, senders) if rests else ():
+        count += int(rests.get(f"{_FILE_REST}{name}", 1)) - 1
+    files = (one for one in list_file_progress(connection) if one.client in senders)
+    return count + sum(one.rows - one.stored for one in files), received
 
 
 def list_senders(

@@ -181,5 +181,12 @@ def read_references(
     return [rule.look_up(decoded.fields) for rule in rules]
 
 
+def list_replaced(client: Client, item: object) -> list[str]:
+    """List the references that a message replaces."""
+    if isinstance(item, UnresolvedMessage):
+        return [str(one) for one in read_references(client, item.decoded, item.source, ["replaces"]) if one]
+    return [item.submission.messages[0].replaces or ""] if isinstance(item, ParsedSubmission) else []
+
+
 def _arrival_of(item: WorkItem) -> int:
     return int(item.key.partition("/")[0])

@@ -47,7 +47,7 @@ from node.pipeline.inbound.failed_messages import (
     read_one_by_one,
 )
 from node.pipeline.inbound.large_files import LargeFileLoader
-from node.pipeline.inbound.long_arrivals import SliceCursor, is_slow_to_parse
+from node.pipeline.inbound.long_arrivals import SliceCursor, find_successors, is_slow_to_parse
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
@@ -366,7 +366,10 @@ class MessageIntake:
         arrival = self._long[lane]
         raw, items = arrival.raw, await asyncio.shield(arrival.items)
         if (cursor := arrival.cursor) is None:
-            begin = partial(SliceCursor, raw=raw.id, sources=[item.source for item in items])
+            successors = await asyncio.to_thread(find_successors, self._clients[raw.client], items)
+            begin = partial(
+                SliceCursor, raw=raw, sources=[item.source for item in items], successors=successors
+            )
             cursor = arrival.cursor = await self._store.write(begin)
         size = turn.size_slice(lane, len(raw.raw) // max(1, len(items)))
         del self._long[lane]  # if this is interrupted, only the store knows what was committed

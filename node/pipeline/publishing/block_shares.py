@@ -7,8 +7,9 @@ changes the meaning of what follows it. So it neither passes the rows that wait,
 
 import heapq
 import math
+import re
 import sqlite3
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
@@ -20,6 +21,7 @@ FULL_SHARES_MAX: Final = 4  # if more firms are sending, each gets less
 _RECORD_DISTANCE_MAX: Final = 80  # rows; more than one batch of single messages leaves
 _ROWS_AT_ONCE: Final = 32
 _IN_ANY_ORDER: Final = (bytes([EntryKind.CHECKPOINT]), bytes([EntryKind.TIME]))
+_CITED: Final = re.compile(rb'"(?:cancels|replaces)":("(?:[^"\\]|\\.)*")')
 _ROWS: Final = """SELECT id, kind, body, sender, broker, investor, key_id FROM outbox
     WHERE sender = ? AND kind = ? AND id > ? ORDER BY id LIMIT ?"""
 
@@ -47,6 +49,9 @@ class BlockShares:
         self._queues = fetch_all(connection, "SELECT DISTINCT sender, kind FROM outbox")
         self._rows, self._work = Counter[str](), Counter[str]()
         self._last_kind = dict[str, str]()
+        self._entries_max = entries_max
+        self._taken = defaultdict[str, list[bytes]](list)  # this block's submissions
+        self._last_change = Counter[str]()  # the last row that changes one of their trades
         self._full = set[str]()  # senders with rows that wait
         self._next_attestation = math.inf  # the first row of those that wait
         self.attestations = self._select_attestations(entries_max)
@@ -75,10 +80,14 @@ class BlockShares:
         is_spent = self._rows[row.sender] >= self._rows_max or (
             row.kind == "submission" and self._work[row.sender] >= self._work_max
         )
-        if row.sender in self._full or (is_spent and not self._completes_transaction(row)):
+        if row.sender in self._full or (
+            is_spent and not self._completes_transaction(row) and not self._leads_to_change(row)
+        ):
             self._full.add(row.sender)
             return False
         self._rows[row.sender] += 1
+        if row.kind == "submission":
+            self._taken[row.sender].append(row.body)
         self._charge(row)
         return True
 
@@ -94,6 +103,21 @@ class BlockShares:
             return row.kind == "record"
         query = "SELECT 1 FROM outbox WHERE sender = ? AND kind = 'record' AND id BETWEEN ? AND ? LIMIT 1"
         return bool(fetch_all(self._connection, query, row.sender, row.id, row.id + _RECORD_DISTANCE_MAX))
+
+    def _leads_to_change(self, row: OutboxRow) -> bool:
+        """Return whether a row leads up to an amendment or cancellation of a trade that the block has taken.
+
+        In one block, the change keeps the trade from being instructed. A block later it comes too late: for
+        example, both custodians would get a trade that the next row of its file cancels.
+        """
+        if row.id > self._last_change[row.sender] and (taken := b"".join(self._taken[row.sender])):
+            room = max(0, self._entries_max - self._rows.total())
+            for number, _, body, *_ in fetch_all(
+                self._connection, _ROWS, row.sender, "submission", row.id - 1, room
+            ):
+                if any(b'"reference":' + name in taken for name in list_cited(body)):
+                    self._last_change[row.sender] = number
+        return row.id <= self._last_change[row.sender]
 
     def _select_attestations(self, count_max: int) -> list[OutboxRow]:
         found, released = list[OutboxRow](), 0
@@ -115,6 +139,11 @@ class BlockShares:
             if len(rows) < _ROWS_AT_ONCE:
                 return
             after = rows[-1][0]
+
+
+def list_cited(submission: bytes) -> list[bytes]:
+    """List the references that an encoded submission replaces or cancels, as JSON strings."""
+    return _CITED.findall(submission)
 
 
 def _keeps_its_place(row: OutboxRow) -> bool:

@@ -4,10 +4,9 @@ from datetime import datetime
 from typing import Final
 
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
-from node.core.store.raw_table import count_unread
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.inbound.backlog import list_senders
+from node.pipeline.inbound.backlog import count_unread_messages, list_senders
 from node.reporting.breaks.queue_models import Backlog
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -32,8 +31,8 @@ def read_backlog(view: StoreReader, institution: str, at: datetime) -> Backlog |
     own = list_senders(clients, institution)
     third_parties = set(list_senders(clients, institution, with_third_parties=True)).difference(own)
     (unread, received), (answers, answered) = (
-        count_unread(connection, own),
-        count_unread(connection, third_parties),
+        count_unread_messages(connection, own),
+        count_unread_messages(connection, third_parties),
     )
     [(queued,)], times = fetch_all(connection, _COUNT, institution), [received, answered]
     for (first,) in fetch_all(connection, _FIRST, institution):

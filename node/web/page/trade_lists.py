@@ -9,6 +9,7 @@ from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.pipeline.clients.permissions import AccessRights
+from node.pipeline.inbound.backlog import BacklogReader
 from node.pipeline.trade_view.trade_summary import OPEN
 from node.reporting.breaks.models import SettlementState
 from node.reporting.breaks.trade_settlement import read_settlement_state
@@ -91,6 +92,7 @@ def search_trade_lines(
     found = index.search(rights.institution, asked)
     told, alone = [], {one.id for one in found.trades if one.status is TradeStatus.UNMATCHED}
     apart = index.filter_near_matched(store, rights.institution, alone) if alone else frozenset[str]()
+    backlog = BacklogReader(store.connection, store.settings.clients)
     for trade in found.trades:
         is_broker = trade.broker == rights.institution
         is_silent = (Role.BROKER if is_broker else Role.INVESTOR) not in trade.spoke
@@ -108,7 +110,9 @@ def search_trade_lines(
         elif trade.id in apart:
             line = replace(line, state="state_apart")
         elif is_silent and trade.status is TradeStatus.UNMATCHED:
-            line = replace(line, state="state_unanswered")
+            other = trade.investor if is_broker else trade.broker
+            is_received = backlog.may_have_sent(rights.institution, other, trade.isin)
+            line = replace(line, state="state_processing" if is_received else "state_unanswered")
         elif trade.status is TradeStatus.CHANGE_REQUESTED and _is_cancellation(store, trade.id):
             line = replace(line, state="state_cancel_asked")
         is_bond = bond_terms_of(store.register, trade.isin, trade.bond) is not None

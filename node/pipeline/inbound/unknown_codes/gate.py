@@ -29,7 +29,7 @@ from node.pipeline.history.message_state import MessageState, is_processed, mark
 from node.pipeline.history.references import ResolvedReference, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
 from node.pipeline.inbound.decisions import Action, Intent, requires
-from node.pipeline.inbound.failed_messages import read_references
+from node.pipeline.inbound.failed_messages import list_replaced
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
@@ -115,7 +115,7 @@ class WaitingGate:
         if client.institution.lei in self._institutions:
             return True
         if not self._get_wait(client):  # its held parts can be superseded all the same
-            cited = (resolve(connection, client.sender, one) for one in _list_replaced(client, item))
+            cited = (resolve(connection, client.sender, one) for one in list_replaced(client, item))
             return any(one.ended for one in cited)
         if isinstance(item, ParsedSubmission):
             first = item.submission.messages[0]
@@ -482,12 +482,6 @@ class WaitingGate:
         # Every host gives this wait the same id; the same bytes sent again get another.
         answer = reply.answer.model_copy(update={"id": f"{reply.answer.id}-w{one.deadline:x}"})
         queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo | REQUESTED)
-
-
-def _list_replaced(client: Client, item: object) -> list[str]:
-    if isinstance(item, UnresolvedMessage):
-        return [str(one) for one in read_references(client, item.decoded, item.source, ["replaces"]) if one]
-    return [item.submission.messages[0].replaces or ""] if isinstance(item, ParsedSubmission) else []
 
 
 def _cancels_waiting(one: WaitingMessage) -> bool:

@@ -6,8 +6,9 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from busy_provider import SONY, build_provider, list_instructions, side
-from messages import block, file
+from busy_provider import SONY, TOYOTA, build_provider, list_instructions, side
+from late_trade_messages import changed
+from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import served_page
 from page_users import let_in, person
@@ -166,6 +167,8 @@ async def test_the_queue_shows_the_backlog_and_calls_no_received_trade_unsent(sc
         await (browser := page.browser()).sign_in(page.sign_ins, CLERK.name)
         assert "received and still being processed: 16." in (await browser.get("/")).text
         assert "still being processed" in (await browser.get("/trades/B315")).text
+        listed = (await browser.get("/trades?first=2026-11-20&last=2026-11-20")).text
+        assert listed.count("Messages are being processed") == 17
     await until(lambda: not node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
     assert read() == (["charges", "unsent"], 16)  # all are read, and none is in the security of B22
     await end_burst(scene)
@@ -196,6 +199,8 @@ async def begin_long_file(node: Node, monkeypatch: pytest.MonkeyPatch) -> list[s
     await asyncio.gather(*(node.arrives("investor", file(*map(block, some))) for some in (names, ["LAST"])))
     await asyncio.sleep(0.5)
     assert len(node.rows("SELECT 1 FROM raw WHERE state = 'stored'")) == 2
+    with seen(node) as view:
+        assert load_work_queue(view, CLERK.rights, WorkQueueQuery()).backlog.messages == len(names) + 1
     return [*names, "LAST"]
 
 
@@ -223,3 +228,28 @@ async def test_a_restart_amid_a_long_file_sends_each_trade_once(
     await node.start()
     await scene.settled()
     assert list_published(node, INVESTOR) == ["A11", *names]
+
+
+@pytest.mark.parametrize("whole_max", [4, 100])
+async def test_a_trade_that_its_own_file_changes_is_not_instructed(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, whole_max: int
+):
+    monkeypatch.setattr(long_arrivals, "WHOLE_MAX", whole_max)
+    node, names = scene.sp1, [f"X{number}" for number in range(12)]
+    isins = {name: TOYOTA if name in ("X0", "X5") else SONY for name in names}
+    for name in names:
+        await node.arrives("broker", report(name, isin=isins[name]))
+    await scene.settled()
+    changes = (
+        changed("取消", "C0", "X0", order="X0"),
+        changed("訂正", "C5", "X5", order="X5", commission="1"),
+    )
+    header, cancellation = changes[0].decode("cp932").split("\n", 1)
+    amendment = changes[1].decode("cp932").split("\n", 1)[1]
+    codes = {TOYOTA: "7203", SONY: "6758"}
+    rows = [block(name, security=codes[isins[name]]).replace("\r\n", ",\r\n") for name in names]
+    text = "".join([header, "\n", *rows[:4], cancellation, *rows[4:], amendment])
+    await node.arrives("investor", text.encode("cp932"))
+    await scene.settled()
+    assert node.rows("SELECT text FROM refused") == []
+    assert [SONY in text for _, text in list_instructions(node)] == [True] * 40  # two funds, two custodians
