@@ -57,7 +57,10 @@ def check_updates(
             taken[code] = guest.name
         kept[guest.id] = guest
         yield from ((index, *one) for one in faults)
-    firms = [*kept.values(), *(state.public.by_lei[lei] for lei in sorted(partners))]
+    firms: list[Guest | Institution] = [
+        *kept.values(),
+        *(state.public.by_lei[lei] for lei in sorted(partners)),
+    ]
     yield from _check_plain_codes(updates, firms)
 
 

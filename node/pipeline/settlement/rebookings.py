@@ -74,5 +74,7 @@ class RebookingFinder:
 
 def _list_figures(trade: AgreedTrade | None) -> set[tuple[Decimal, str]]:
     """Return quantity and price of a trade's block and of each fund, since a rebooking may split it anew."""
-    parts = (trade.block, *trade.funds) if trade is not None else ()
-    return {(one.quantity, plain(one.price.value)) for one in parts if one.price is not None}
+    if trade is None:
+        return set()
+    parts = [(trade.block.quantity, trade.block.price), *((one.quantity, one.price) for one in trade.funds)]
+    return {(quantity, plain(price.value)) for quantity, price in parts if price is not None}

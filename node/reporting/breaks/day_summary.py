@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
-from node.reporting.breaks.backlog import Backlog, read_backlog
+from node.reporting.breaks.backlog import read_backlog
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.break_groups import group_breaks, suggest_correction
 from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
@@ -35,7 +35,7 @@ from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, Reje
 from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
 from node.reporting.breaks.outcome import decide_outcome
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
+from node.reporting.breaks.queue_models import Backlog, QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.settlement_fails import GONE, list_settlement_fails
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.breaks.unlinked_rejections import group_rejections

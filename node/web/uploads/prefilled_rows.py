@@ -52,7 +52,8 @@ def build_prefilled_rows(
     if block is not None:
         shared |= {meanings.QUANTITY: plain(block.quantity), meanings.PRICE: plain(block.price.value)}
         shared[CURRENCY] = block.price.currency
-    parts = [*chain(*figures_by_account(stated).values())] or [*chain(*map(list_parts, stated))]
+    parts: list[Allocation | FundFigures] = [*chain(*figures_by_account(stated).values())]
+    parts = parts or [*chain(*map(list_parts, stated))]
     rows = [shared | _describe_part(one) for one in parts] or [shared]
     return [one | {meanings.PRICE: ""} for one in rows] if state.is_bond else rows
 
