@@ -97,8 +97,7 @@ def add(
     guest import. The node ignores the draft until `yakujo client activate`. Exit code 1: correct the draft.
     """
     refuse_on_standby(folder)
-    codes = [{"issuer": one.partition(":")[0], "code": one.partition(":")[2]} for one in code or ()]
-    details = {"name": name, "role": role, "bic": bic, "codes": codes}
+    details = {"name": name, "role": role, "bic": bic, "codes": [*map(_split_code, code or ())]}
     new = _Addition(folder, ClientFiles(folder, client), institution, details, counterparty or ())
     new.files.check_unused(replace=replace)
     partner, choices = new.check_request(has_lists=bool(funds or ssis)), _sort_choices(column)
@@ -107,11 +106,9 @@ def add(
     answers, banks = [*map(_split_answer, answer or ())], new.check_banks(custodian or ())
     options = DraftOptions(choices[""], partner, is_proved=True, answers=answers, is_blotter=blotter)
     draft = _draft(client, new.firm, sample, fields, banks, session, options=options)
-    if blotter:
-        mark_as_blotter(draft)
     if securities:
         run_import(securities, folder, ImportOptions())
-    new.save(draft, proposals)
+    new.save(mark_as_blotter(draft) if blotter else draft, proposals)
     if draft.mappings.get(INBOUND_FILE) == "":
         draft = new.add_table_mapping(draft, options, [*_quote_command(context)])
     new.prove(draft)
@@ -275,6 +272,11 @@ def _quote_command(context: typer.Context) -> Iterator[str]:
                 yield flag
             elif flag not in ("--answer", "--column", "--replace") or value.startswith(("funds.", "ssis.")):
                 yield f"{flag} {shlex.quote(value)}"
+
+
+def _split_code(text: str) -> dict[str, str]:
+    issuer, _, code = text.partition(":")
+    return {"issuer": issuer, "code": code}
 
 
 def _split_answer(text: str) -> tuple[str, str]:

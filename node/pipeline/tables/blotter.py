@@ -14,7 +14,7 @@ from canonical.identifiers import FundAccount
 from canonical.message import Role
 from node.pipeline.tables import meanings
 from node.pipeline.tables.blotter_history import select_standing
-from node.pipeline.tables.book_rows import Block, BookRow
+from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
@@ -155,7 +155,7 @@ def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow
             row.errors.append(Finding("unknown_fund", row.line, layout.column(ACCOUNT)))
             continue
         yield BookRow(
-            block=Block(values[TRADE_DATE], party, values[SIDE], values[SECURITY]),
+            block=BookBlock(values[TRADE_DATE], party, values[SIDE], values[SECURITY]),
             fund="" if code == ALL_FUNDS else funds[party, code],
             quantity=quantity,
             price=values[PRICE],

@@ -5,7 +5,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 
-class Block(NamedTuple):
+class BookBlock(NamedTuple):
     """The terms that a firm's positions in several funds share. side: the fund's. security: its ISIN."""
 
     trade_date: date
@@ -17,7 +17,7 @@ class Block(NamedTuple):
 class BookRow(NamedTuple):
     """A fund's share of a trade or fill. fund: empty for a whole block. amounts: by name, without signs."""
 
-    block: Block
+    block: BookBlock
     fund: str
     quantity: Decimal
     price: Decimal

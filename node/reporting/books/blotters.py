@@ -6,13 +6,12 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from adapters.formats.delimited.table import Table
 from canonical.problems import Problem, shortened
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.tables.blotter import BlotterTable
-from node.pipeline.tables.book_rows import Block, BookRow
+from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -46,7 +45,7 @@ class Blotter(BaseModel):
     rows: list[BookRow] = []
     funds: frozenset[str] | None = None
     counterparties: frozenset[str] | None = None
-    differing: frozenset[Block] | None = None
+    differing: frozenset[BookBlock] | None = None
 
     def covers(self, row: BookRow) -> bool:
         """Return whether the blotter speaks for a row's trade date, fund and counterparty."""
@@ -84,7 +83,7 @@ def read_link_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: 
     mapping = next(iter(build_client(settings, view.register.now, view.settings.provider_bic).reads.values()))
     contract = view.register.contracts.at(count_entries(view.connection)).contract
     known = build_lookup(view.register, lei, contract, codes=settings.counterparties)
-    if not isinstance(table := read_table(file, known, LINK_ROWS_MAX), Table):
+    if isinstance(table := read_table(file, known, LINK_ROWS_MAX), tuple):
         return build_unread(origin, [*map(build_finding_problem, table)])
     assert mapping.table is not None, "build_client has checked that"
     others = {f"party:{shortened(one)}": OFF_NETWORK for one in settings.blotter.other_counterparties}

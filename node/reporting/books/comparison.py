@@ -24,7 +24,7 @@ _PARTS_OF_NET: Final = ("gross", "commission", "consumption_tax", "fees", "accru
 _ZERO: Final = Decimal(0)
 
 
-class TradeLine(NamedTuple):
+class TradedShare(NamedTuple):
     """A fund's share of a trade. since: its first message, in microseconds. tolerance: of its net amount."""
 
     row: BookRow
@@ -44,14 +44,14 @@ class FundMismatch(NamedTuple):
 
 
 def compare_block(
-    rows: Sequence[BookRow], lines: Sequence[TradeLine], *, is_complete: bool
+    rows: Sequence[BookRow], lines: Sequence[TradedShare], *, is_complete: bool
 ) -> dict[str, FundMismatch]:
     """Return the differences by fund. Books that name no funds are compared as a whole, under "".
 
     is_complete: every row was read. Otherwise an unread row may hold what the books seem to lack.
     """
     has_funds = all(one.fund for one in rows)
-    booked, traded = defaultdict[str, list[BookRow]](list), defaultdict[str, list[TradeLine]](list)
+    booked, traded = defaultdict[str, list[BookRow]](list), defaultdict[str, list[TradedShare]](list)
     for row in rows:
         booked[row.fund if has_funds else ""].append(row)
     for line in (one for one in lines if one.state is not TradeLineState.OPEN):
@@ -64,7 +64,7 @@ def compare_block(
 
 
 def _compare_fund(
-    rows: Sequence[BookRow], lines: Sequence[TradeLine], *, is_complete: bool
+    rows: Sequence[BookRow], lines: Sequence[TradedShare], *, is_complete: bool
 ) -> FundMismatch | None:
     ours = [one.row for one in lines]
     booked, traded = (total(one.quantity for one in side) for side in (rows, ours))

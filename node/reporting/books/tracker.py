@@ -15,14 +15,14 @@ from canonical.release.finding import DUPLICATE
 from canonical.trade import Side
 from node.core.rules.document import RulesDocument
 from node.pipeline.clients.blotter_folder import DRAFT, FOLDER, READ, UNREAD, BlotterFolder, BlotterOrigin
-from node.pipeline.tables.book_rows import Block, BookRow
+from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.link_file import build_finding_problem
 from node.pipeline.trade_notes.clearance import find_trade, list_open_requests
 from node.pipeline.trade_view.own_terms import ARE_AGREED, role_in
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot, has_marks
 from node.reporting.books.blotters import Blotter, build_unread, read_link_blotter
-from node.reporting.books.comparison import FundMismatch, TradeLine, compare_block
+from node.reporting.books.comparison import FundMismatch, TradedShare, compare_block
 from node.reporting.books.results import MARKS, RESULT, BooksResult, parse_result
 from node.reporting.books.trade_lines import ComparedMarks, TradeLineReader, iter_changed_trades
 from node.reporting.breaks.book_models import (
@@ -69,7 +69,7 @@ class _BlockResult(NamedTuple):
     state: BooksState
     blotter: str
     rows: Sequence[BookRow]
-    lines: Sequence[TradeLine]
+    lines: Sequence[TradedShare]
     funds: Mapping[str, FundMismatch]
 
 
@@ -79,11 +79,11 @@ class BooksTracker:
     def __init__(self, data_folder: Path, lei: str) -> None:
         self._lei, self._folder = lei, BlotterFolder(data_folder, lei)
         self._blotters = dict[str, Blotter]()  # the latest first
-        self._rows = dict[Block, dict[str, list[BookRow]]]()  # by blotter
-        self._lines = dict[Block, dict[str, list[TradeLine]]]()  # by trade
-        self._blocks = dict[str, set[Block]]()  # by trade
-        self._open = dict[Block, list[TradeLine]]()
-        self._results = dict[Block, list[_BlockResult]]()
+        self._rows = dict[BookBlock, dict[str, list[BookRow]]]()  # by blotter
+        self._lines = dict[BookBlock, dict[str, list[TradedShare]]]()  # by trade
+        self._blocks = dict[str, set[BookBlock]]()  # by trade
+        self._open = dict[BookBlock, list[TradedShare]]()
+        self._results = dict[BookBlock, list[_BlockResult]]()
         self._days = set[date]()
         self._marks: ComparedMarks | None = None
 
@@ -158,7 +158,7 @@ class BooksTracker:
         """Return the latest blotter that speaks for a row; empty if none does."""
         return next((name for name, one in self._blotters.items() if one.covers(row)), "")
 
-    def _read_trades(self, view: StoreReader, index: TradeIndex) -> set[Block]:
+    def _read_trades(self, view: StoreReader, index: TradeIndex) -> set[BookBlock]:
         """Read the trades of new days, and those that have changed. Return their blocks."""
         store, days = view.connection, {day for one in self._blotters.values() for day in one.summary.days}
         # The end of a hold leaves no mark, so those trades are read each time.
@@ -184,7 +184,7 @@ class BooksTracker:
         changed = {block for name in names for block in self._put(name, reader.read(name))}
         return changed | self._read_open(view, index, reader) if days else changed
 
-    def _put(self, trade: str, lines: Sequence[TradeLine]) -> set[Block]:
+    def _put(self, trade: str, lines: Sequence[TradedShare]) -> set[BookBlock]:
         before = self._blocks.pop(trade, set())
         for block in before:
             del self._lines[block][trade]
@@ -195,7 +195,7 @@ class BooksTracker:
             self._blocks.setdefault(trade, set()).add(line.row.block)
         return before | self._blocks.get(trade, set())
 
-    def _read_open(self, view: StoreReader, index: TradeIndex, reader: TradeLineReader) -> set[Block]:
+    def _read_open(self, view: StoreReader, index: TradeIndex, reader: TradeLineReader) -> set[BookBlock]:
         with index.with_pending(view, 1.0):
             listed = [one for one in index.list_open(self._lei) if one.trade_date in self._days]
         before, self._open = self._open, {}
@@ -205,9 +205,9 @@ class BooksTracker:
                 self._open.setdefault(line.row.block, []).append(line)
         return {one for one in (*before, *self._open) if before.get(one) != self._open.get(one)}
 
-    def _compare(self, block: Block) -> Iterator[_BlockResult]:
+    def _compare(self, block: BookBlock) -> Iterator[_BlockResult]:
         """Compare a block with each blotter that speaks for some of its funds."""
-        booked, traded = self._rows.get(block, {}), defaultdict[str, list[TradeLine]](list)
+        booked, traded = self._rows.get(block, {}), defaultdict[str, list[TradedShare]](list)
         for line in (one for each in self._lines.get(block, {}).values() for one in each):
             traded[self._find_blotter(line.row)].append(line)
         unagreed = self._open.get(block, [])
@@ -219,7 +219,7 @@ class BooksTracker:
             if state is not BooksState.AGREES:
                 yield _BlockResult(state, name, rows, lines, funds)
 
-    def _list_differing(self) -> list[tuple[Block, _BlockResult]]:
+    def _list_differing(self) -> list[tuple[BookBlock, _BlockResult]]:
         return [
             (at, one) for at, each in self._results.items() for one in each if one.state is BooksState.DIFFERS
         ]
@@ -261,7 +261,7 @@ class BooksTracker:
                 if len(blocks) == 1 and blocks == self._blocks.get(earlier) and self._is_proof(min(blocks)):
                     yield one.name, trade
 
-    def _is_proof(self, block: Block) -> bool:
+    def _is_proof(self, block: BookBlock) -> bool:
         """Return whether complete blotters equal a block's live and held instructions together.
 
         An open or changing trade spoils the proof: the books' second trade may be that one.
@@ -278,7 +278,7 @@ def _build_failed(origin: BlotterOrigin) -> Blotter:
 
 
 def _judge(
-    blotter: Blotter, block: Block, rows: Sequence[BookRow], lines: Sequence[TradeLine]
+    blotter: Blotter, block: BookBlock, rows: Sequence[BookRow], lines: Sequence[TradedShare]
 ) -> tuple[BooksState, dict[str, FundMismatch]]:
     """Compare a block. A blotter cannot know of later trades and changes, so those are no differences."""
     is_complete, received = not blotter.summary.unread_count, blotter.summary.received.timestamp() * 1_000_000
@@ -292,7 +292,7 @@ def _judge(
     return BooksState.AGREES if all(one.state in _AT_REST for one in lines) else BooksState.PENDING, {}
 
 
-def _describe(block: Block, found: _BlockResult) -> BookDifference:
+def _describe(block: BookBlock, found: _BlockResult) -> BookDifference:
     """Describe a difference. Its first trade is the likeliest to need a person: unfinished, or the latest."""
     (account, first), shown = next(iter(found.funds.items())), {"", *found.funds}
     rows = [one for one in found.rows if not account or one.fund in shown]

@@ -23,11 +23,11 @@ from node.core.store.store import fetch_all
 from node.pipeline.settlement.decisions import is_uncancelled
 from node.pipeline.settlement.fund_status import is_live_or_settled
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.tables.book_rows import Block, BookRow
+from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.trade_view.own_terms import find_record
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
-from node.reporting.books.comparison import TradeLine
+from node.reporting.books.comparison import TradedShare
 from node.reporting.breaks.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index_entry import LedgerTimeCache
@@ -62,12 +62,12 @@ class TradeLineReader:
         self._view, self._lei = view, lei
         self._times = LedgerTimeCache(view.connection)
 
-    def read(self, name: str) -> list[TradeLine]:
+    def read(self, name: str) -> list[TradedShare]:
         """Return a trade's agreed funds, and its outdated instructions that have settled or still can."""
         store = self._view.connection
         found, records = read_trade(store, name), load_instructions(store, self._lei, name)
         trade = found.summary if found is not None and found.summary.id == name else None
-        agreed, lines = find_record(store, trade) if trade is not None else None, list[TradeLine]()
+        agreed, lines = find_record(store, trade) if trade is not None else None, list[TradedShare]()
         if trade is not None and agreed is not None:
             tolerance, since = self._find_tolerance(agreed), self._times.at(trade.opened)
             for fund in agreed.funds:
@@ -76,21 +76,21 @@ class TradeLineReader:
                 if own and not _is_outdated(own[-1], fund):
                     own.pop()
                 row = _describe_fund(fund, *self._name(trade))
-                lines.append(TradeLine(row, name, state, since, _find_limit(tolerance, row.amounts["net"])))
+                lines.append(TradedShare(row, name, state, since, _find_limit(tolerance, row.amounts["net"])))
         for record in (one for own in records.values() for one in own if _is_exposed(one)):
             row = _describe_instruction(record.settled or record.instruction)
             if trade is not None:
                 other, reference = self._name(trade)
                 row = row._replace(block=row.block._replace(counterparty=other), reference=reference)
-            lines.append(TradeLine(row, name, TradeLineState.UNCANCELLED))
+            lines.append(TradedShare(row, name, TradeLineState.UNCANCELLED))
         return lines
 
-    def describe_open(self, trade: TradeSummary) -> TradeLine:
+    def describe_open(self, trade: TradeSummary) -> TradedShare:
         """Return the block of a trade that is not agreed, as the firm's lists show it."""
         other, reference = self._name(trade)
-        block = Block(trade.trade_date, other, trade.side.value, trade.isin or trade.japan_code or "")
+        block = BookBlock(trade.trade_date, other, trade.side.value, trade.isin or trade.japan_code or "")
         figures = (trade.quantity or _ZERO, trade.price or _ZERO, trade.currency or "", trade.settlement_date)
-        return TradeLine(BookRow(block, "", *figures, {}, reference), trade.id, TradeLineState.OPEN)
+        return TradedShare(BookRow(block, "", *figures, {}, reference), trade.id, TradeLineState.OPEN)
 
     def _name(self, trade: TradeSummary) -> tuple[str, str]:
         """Return a trade's counterparty and its reference, the firm's own if it has one."""
@@ -139,9 +139,9 @@ def _is_outdated(last: InstructionRecord, fund: AgreedFund) -> bool:
     return is_uncancelled(last) or (last.standing is Standing.INSTRUCTED and differs)
 
 
-def _build_block(terms: Terms, counterparty: str) -> Block:
+def _build_block(terms: Terms, counterparty: str) -> BookBlock:
     security = terms.instrument.isin or terms.instrument.japan_code or ""
-    return Block(terms.trade_date, counterparty, terms.side.value, security)
+    return BookBlock(terms.trade_date, counterparty, terms.side.value, security)
 
 
 def _describe_fund(fund: AgreedFund, counterparty: str, reference: str) -> BookRow:
