@@ -53,7 +53,8 @@ def describe_act(act: Canonical) -> str:
         return _statement(act)
     match act:
         case AdmitMember(member=member):
-            return f"admit {member.sp} with the key {fingerprint(member.signing_key)}"
+            role = f" as a node of {member.owner}" if member.owner else ""
+            return f"admit {member.sp}{role} with the key {fingerprint(member.signing_key)}"
         case RemoveMember(sp=sp):
             return f"remove {sp}"
         case ReplaceMemberKey(sp=sp, signing_key=key):

@@ -1,6 +1,7 @@
 """Members' governance votes. A proposal passes once identical votes reach the quorum for its kind.
 
-A vote is published in its member's own block, whose signature also signs the vote.
+A vote is published in its member's own block, whose signature also signs the vote. To admit, remove or rekey
+an added node, its owner's vote is the only one that counts.
 """
 
 import hashlib

@@ -35,6 +35,8 @@ def network_faults(network: Network, before: Network | None = None) -> Iterator[
 def founding_faults(network: Network) -> Iterator[str]:
     """Yield a new network's inconsistencies, including master data that its first contract cannot hold."""
     yield from network_faults(network)
+    if network.added_nodes or any(member.owner for member in network.members):
+        yield "members: a member adds its other nodes after the founding, with `yakujo network invite --own`"
     if network.markets and network.first_contract not in WITH_MARKETS:
         needed = min(WITH_MARKETS)
         yield (
@@ -80,7 +82,7 @@ def _institutions(network: Network) -> Iterator[str]:
     yield from _find_duplicates("institutions", named)
     identities: EntryNames = ([("identity_key", i.identity_key)] for i in network.institutions)
     yield from _find_duplicates("institutions", identities)
-    members = {member.sp for member in network.members}
+    members = {member.sp for member in network.nodes}
     for number, institution in enumerate(network.institutions):
         place = f"institutions.{number}"
         yield from _key(f"{place}.identity_key", parse_signing_key, institution.identity_key)

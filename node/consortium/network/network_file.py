@@ -38,11 +38,20 @@ _JAPANESE = re.compile(r"[\u3040-\u30ff\u3400-\u9fff\uff66-\uff9f]")  # kana and
 
 
 class Member(Canonical):
-    """A service provider (SP) in the network. signing_key: verifies its blocks. bic: for message headers."""
+    """A service provider (SP) in the network. signing_key: verifies its blocks. bic: for message headers.
+
+    owner: set for an added node, to the member that runs it. Such a node counts towards no majority.
+    """
 
     sp: SpName
     signing_key: str
     bic: Bic | None = None
+    owner: SpName | None = None
+
+    @property
+    def provider(self) -> str:
+        """The member that runs this node."""
+        return self.owner or self.sp
 
 
 class Delegation(Canonical):
@@ -182,6 +191,7 @@ class Network(Canonical):
     calendars: for settlement. shadow: a dry run, in which clients get no answers. route_tls: the members'
     nats-servers encrypt their connections. deadlines, markets: if several cover a trade date, the last
     applies. contract: the matching version until the members vote for another; by default FIRST_CONTRACT.
+    members: one for each provider; only these vote. added_nodes: their other nodes; none in a network file.
     """
 
     name: Code
@@ -191,6 +201,7 @@ class Network(Canonical):
     time_zone: str = "Asia/Tokyo"
     contract: ContractName | None = None
     members: Annotated[tuple[Member, ...], Field(min_length=1)]
+    added_nodes: Annotated[tuple[Member, ...], Field(exclude_if=_none)] = ()
     institutions: tuple[Institution, ...] = ()
     relationships: tuple[Relationship, ...] = ()
     securities: tuple[Security, ...] = ()
@@ -217,10 +228,20 @@ class Network(Canonical):
         """Of a network file: the SP that founded it alone, if one did. Such a ledger gains replicas later."""
         return self.members[0].sp if len(self.members) == self.replicas == 1 else None
 
+    @property
+    def nodes(self) -> tuple[Member, ...]:
+        """All nodes that publish blocks: the members' first nodes, then the added ones."""
+        return (*self.members, *self.added_nodes)
+
+    @property
+    def voters(self) -> list[str]:
+        """The members' names. Every majority is counted among these."""
+        return [member.sp for member in self.members]
+
     @cached_property
     def signing_keys(self) -> dict[str, Ed25519PublicKey]:
-        """The members' keys by SP name."""
-        return {member.sp: parse_signing_key(member.signing_key) for member in self.members}
+        """The keys of all nodes, by name."""
+        return {member.sp: parse_signing_key(member.signing_key) for member in self.nodes}
 
     @cached_property
     def by_lei(self) -> dict[str, Institution]:
@@ -258,7 +279,7 @@ class Network(Canonical):
 
     @cached_property
     def _served(self) -> dict[str, frozenset[str]]:
-        sps = [member.sp for member in self.members]
+        sps = [member.sp for member in self.nodes]
         return {
             sp: frozenset(i.lei for i in self.institutions if any(d.sp == sp for d in i.delegations))
             for sp in sps

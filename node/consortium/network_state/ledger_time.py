@@ -37,7 +37,7 @@ class LedgerTime:
     def take(self, connection: sqlite3.Connection, sp: str, at: int, members: Iterable[str]) -> int:
         """Record in the store a block that `sp` made at time `at`, and return the new ledger time.
 
-        members: the SPs that were members before this block.
+        members: the SPs that were members before this block. Added nodes do not count.
         """
         now = self.advance(sp, at, members)
         save_setting(connection, f"{_LAST}{sp}", str(self._last[sp]))

@@ -76,7 +76,7 @@ def read_shared_day(connection: sqlite3.Connection, register: NetworkState, sp: 
     """Return the shared day, by the clock of this node (`sp`) and the other members' last blocks."""
     now = epoch_microseconds()
     known = read_last_block_times(connection) | {sp: now}
-    times = [known.get(member, 0) for member in register.signing_keys]
+    times = [known.get(member, 0) for member in register.public.voters]
     reached = majority_time(times) or now  # in a new network, most members have no block yet
     # Of two members, one cannot set the day back. Ledger time that all clocks deny does not count.
     reached = max(reached, min(read_ledger_time(connection), max(times)))

@@ -54,6 +54,7 @@ from node.consortium.network.act import (
 )
 from node.consortium.network.act_votes import DEFAULT_QUORUMS, Quorum
 from node.consortium.network.network_file import Delegation, Institution, Network
+from node.consortium.network_state import vote_checks as checks
 from node.consortium.network_state.announced_keys import AnnouncedKeys
 from node.consortium.network_state.contract_history import ContractHistory
 from node.consortium.network_state.departures import Departures
@@ -66,21 +67,11 @@ from node.consortium.network_state.master_data import (
     apply_vote,
     check_not_retroactive,
 )
-from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members
+from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members, check_voter
 from node.consortium.network_state.proposals import ActRejectedError, Proposals
 from node.consortium.network_state.relationship_starts import RelationshipStarts
 from node.consortium.network_state.rules_history import LATEST, RulesHistory
 from node.consortium.network_state.state_encoder import StateEncoder
-from node.consortium.network_state.vote_checks import (
-    check_activation,
-    check_feature,
-    check_quorum,
-    check_releases,
-    check_stop,
-    check_takeover,
-    find_backdating_remedy,
-    list_needed_features,
-)
 from node.consortium.securities.cross_reference import CrossReference
 from node.consortium.securities.directory import SecurityDirectory
 from node.core.keys.identity import verify_statement
@@ -149,7 +140,7 @@ class NetworkState:
 
     @property
     def signing_keys(self) -> dict[str, Ed25519PublicKey]:
-        """The members' keys by SP name."""
+        """The keys of all nodes, by name."""
         return self.public.signing_keys
 
     @property
@@ -181,7 +172,9 @@ class NetworkState:
         """Return why rules that are signed at a position cannot start on a trade date; None if they can."""
         if start > today:
             return None
-        remedy = find_backdating_remedy(self.contracts.at(position).contract, self.installed, self.public)
+        remedy = checks.find_backdating_remedy(
+            self.contracts.at(position).contract, self.installed, self.public
+        )
         text = f"the rules apply to trades from {start} on, but it is already {today}"
         return remedy and f"{text}: choose a later from_trade_date, or {remedy}"
 
@@ -193,8 +186,12 @@ class NetworkState:
         return self._past_keys.of(sp)
 
     def is_member(self, sp: str) -> bool:
-        """Return whether an SP is currently a member."""
-        return any(one.sp == sp for one in self.public.members)
+        """Return whether an SP is currently a member or a member's added node, and so can publish."""
+        return any(one.sp == sp for one in self.public.nodes)
+
+    def provider_of(self, sp: str) -> str:
+        """Return the member that runs or ran a node: an added node's owner, else `sp` itself."""
+        return self._past_keys.owners.get(sp, sp)
 
     def served_by(self, sp: str) -> frozenset[str]:
         """Return the LEIs of the institutions that an SP currently acts for."""
@@ -252,6 +249,8 @@ class NetworkState:
 
     def needed_for(self, act: Vote | JointStatement) -> int:
         """Return how many parties must support a vote or joint statement for it to take effect."""
+        if self._past_keys.find_owner(act):
+            return 1
         return self.needed(act.kind) if isinstance(act, Vote) else BOTH_SIDES
 
     def shredded_at(self, lei: str, day: datetime.date) -> int:
@@ -273,7 +272,7 @@ class NetworkState:
         """Apply a governance act from a block of `sp`; return False if it still needs others' approval.
 
         day: the block's date in the network's time zone. Raises ActRejectedError if the act is rejected.
-        is_stored: this node has accepted it before, so an admission is not compared with all firms again.
+        is_stored: it was accepted before, so an admission is not compared with all firms and releases again.
         """
         if not self.is_member(sp):
             raise ActRejectedError(f"{sp} is not a member")  # removed earlier in the same block
@@ -287,6 +286,9 @@ class NetworkState:
                 self.installed[sp] = act.contracts
                 in_effect = True
             case Vote():
+                check_voter(sp, act, self._past_keys)
+                if isinstance(act, AdmitMember) and act.member.owner and not is_stored:
+                    checks.check_added_nodes(self.installed, self.public)
                 if not (is_stored and isinstance(act, AdmitInstitution)):
                     self._check_vote(act)
                 in_effect = self._vote(sp, act, position, day)
@@ -308,7 +310,7 @@ class NetworkState:
 
     def _vote(self, sp: str, act: MembersAct, position: int, day: datetime.date) -> bool:
         check_not_retroactive(act, day)
-        decided = self.proposals.say(act_digest(act), act, sp, self.needed(act.kind), position)
+        decided = self.proposals.say(act_digest(act), act, sp, self.needed_for(act), position)
         if decided is None:
             return False
         decided.since = self._enact(act, position)
@@ -332,18 +334,20 @@ class NetworkState:
         """Raise ActRejectedError where a vote can never take effect as things are."""
         match act:
             case ActivateContract():
-                check_activation(act, self.contracts, self.installed, self.public, self.needed_for(act))
+                checks.check_activation(
+                    act, self.contracts, self.installed, self.public, self.needed_for(act)
+                )
             case StopContract():
-                check_stop(self.contracts)
+                checks.check_stop(self.contracts)
             case EnableTakeover():
-                check_takeover(self.installed, self.public, is_enabled=self.is_takeover_enabled)
+                checks.check_takeover(self.installed, self.public, is_enabled=self.is_takeover_enabled)
             case SetQuorum():
-                check_quorum(act, self.quorums)
+                checks.check_quorum(act, self.quorums)
             case AdmitMember() | RemoveMember() | ReplaceMemberKey():
                 check_members(act, self.public, self._past_keys)
             case AdmitInstitution() | ListSecurities() | SetCalendar() | SetDeadlines() | SetMarket():
-                for feature, versions in list_needed_features(act):
-                    check_feature(feature, versions, self.contracts, self.installed, self.public)
+                for feature, versions in checks.list_needed_features(act):
+                    checks.check_feature(feature, versions, self.contracts, self.installed, self.public)
                 if isinstance(act, ListSecurities):
                     self._security_list.check(self.public, act)
                 elif isinstance(act, AdmitInstitution):
@@ -371,7 +375,7 @@ class NetworkState:
                 self._set_network(self._security_list.apply(self.public, act))
             case _:
                 self._set_network(apply_vote(self.public, act))
-                self._past_keys.record(self.public.members)
+                self._past_keys.record(self.public.nodes)
         return position + 1
 
     def _apply_statement(self, act: InstitutionAct, position: int, day: datetime.date) -> bool:
@@ -404,7 +408,7 @@ class NetworkState:
                     else apply_master_data(self.public, act)
                 )
             case EndRelationship():
-                check_releases("ending a relationship", WITH_AGREED_TRADE, self.installed, self.public)
+                checks.check_releases("ending a relationship", WITH_AGREED_TRADE, self.installed, self.public)
                 self.departures.end(self.public, act)
             case StartRelationship():
                 sides = (act.broker, act.investor)
@@ -412,7 +416,7 @@ class NetworkState:
                     apply_master_data(self.public, act)
                 return self._apply_joint(act, position)
             case CorrectEntry():
-                self._check_correction(act, position)
+                checks.check_correction(act, self.public, position)
                 return self._apply_joint(act, position)
             case _:
                 self._set_network(apply_statement(self.public, institution, act, self.is_member))
@@ -424,14 +428,6 @@ class NetworkState:
             self.departures.record_providers(self.public.by_lei[act.institution])
         if isinstance(act, Delegate):
             self.beginnings.record_delegation(act.institution, act.delegation)
-
-    def _check_correction(self, act: CorrectEntry, position: int) -> None:
-        """Raise ActRejectedError where a correction is of nothing, or by somebody whom it does not bind."""
-        sides = (act.broker, act.investor)
-        if act.institution not in sides or not self.is_relationship(*sides):
-            raise ActRejectedError("only the two firms of a relationship can correct its ledger entries")
-        if act.position >= position:
-            raise ActRejectedError("only an entry that is already on the ledger can be corrected")
 
     def _apply_rules(self, act: AgreeRules, position: int, day: datetime.date) -> bool:
         """Count one side's signature of rules, and return whether they are now agreed."""

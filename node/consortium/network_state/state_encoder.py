@@ -23,7 +23,7 @@ class StateEncoder:
         """Return a JSON array of the members, the institutions, and each of the other parts."""
         members, firms = (
             b",".join(self._encode_each(part, lambda one: _dump(json.loads(canonical_bytes(one)))))
-            for part in (network.members, network.institutions)
+            for part in (network.nodes, network.institutions)
         )
         return b"[[%b],[%b],%b" % (members, firms, _dump(rest)[1:])
 

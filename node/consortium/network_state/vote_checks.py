@@ -11,6 +11,7 @@ from canonical.rules.versioned import (
     list_matching7_settings,
 )
 from node.consortium.network.act_descriptions import short_contract
+from node.consortium.network.act_statements import CorrectEntry
 from node.consortium.network.act_votes import (
     ActivateContract,
     AdmitInstitution,
@@ -113,12 +114,22 @@ def check_takeover(installed: Mapping[str, tuple[str, ...]], network: Network, *
     check_releases("takeover", WITH_BONDS, installed, network)
 
 
+def check_added_nodes(installed: Mapping[str, tuple[str, ...]], network: Network) -> None:
+    """Raise ActRejectedError unless all members' releases know added nodes.
+
+    They came with the release of matching/7, which need not be active. An earlier release rejects the
+    admission as unreadable, so all others must reject it too.
+    """
+    check_releases("added nodes", list_versions_with(Feature.REVISED_RULES), installed, network)
+
+
 def check_releases(
     feature: str, versions: frozenset[str], installed: Mapping[str, tuple[str, ...]], network: Network
 ) -> None:
-    """Raise ActRejectedError unless every member has announced one of these matching versions."""
-    for member in network.members:
-        names = {each.partition(":")[0] for each in installed.get(member.sp, ())}
+    """Raise ActRejectedError unless every node has announced one of these matching versions."""
+    for member in network.nodes:
+        announced = installed.get(member.sp, installed.get(member.provider, ()))  # it may not have run yet
+        names = {each.partition(":")[0] for each in announced}
         if not names & versions:
             raise ActRejectedError(
                 f"{member.sp} runs a release that does not support {feature}: wait until it upgrades"
@@ -153,3 +164,12 @@ def check_quorum(act: SetQuorum, quorums: Mapping[str, Quorum]) -> None:
         raise ActRejectedError(f"members do not vote on {act.about}, but on {', '.join(sorted(quorums))}")
     if quorum.fault or quorums[act.about] == quorum:
         raise ActRejectedError(quorum.fault or f"{act.about} needs {quorum} of the members already")
+
+
+def check_correction(act: CorrectEntry, network: Network, position: int) -> None:
+    """Raise ActRejectedError unless a party to a relationship corrects an entry before `position`."""
+    sides = (act.broker, act.investor)
+    if act.institution not in sides or sides not in network.first_rules:
+        raise ActRejectedError("only the two firms of a relationship can correct its ledger entries")
+    if act.position >= position:
+        raise ActRejectedError("only an entry that is already on the ledger can be corrected")

@@ -50,7 +50,7 @@ class BlockKey:
 
     def now(self) -> Ed25519PrivateKey | None:
         """Return the signing key; None if this provider is no member or lacks its registered key."""
-        member = next((m for m in self._register.now.members if m.sp == self._sp), None)
+        member = next((m for m in self._register.now.nodes if m.sp == self._sp), None)
         return self._owned.get(member.signing_key) if member is not None else None
 
     @property

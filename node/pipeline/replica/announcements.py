@@ -45,7 +45,7 @@ class AnnouncementHandler:
         """Queue what is missing. Call it only once the node has caught up with the ledger."""
         if not self.is_due or not self._state.is_member(self._sp):
             return
-        self.is_due, others = False, [one.sp for one in self._state.now.members if one.sp != self._sp]
+        self.is_due, others = False, [one.sp for one in self._state.now.nodes if one.sp != self._sp]
         capabilities.announce_capabilities(connection, self._sp, others)
         if self.generation_start is None or find_salt(connection, since=self.generation_start):
             return

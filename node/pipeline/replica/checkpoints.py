@@ -1,10 +1,12 @@
 """Sign checkpoints of this node's ledger state, and compare those that other members have signed.
 
 A node signs after new traffic. It picks a size that another member has signed if that covers all the traffic,
-so that one checkpoint gathers several signatures; otherwise its own size.
+so that one checkpoint gathers several signatures; otherwise its own size. An added node signs too, so that
+a divergence shows, but its signature counts towards no majority.
 """
 
 import sqlite3
+from collections import Counter
 
 import structlog
 
@@ -113,13 +115,11 @@ class CheckpointHandler:
         own = max(self._queued, signed_size(connection, self._sp))
         if self._traffic > own:
             return True
-        sizes = fetch_all(
-            connection,
-            "SELECT size, COUNT(DISTINCT sp) FROM checkpoint WHERE agrees = 1 AND size >= ? GROUP BY size",
-            self._traffic,
-        )
-        largest = max((size for size, _ in sizes), default=0)
-        has_majority = any(2 * signed > len(self._register.now.members) for _, signed in sizes)
+        query = "SELECT size, sp FROM checkpoint WHERE agrees = 1 AND size >= ?"
+        signed, voters = set(fetch_all(connection, query, self._traffic)), self._register.public.voters
+        largest = max((size for size, _ in signed), default=0)
+        counts = Counter(size for size, sp in signed if sp in voters)
+        has_majority = 2 * max(counts.values(), default=0) > len(voters)
         return largest > own and not has_majority
 
     def is_overdue(self, connection: sqlite3.Connection) -> bool:

@@ -82,8 +82,10 @@ class GovernanceHandler:
                 case AgreeRules():
                     self._miss(connection, act)
                 case RemoveMember():
-                    clear_alarm(connection, f"diverged/{act.sp}")
-                    self._retire_all(connection, act.sp, position)
+                    for gone in self._register.at(position).nodes:
+                        if act.sp in (gone.sp, gone.owner):
+                            clear_alarm(connection, f"diverged/{gone.sp}")
+                            self._retire_all(connection, gone.sp, position)
 
     def shred_again(self, connection: sqlite3.Connection, *leis: str) -> None:
         """Repeat these institutions' orders to destroy days, for data that has become readable since."""

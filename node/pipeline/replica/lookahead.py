@@ -105,7 +105,7 @@ def look_ahead(
             if own != sequence + 1 or block.seq != numbers.get(block.sp, 0) + 1:
                 return None  # the writer reports the fault
             sequence, numbers[block.sp] = own, block.seq
-            now = time.advance(block.sp, block.time, register.signing_keys)
+            now = time.advance(block.sp, block.time, register.public.voters)
             for position, entry in enumerate(block.entries, size):
                 if (told := application.select_for_worker(connection, block.sp, position, entry)) is not None:
                     found.append((PositionedEntry(position, block.sp, now, told[0]), told[1]))

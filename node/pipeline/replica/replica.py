@@ -326,7 +326,7 @@ class Replica:
         else:
             record_active_host(connection, block.sp, new_host)
             self.own.confirm_takeover(connection, block, new_host, last)
-        time = self._time.take(connection, block.sp, block.time, self._register.signing_keys)
+        time = self._time.take(connection, block.sp, block.time, self._register.public.voters)
         self.application.apply_block(connection, size, block, time)
 
     def _checked(
