@@ -31,7 +31,7 @@ from node.operations.governance.act_submission import (
 )
 from node.operations.governance.differences import is_adopted
 from node.operations.governance.preview import preview_change
-from node.operations.governance.removal import list_removal_warnings, removes_itself
+from node.operations.governance.removal import list_removal_warnings, list_stranded_firms, removes_itself
 from node.operations.governance.rule_readings import list_reading_warnings
 from node.reporting.inspection.store_reader import open_reader
 
@@ -120,7 +120,8 @@ def _warn(settings: NodeSettings, act: GovernanceAct) -> None:
     if not isinstance(act, RemoveMember):
         return
     with open_reader(settings) as view:
-        is_own, texts = removes_itself(view, act), tuple(list_removal_warnings(view, act))
+        is_own = removes_itself(view, act) or bool(list_stranded_firms(view, act))
+        texts = tuple(list_removal_warnings(view, act))
     for text in texts:
         make_console(stderr=True).print(text)
     if is_own and sys.stdin.isatty():

@@ -1,16 +1,20 @@
 """`yakujo network invite` and `yakujo network join`, and the steps before a vote to admit a member."""
 
 import asyncio
+from datetime import date
 from pathlib import Path
 from typing import Annotated
 
 import typer
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.cli.options import HERE, Folder, PassphraseFile, ask_if_missing
 from node.cli.prose import print_prose
 from node.consortium.network.act import AdmitMember
 from node.consortium.network.act_descriptions import fingerprint
 from node.consortium.network.loader import load_network
+from node.consortium.network.network_file import Member
+from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.cards import SetupError, load_card, validate_sp_name
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.ledger_section import update_ledger_section
@@ -19,6 +23,7 @@ from node.consortium.setup.monitoring_settings import LOOPBACK
 from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import EmbeddedLedger, NodeSettings, load_without_clients
 from node.consortium.setup.trial import FIRST_PORT
+from node.core.keys.node_keys import format_signing_key
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
 from node.daemon.ports import ListeningPort
 from node.daemon.preflight import load_known_state
@@ -39,9 +44,12 @@ Host = Annotated[str | None, typer.Option(metavar="ADDRESS", help="Where other m
 
 
 def invite(
-    sp: Annotated[str, typer.Argument(metavar="SP", help="The new provider's name.")],
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The new provider's or node's name.")],
     folder: Folder = HERE,
     *,
+    own: Annotated[
+        bool, typer.Option("--own", help="Invite another node of this member, which gets no vote.")
+    ] = False,
     host: Host = None,
     output: Annotated[
         Path | None, typer.Option(metavar="FILE", help="The file to write; by default SP.invitation.toml.")
@@ -51,15 +59,15 @@ def invite(
 
     The file contains the cluster's secret: hand it over like a password. A lone provider's first invitation
     opens its cluster port, which pauses answers for some seconds; clients stay connected. A running node
-    reloads its settings. The command can be repeated.
+    reloads its settings. The command can be repeated. With --own, the name begins with this member's, as
+    in sp1-b.
     """
     path = output or Path(f"{sp}.invitation.toml")
     if path.exists():
         read_invitation(path)  # no other file is overwritten
     settings = load_without_clients(folder / NODE_FILE)
     network = load_network(settings.network_file)
-    if load_known_state(settings, network).is_member(validate_sp_name(sp)):
-        raise SetupError(f"{sp} is already a member: choose another name")
+    _check_invitation(load_known_state(settings, network), settings.sp, validate_sp_name(sp), is_own=own)
     ledger = _embedded(settings)
     if not ledger.routes:
         _open_cluster_port(folder, settings, host)
@@ -67,10 +75,28 @@ def invite(
         raise SetupError(f"the cluster port is already open at {ledger.host}: leave out --host")
     settings = load_without_clients(folder / NODE_FILE)
     _reload(settings)
-    write_invitation(path, sp, settings, _embedded(settings))
+    write_invitation(path, sp, settings, _embedded(settings), is_own=own)
     print_prose(f"Wrote {path}. Hand it over like a password.")
     print_prose(f"network id {network.id.hex()}")
-    print_prose(f"Next: open port {ledger.cluster_port} to {sp}, which runs `yakujo network join`.")
+    ports = "every member's cluster port" if own else f"port {ledger.cluster_port}"
+    print_prose(f"Next: open {ports} to {sp}, which runs `yakujo network join`.")
+
+
+def _check_invitation(state: NetworkState, inviter: str, sp: str, *, is_own: bool) -> None:
+    """Raise SetupError if the ledger would not admit the invited node. It changes `state`."""
+    if owner := state.owners.get(inviter):
+        raise SetupError(f"{inviter} is a node of {owner}, and cannot invite: do this at {owner}")
+    if state.is_member(sp):
+        raise SetupError(f"{sp} is already a member: choose another name")
+    if not is_own:
+        return
+    if silent := [one for one in state.public.voters if one not in state.installed]:
+        raise SetupError(f"{silent[0]} has not announced its release: repeat this once its node has run")
+    key = format_signing_key(Ed25519PrivateKey.generate().public_key())  # the node has none yet
+    try:
+        state.apply(inviter, AdmitMember(member=Member(sp=sp, signing_key=key, owner=inviter)), 0, date.min)
+    except ActRejectedError as error:
+        raise SetupError(f"{sp} cannot be added: {error}") from error
 
 
 def join(
@@ -92,13 +118,18 @@ def join(
     At a terminal the command asks for missing values. It can be repeated, and keeps the keys that it made.
     """
     found = read_invitation(invitation)
-    bic = ask_if_missing(bic, "--bic", "this provider's BIC")
+    bic = ask_if_missing(bic or found.bic, "--bic", "this provider's BIC")
     host = ask_if_missing(host, "--host", "the address at which other members reach this machine")
     provider = NewProvider(found.sp, bic, host, port, passphrase_file)
     card = accept_invitation(folder, found, provider)
     print_prose(f"Made the node of {found.sp} in {folder}.")
     print_prose(f"network id {found.network.id.hex()}")
     print_prose(f"{found.sp} signs with the key {fingerprint(load_card(card).member.signing_key)}")
+    if found.owner is not None:
+        print_prose(
+            f"Next: {found.owner} runs `yakujo network admit` with {card}. Then start `yakujo run {folder}`."
+        )
+        return
     print_prose(
         f"Next: open {provider.address} to the members, and start `yakujo run {folder}`. "
         f"Send {card} to the members, who vote with `yakujo network admit`. The node waits until then."
@@ -113,7 +144,9 @@ def prepare_admission(folder: Path, act: AdmitMember, address: str | None, wait_
     settings = load_without_clients(folder / NODE_FILE)
     ledger, sp = settings.ledger, act.member.sp
     with open_reader(settings) as view:
-        if not isinstance(ledger, EmbeddedLedger):
+        # No majority waits for an added node. It calls the members itself, and stays out of their routes,
+        # from whose number a new nats-server derives its quorum.
+        if not isinstance(ledger, EmbeddedLedger) or act.member.owner is not None:
             return
         build_act_entries(view, [act], None)  # rejects a vote without effect
         is_deciding = is_deciding_vote(view.register, act, settings.sp)
@@ -141,6 +174,8 @@ def repeat_admission(folder: Path, act: AdmitMember, address: str) -> str | None
     settings, sp = load_without_clients(folder / NODE_FILE), act.member.sp
     with open_reader(settings) as view:
         state = view.register
+    if act.member in state.now.added_nodes:
+        return f"{sp} is already a node of {act.member.owner}."
     if act.member in state.now.members:
         text = f"{sp} is already a member."
     elif settings.sp in list_voters(state, act) and not is_deciding_vote(state, act, settings.sp):

@@ -49,6 +49,8 @@ def print_membership(found: Membership, console: Console) -> None:
         ("member", "signs with", "acts for"),
         [(one.sp, one.key, " ".join(one.acts_for) or "-") for one in found.members],
     )
+    if added := [(one.sp, one.owner, one.key, " ".join(one.acts_for) or "-") for one in found.added_nodes]:
+        _print_table(console, ("added node", "of", "signs with", "acts for"), added)
     _print_table(
         console,
         ("firm", "identity", "next statement", "providers", "name"),
@@ -66,7 +68,7 @@ def print_membership(found: Membership, console: Console) -> None:
     for vote in found.pending:
         console.print(
             f"vote: {shorten_description(vote.act)}: voted for by "
-            f"{', '.join(vote.voted)}, {vote.needed} needed"
+            f"{', '.join(vote.voted) or 'no member'}, {vote.needed} needed"
         )
     if found.history:
         _print_table(

@@ -197,7 +197,7 @@ def _sentence(one: ExportedProof, clock: MarketClock) -> str:
     what = one.what or f"an entry of kind {found.kind} that this node does not read"
     when = f" at {clock.at(found.block_time)} {clock.time_zone} by its clock" if found.block_time else ""
     signers = join_names(sorted({each.sp for each in found.cosigners if each.counted}))
-    place = f"entry {found.index + 1} of block {found.block} of {found.sp}{when}"
+    place = f"entry {found.index + 1} of block {found.block} of {found.author}{when}"
     return (
         f"position {found.position}, {what}; {place}, under the root of {found.size} entries that {signers} "
         "signed"

@@ -22,7 +22,7 @@ from node.daemon.recovery import NodeRecovery
 from node.daemon.stream_search import StreamSearch
 from node.operations.backup.restore import discard_restored, is_unfinished, restore_node_folder
 from node.operations.proofs.check import join_names
-from node.operations.recovery.generation import members_at, read_generation
+from node.operations.recovery.generation import nodes_at, read_generation
 from node.operations.recovery.restore import StoreRestoreReport
 from node.pipeline.settlement.quarantine import is_quarantined
 from node.reporting.inspection.possible_loss import narrow_possible_loss
@@ -129,7 +129,8 @@ def _fetch(
         print_prose(f"The server of {found.holder} has the ledger up to block {found.last:,}. Reading it.")
     check_can_catch_up(settings)
     # A store from before the growth would take this node's empty server for the only replica.
-    routes_only = found is not None and bool(found.asked) and len(recovery.members) < len(found.connected) + 1
+    others = set(found.connected).difference(recovery.added_nodes) if found is not None else set()
+    routes_only = found is not None and bool(found.asked) and len(recovery.members) < len(others) + 1
     return fetch_ledger(settings, restored, routes_only=routes_only)
 
 
@@ -138,7 +139,7 @@ def _start_stream(recovery: NodeRecovery, found: StreamSearch, file: Path | None
     with progress_bar(shown=sys.stderr.isatty(), what="blocks") as progress:
         recovery.replay_mirror(progress)
     sp, sequence = recovery.settings.sp, recovery.sequence
-    members = recovery.members
+    members = [*recovery.members, *recovery.added_nodes]
     others = [*(one for one in members if one != sp), *recovery.seen.list_unknown(members)]
     print_prose(f"No server has the ledger. This node has it up to block {sequence:,}.")
     if sequence == 0 and file is None:
@@ -165,7 +166,7 @@ def _start_stream(recovery: NodeRecovery, found: StreamSearch, file: Path | None
 def _print_statement(recovery: NodeRecovery, file: Path, lacking: list[str], *, is_agreed: bool) -> None:
     """Say who gets the file next. The members are the statement's: this node's store may know fewer."""
     generation = read_generation(file)
-    signed, members = generation.statement, members_at(generation, recovery.network)
+    signed, members = generation.statement, nodes_at(generation, recovery.network)
     others = [one for one in members if one != recovery.settings.sp]
     command = f"  yakujo node recover FOLDER --statement {quote(str(file))}"
     if is_agreed:

@@ -206,9 +206,13 @@ def _members(found: NodeStatus, clock: MarketClock) -> Table:
         "member", "blocks", "last block", "signed up to", "entries since", "agrees", box=None, pad_edge=False
     )
     for member in found.members:
-        agrees = {True: "yes", False: "NO", None: "-"}[member.agrees]
-        signed, lag = ("-" if n is None else str(n) for n in (member.signed_size, member.lag))
-        table.add_row(member.sp, str(member.blocks), clock.at(member.last_block), signed, lag, agrees)
+        for node in (member, *(one for one in found.added_nodes if one.owner == member.sp)):
+            agrees = {True: "yes", False: "NO", None: "-"}[node.agrees]
+            signed, lag = ("-" if n is None else str(n) for n in (node.signed_size, node.lag))
+            name = node.sp if node is member else f"+ {node.sp}"
+            table.add_row(name, str(node.blocks), clock.at(node.last_block), signed, lag, agrees)
+    if found.added_nodes:
+        table.caption, table.caption_justify = "+ a node of the member above, without a vote", "left"
     return table
 
 

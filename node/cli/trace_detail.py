@@ -79,7 +79,7 @@ def _print_message(console: Console, said: TracedMessage, clock: MarketClock, *,
     for arrival in said.arrivals:
         _print_arrival(console, arrival, clock)
     if not said.arrivals:
-        console.print("arrived  at another provider, which keeps the raw message")
+        console.print("arrived  at another node, which keeps the raw message")
     if said.canonical is not None:
         _print_canonical(console, said.canonical, in_full=in_full)
     if said.place is not None:

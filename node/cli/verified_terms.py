@@ -20,13 +20,16 @@ def print_terms(found: TermsVerdict, clock: MarketClock) -> None:
     terms = f"these terms of trade {trade.trade}"
     if guest := next((one for one in (found.broker, found.investor) if one.is_guest), None):
         console.print(
-            f"The proof is valid, but binds only the sponsor: {guest.attestation.sp} signed {terms}"
+            f"The proof is valid, but binds only the sponsor: {guest.attestation.author} signed {terms}"
             " for the sponsor and for its guest. The guest signed nothing."
             " The sponsor's audit trail says who entered its side.",
             style="yellow",
         )
     else:
         console.print(f"The proof is valid: both sides attested {terms}.", style="green")
+        provider = found.broker.attestation.provider
+        if provider is not None and provider == found.investor.attestation.provider:
+            console.print(f"One provider, {provider}, signed for both sides.")
     table = Table(show_header=False, box=None, pad_edge=False)
     table.add_column(no_wrap=True)
     table.add_column(overflow="fold")
@@ -43,7 +46,7 @@ def _list_sides(found: TermsVerdict, clock: MarketClock) -> Iterator[tuple[str, 
     for role, side in (("broker", found.broker), ("asset manager", found.investor)):
         entry = side.attestation
         when = f" at {clock.at(entry.block_time)} {clock.time_zone}" if entry.block_time else ""
-        yield role, f"{side.name}, {side.lei}\nsigned by {entry.sp}{when}"
+        yield role, f"{side.name}, {side.lei}\nsigned by {entry.author}{when}"
 
 
 def _list_terms(trade: AgreedTrade) -> Iterator[tuple[str, str]]:

@@ -145,7 +145,7 @@ def _print(found: Found, clock: MarketClock) -> None:
 
 
 def _sentence(found: ProofVerdict, clock: MarketClock) -> str:
-    place = f"entry {found.index + 1} of block {found.block} of {found.sp}"
+    place = f"entry {found.index + 1} of block {found.block} of {found.author}"
     when = f" at {clock.at(found.block_time)} by its clock" if found.block_time else ""
     signers = join_names(sorted({one.sp for one in found.cosigners if one.counted}))
     return (

@@ -30,7 +30,8 @@ def admit(
     fingerprint with the provider over another channel. Exit code 1: the vote does not count, or is not on the
     ledger yet. With a card from `yakujo network join`, the command adds the provider's address to `routes`
     and reloads the settings, and casts the deciding vote only once the provider's node has caught up. It then
-    takes a backup, into the directory of the last one.
+    takes a backup, into the directory of the last one. A node that was invited with --own needs only its
+    member's vote, and need not run yet.
     """
     candidate = load_card(card)
     act = AdmitMember(member=candidate.member)
@@ -58,7 +59,7 @@ def remove(
 
     Once more than half of the members have voted for it, the nodes skip its blocks and its delegations end.
     Before a node votes against its own provider, the command asks for confirmation if run at a terminal. Exit
-    code 1: the vote does not count, or is not on the ledger yet.
+    code 1: the vote does not count, or is not on the ledger yet. A member removes its added nodes alone.
     """
     act = RemoveMember(sp=validate_sp_name(sp))
     submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
@@ -76,7 +77,7 @@ def replace_key(
 
     The new key applies once more than half of the members have voted for the same card. Compare the card's
     fingerprint with the member over another channel. Exit code 1: the vote does not count, or is not on the
-    ledger yet.
+    ledger yet. A member replaces the keys of its added nodes alone.
     """
     member = load_card(card).member
     act = ReplaceMemberKey(sp=member.sp, signing_key=member.signing_key)

@@ -2,6 +2,7 @@
 
 Two voting servers would stop whenever either fails. So an invited SP's server only routes until the SP is one
 of at least three members. Once all members' servers can store the stream, NATS copies it to three of them.
+An added node is no member here, so its server only ever routes.
 Each step follows from the present state, so a node that is killed continues where it was.
 """
 

@@ -40,7 +40,13 @@ from node.operations.recovery.backup_start import (
     may_lack_own_blocks,
     restore_node_store,
 )
-from node.operations.recovery.generation import GenerationError, majority_size, members_at, read_generation
+from node.operations.recovery.generation import (
+    GenerationError,
+    majority_size,
+    members_at,
+    nodes_at,
+    read_generation,
+)
 from node.operations.recovery.mirror import (
     CLAIM_FILE,
     Mirror,
@@ -86,6 +92,12 @@ class NodeRecovery:
         """The members as of the store's last block."""
         with closing(read_store(self._store)) as connection:
             return [one.sp for one in load_network_state(connection, self.network).now.members]
+
+    @property
+    def added_nodes(self) -> list[str]:
+        """The members' added nodes as of the store's last block."""
+        with closing(read_store(self._store)) as connection:
+            return [one.sp for one in load_network_state(connection, self.network).now.added_nodes]
 
     @property
     def is_behind(self) -> bool:
@@ -214,7 +226,13 @@ class NodeRecovery:
         """Remember the servers that may have a longer ledger. Raises SettingsError if routes lack them."""
         silent = () if self.is_proved else found.asked
         self.seen = record_seen_servers(self.settings.data_folder, found.connected, (*found.callers, *silent))
-        if not found.asked and (unknown := found.callers or self.seen.list_unknown(self.members)):
+        added = self.added_nodes
+        if found.callers and added:
+            raise SettingsError(
+                f"this node has heard from {', '.join(found.callers)}: stop {', '.join(added)} and any other "
+                "node of the network, whose ledger may be longer, and repeat this command"
+            )
+        if not found.asked and (unknown := found.callers or self.seen.list_unknown([*self.members, *added])):
             raise SettingsError(
                 f"this node has heard from {', '.join(unknown)}, so the network has members that this node "
                 "does not know. A new ledger would split it. Under [ledger] in node.toml, set routes = "
@@ -248,8 +266,8 @@ class NodeRecovery:
     def sign(self, file: Path) -> tuple[list[str], bool]:
         """Sign the statement in `file`, or propose this node's ledger if that is longer.
 
-        Returns the members that have yet to sign, and whether to adopt it now: all have signed, or a
-        majority had already. A server that was seen, and that the statement does not know, is always
+        Returns the nodes that have yet to sign, and whether to adopt it now: all have signed, or a majority
+        of the members had already. A server that was seen, and that the statement does not know, is always
         awaited. Raises GenerationError.
         """
         proposed = read_generation(file) if file.exists() else None
@@ -267,10 +285,12 @@ class NodeRecovery:
         elif not had_signed:
             proposed = sign_generation(self.settings, file)
         members, signers = members_at(proposed, self.network), {one.sp for one in proposed.signatures}
-        lacking = [sp for sp in members if sp not in signers]
-        if unknown := self.seen.list_unknown(members):
+        nodes = nodes_at(proposed, self.network)
+        lacking = [sp for sp in nodes if sp not in signers]
+        if unknown := self.seen.list_unknown(nodes):
             return [*lacking, *unknown], False
-        return lacking, not lacking or (had_signed and len(signers) >= majority_size(len(members)))
+        has_majority = len(signers & members.keys()) >= majority_size(len(members))
+        return lacking, not lacking or (had_signed and has_majority)
 
     def adopt(self, file: Path) -> None:
         """Lock the old node out of the mirror, and adopt a signed generation. Raises GenerationError."""

@@ -61,7 +61,7 @@ def build_replication(  # noqa: PLR0917 - the parts built by `serve`
         groups=groups,
         last_backup=partial(_read_backup_mark, settings.data_folder),
         staging={client.name for client in settings.clients if client.link.kind in staging},
-        is_ledger_safe=is_ledger_safe,
+        is_ledger_safe=lambda: is_ledger_safe() or settings.sp in state.owners,  # no replica is on its host
         changed=changed,
         applied=applied,
     )

@@ -211,6 +211,6 @@ def uses_route_tls(settings: NodeSettings, network: Network) -> bool:
 
 
 def trusted_route_keys(register: NetworkState) -> frozenset[str]:
-    """Return the signing keys whose servers may connect: members, and candidates with a vote to admit."""
+    """Return the signing keys whose servers may connect: all nodes, and candidates with a vote."""
     asked = [act.member for act, _ in register.pending.values() if isinstance(act, AdmitMember)]
-    return frozenset(member.signing_key for member in (*register.now.members, *asked))
+    return frozenset(member.signing_key for member in (*register.now.nodes, *asked))

@@ -102,12 +102,13 @@ async def attach_ledger(
         if isinstance(chosen, EmbeddedLedger):
             is_new = read_ledger_head(archive).sequence == 0
             own = _choose_role(server_settings(settings, chosen, network), chosen, network, generation)
-            own = replace(own, has_replica=own.has_replica and not bare)
+            state = load_network_state(archive, network)
+            own = replace(own, has_replica=own.has_replica and not bare and settings.sp not in state.owners)
             is_alone = may_make and _is_only_store(own, network, generation, is_new=is_new)
             guarded = replace(guarded, may_form_cluster=is_alone)
             guard = EmbeddedWatchdog(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
             routes = RouteTlsManager(settings, network, guard.server, ring.signing)
-            routes.prepare(load_network_state(archive, network), is_new=is_new or is_from_backup(archive))
+            routes.prepare(state, is_new=is_new or is_from_backup(archive))
             access = _to_own(await stack.enter_async_context(guard.server))
         else:
             fence, accepting = chosen.fence_command, gate.set

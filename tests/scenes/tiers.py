@@ -57,6 +57,7 @@ RELEASE_PARTS = {
     "other drills": (
         "whole/test_drill_*.py",
         "whole/test_*_many.py",
+        "whole/test_added_node_*.py",
         "whole/test_growing.py",
         "whole/test_host_loss.py",
         "whole/test_joining.py",

@@ -5,7 +5,13 @@ from operator import attrgetter
 from typing import Final
 
 from node.consortium.network.act_statements import Delegate, ReplaceIdentity, Revoke
-from node.consortium.network.act_votes import AdmitMember, RemoveMember, ReplaceMemberKey, Vote
+from node.consortium.network.act_votes import (
+    AdmitInstitution,
+    AdmitMember,
+    RemoveMember,
+    ReplaceMemberKey,
+    Vote,
+)
 from node.consortium.network.network_file import Delegation, Institution, Member, Network, copy_network
 from node.consortium.network_state.announced_keys import check_key
 from node.consortium.network_state.proposals import ActRejectedError
@@ -52,8 +58,8 @@ class PastKeys:
 
 
 def check_voter(sp: str, act: Vote, past: PastKeys) -> None:
-    """Raise ActRejectedError if a node has no vote on an act."""
-    if owner := past.owners.get(sp):
+    """Raise ActRejectedError if a node has no say in an act. An added node may request a firm's admission."""
+    if (owner := past.owners.get(sp)) and not isinstance(act, AdmitInstitution):
         raise ActRejectedError(f"{sp} is a node of {owner} and has no vote: do this at {owner}")
     if (owner := past.find_owner(act)) not in (None, sp):
         raise ActRejectedError(f"only {owner} adds, removes and rekeys its nodes")

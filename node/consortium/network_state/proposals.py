@@ -27,6 +27,7 @@ class Proposal:
 
     said: each supporter (SP or LEI) with its ledger position. needed: the quorum as of the last vote. ended:
     the position where it stopped being pending. since: the position from which it is in effect.
+    requested_by: the added nodes that have asked the members for it, which is no vote.
     """
 
     id: str
@@ -36,6 +37,11 @@ class Proposal:
     state: ProposalState = ProposalState.PENDING
     ended: int | None = None
     since: int | None = None
+    requested_by: set[str] = field(default_factory=set)
+
+    def is_backed_by(self, who: str) -> bool:
+        """Return whether a party has approved or requested the proposal."""
+        return who in self.said or who in self.requested_by
 
     def end(self, state: ProposalState, position: int) -> None:
         """Record the proposal's final state and the ledger position where it was reached."""
@@ -77,13 +83,21 @@ class Proposals:
         found.end(ProposalState.DECIDED, position)
         return found
 
+    def request(self, name: str, act: Vote, node: str, needed: int) -> None:
+        """Put a proposal to the members, without a vote for it."""
+        if name not in self._open:
+            self._open[name] = Proposal(name, act, needed=needed)
+            self.all.append(self._open[name])
+        self._open[name].requested_by.add(node)
+
     def withdraw(self, name: str, who: str, position: int) -> None:
         """Withdraw `who`'s support. Raises ActRejectedError if it gave none or the proposal is decided."""
         found = self._open.get(name)
-        if found is None or who not in found.said:
+        if found is None or not found.is_backed_by(who):
             raise ActRejectedError(f"{who} has not approved a pending proposal with this id")
-        del found.said[who]
-        if not found.said:
+        found.said.pop(who, None)
+        found.requested_by.discard(who)
+        if not found.said and not found.requested_by:
             del self._open[name]
             found.end(ProposalState.WITHDRAWN, position)
 
@@ -100,3 +114,5 @@ class Proposals:
                 one.end(ProposalState.POINTLESS, position)
             elif isinstance(one.act, Vote):
                 one.said = {who: at for who, at in one.said.items() if counts(who)}
+                for node in [node for node in one.requested_by if not counts(node)]:
+                    self.withdraw(name, node, position)

@@ -108,6 +108,7 @@ class NetworkState:
         self._shredded_at: dict[tuple[str, datetime.date], int] = {}
         self.numbers: dict[str, int] = {}
         self._past_keys = PastKeys(genesis)
+        self.owners: Mapping[str, str] = self._past_keys.owners  # of each node that was ever added
         self._announced = AnnouncedKeys(genesis)
         self.beginnings = RelationshipStarts(genesis, self.delegation)
         self.departures = Departures(genesis)
@@ -191,7 +192,7 @@ class NetworkState:
 
     def provider_of(self, sp: str) -> str:
         """Return the member that runs or ran a node: an added node's owner, else `sp` itself."""
-        return self._past_keys.owners.get(sp, sp)
+        return self.owners.get(sp, sp)
 
     def served_by(self, sp: str) -> frozenset[str]:
         """Return the LEIs of the institutions that an SP currently acts for."""
@@ -310,6 +311,9 @@ class NetworkState:
 
     def _vote(self, sp: str, act: MembersAct, position: int, day: datetime.date) -> bool:
         check_not_retroactive(act, day)
+        if sp in self.owners:
+            self.proposals.request(act_digest(act), act, sp, self.needed_for(act))
+            return False
         decided = self.proposals.say(act_digest(act), act, sp, self.needed_for(act), position)
         if decided is None:
             return False

@@ -70,11 +70,12 @@ class Enrolment:
         firm = self.request.firm.model_copy(update={"identity_key": self.consent.identity_key})
         act, state = AdmitInstitution(institution=firm, relationships=()), load_current_state(self.settings)
         name = proposal_id(act) or ""
-        has_voted = name in state.pending and self.settings.sp in state.pending[name][1]
+        has_voted = any(one.id == name and one.is_backed_by(self.settings.sp) for one in state.proposals.open)
         if firm.lei not in state.now.by_lei and not has_voted:
             state = self._submit(act)
         if firm.lei not in state.now.by_lei:
-            return f"other members must admit {firm.name}: `yakujo network approve {name[:SHORT_DIGITS]}`"
+            who = "the members" if self.settings.sp in state.owners else "other members"
+            return f"{who} must admit {firm.name}: `yakujo network approve {name[:SHORT_DIGITS]}`"
         if state.now.by_lei[firm.lei].identity_key != firm.identity_key:
             raise SetupError(
                 f"the network has a different identity key for {firm.lei}:"

@@ -358,7 +358,7 @@ def describe_outcome(found: ActOutcome) -> str:
     missing = (found.needed or 0) - len(found.voted)
     votes = f"{missing} more {'votes are' if missing > 1 else 'vote is'} needed"
     how = f": `yakujo network approve {found.proposal[:SHORT_DIGITS]}`" if found.proposal else ""
-    return f"{where}; so far from {', '.join(found.voted)}, {votes}{how}"
+    return f"{where}; so far from {', '.join(found.voted) or 'no member'}, {votes}{how}"
 
 
 def combine_outcomes(parts: Sequence[ActOutcome]) -> ActListOutcome:

@@ -20,6 +20,12 @@ class MemberInfo(OutputModel):
     acts_for: tuple[str, ...]
 
 
+class AddedNodeInfo(MemberInfo):
+    """A node that the member `owner` has added. It has no vote."""
+
+    owner: str
+
+
 class DelegationInfo(OutputModel):
     """An institution's delegation to a service provider. until: its last business day, if any."""
 
@@ -67,6 +73,7 @@ class Membership(OutputModel):
     institutions: tuple[InstitutionInfo, ...]
     pending: tuple[PendingVoteInfo, ...]
     history: tuple[GovernanceActInfo, ...]
+    added_nodes: tuple[AddedNodeInfo, ...] = ()
 
 
 def read_membership(view: StoreReader) -> Membership:
@@ -83,6 +90,10 @@ def read_membership(view: StoreReader) -> Membership:
         network=view.network.id.hex(),
         size=read_ledger_head(view.connection).size,
         members=tuple(_member(one, register) for one in register.now.members),
+        added_nodes=tuple(
+            AddedNodeInfo(**dict(_member(one, register)), owner=one.provider)
+            for one in register.now.added_nodes
+        ),
         institutions=tuple(_institution(one, register) for one in register.now.institutions),
         pending=tuple(sorted(pending, key=lambda vote: vote.act)),
         history=tuple(

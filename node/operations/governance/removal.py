@@ -15,14 +15,26 @@ def removes_itself(view: StoreReader, act: RemoveMember) -> bool:
     return act.sp == view.settings.sp and _can_be_removed(view, act.sp)
 
 
+def list_stranded_firms(view: StoreReader, act: RemoveMember) -> list[str]:
+    """List the firms that only this member's added node serves, if a vote would remove that node."""
+    if view.register.owners.get(act.sp) != view.settings.sp:
+        return []
+    firms = view.register.now.by_lei.values()
+    return [firm.name for firm in firms if [one.sp for one in firm.delegations] == [act.sp]]
+
+
 def _can_be_removed(view: StoreReader, sp: str) -> bool:
-    return view.register.is_member(sp) and len(view.register.now.members) > 1
+    return sp in view.register.now.voters and len(view.register.now.members) > 1
 
 
 def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]:
     """Yield warnings about the effects of removing a member; none if the vote cannot take effect."""
+    if firms := list_stranded_firms(view, act):
+        yield f"Only {act.sp} serves {', '.join(firms)}. Without it, their open trades cannot be completed."
     if not _can_be_removed(view, act.sp):
         return
+    if added := [one.sp for one in view.register.now.added_nodes if one.owner == act.sp]:
+        yield f"The added nodes of {act.sp} end with it: {', '.join(added)}."
     if removes_itself(view, act):
         yield (
             f"{act.sp} is this node's own service provider. Once it is removed, this node can submit nothing "

@@ -80,7 +80,8 @@ class AlarmMonitor:
         shown = (
             f"{to_local_time(epoch_microseconds(), network.time_zone):%Y-%m-%d %H:%M:%S} {network.time_zone}"
         )
-        at, members = connectivity.Moment(monotonic(), shown), [one.sp for one in network.members]
+        added = frozenset(one.sp for one in network.added_nodes if settings.sp in (one.sp, one.owner))
+        at, members = connectivity.Moment(monotonic(), shown), [*network.voters, *added]
         has_leader, away = await asyncio.gather(
             connectivity.has_leader(self._ledger),
             connectivity.find_unreachable_members(self._ledger, settings.sp, members),
@@ -92,7 +93,7 @@ class AlarmMonitor:
                 one for prefix in connectivity.KEY_PREFIXES for one in active_alarms(connection, prefix)
             )
             active = {one.key for one in stored}
-            probe = connectivity.Probe(at, has_leader, away, progress)
+            probe = connectivity.Probe(at, has_leader, away, progress, added)
             found = self._connectivity.check(probe, settings.alarms.member_silent_seconds, active)
             for key in active - found.keys():
                 clear_alarm(connection, key)

@@ -46,12 +46,16 @@ class LedgerProgress(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """One probe's result. at: when it began. away: the other members whose nodes did not respond."""
+    """One probe's result. at: when it began. away: the other members whose nodes did not respond.
+
+    added: the added nodes among those probed. Only their owner watches them, and the ledger needs none.
+    """
 
     at: Moment
     has_leader: bool
     away: frozenset[str]
     progress: LedgerProgress
+    added: frozenset[str] = frozenset()
 
 
 class ConnectivityDetector:
@@ -80,8 +84,8 @@ class ConnectivityDetector:
 
     def _check_own(self, probe: Probe, published: set[str], active: Collection[str]) -> dict[str, CodedText]:
         """Check this node. A busy node's probes time out too, so blocks that arrive prove contact."""
-        others, waiting = probe.progress.blocks.keys() - {self._sp}, probe.progress.waiting
-        names, outages = ", ".join(sorted(probe.away)), []
+        others, waiting = probe.progress.blocks.keys() - {self._sp, *probe.added}, probe.progress.waiting
+        names, outages = ", ".join(sorted(probe.away - probe.added)), []
         if not probe.has_leader:
             outages.append(self._began("no leader", probe, restart=bool(published)))
         if others and probe.away >= others:

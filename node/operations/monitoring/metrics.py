@@ -73,7 +73,9 @@ def _counted(label: str, counts: Callable[[NodeStatus], dict[str, int]]) -> Call
 
 
 def _of_members(value: Callable[..., float | None]) -> Callable[[NodeStatus], Iterable[Sample]]:
-    return lambda status: [({"member": member.sp}, value(member)) for member in status.members]
+    return lambda status: [
+        ({"member": member.sp}, value(member)) for member in (*status.members, *status.added_nodes)
+    ]
 
 
 def _of_clients(value: Callable[..., float | None]) -> Callable[[NodeStatus], Iterable[Sample]]:

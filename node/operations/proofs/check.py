@@ -48,7 +48,8 @@ class ProofVerdict(OutputModel):
 
     network_id, root, digest: hexadecimal. digest: the entry's SHA-256. block, index: its place in the blocks
     of `sp`, the index from 0. block_time: as `sp` claimed it; None unless signed by a trusted key. size: of
-    the Merkle tree. needed: how many of `members` had to sign.
+    the Merkle tree. needed: how many of `members` had to sign. provider: the member that runs `sp`; None
+    if the proof does not show it.
     """
 
     holds: Literal[True] = True
@@ -66,6 +67,14 @@ class ProofVerdict(OutputModel):
     cosigners: tuple[Cosigner, ...]
     members: tuple[str, ...]
     needed: int
+    provider: str | None = None
+
+    @property
+    def author(self) -> str:
+        """The node that published the entry, with its provider if that has another name."""
+        if self.provider is None:
+            return f"{self.sp} (provider not proven)"
+        return self.sp if self.provider == self.sp else f"{self.provider} (node {self.sp})"
 
 
 class Refutation(OutputModel):
@@ -109,6 +118,7 @@ def verify(
         cosigners=cosigners,
         members=tuple(sorted(known.current)),
         needed=needed,
+        provider=known.providers.get(proof.sp),
     )
 
 

@@ -49,7 +49,9 @@ _VOTES = (
     "SELECT position FROM act WHERE fault IS NULL AND position < ? AND (json_extract(act, '$.act')"
     " IN ('admit_member', 'remove_member', 'replace_member_key',"
     " 'set_quorum', 'withdraw')"
-    " OR json_extract(act, '$.institution.lei') IN (SELECT value FROM json_each(?))) ORDER BY position"
+    " OR json_extract(act, '$.institution.lei') IN (SELECT value FROM json_each(?)))"
+    " AND sp NOT IN (SELECT json_extract(act, '$.member.sp') FROM act"  # added nodes cast no votes
+    " WHERE fault IS NULL AND json_extract(act, '$.member.owner') IS NOT NULL) ORDER BY position"
 )
 
 
@@ -113,7 +115,7 @@ def _proof(
     connection: sqlite3.Connection, register: NetworkState, position: int, stored: ArchivedEntry, size: int
 ) -> Proof:
     block = parse_archived_block(stored.block)
-    note = merge_checkpoints(_notes(connection, size))
+    note = merge_checkpoints(_notes(connection, register, size))
     checkpoint, lines = parse_checkpoint(note)
     signers = {line.name.removeprefix(f"{checkpoint.origin}/") for line in lines}
     bare = Proof(
@@ -137,18 +139,21 @@ def _sizes(connection: sqlite3.Connection, register: NetworkState, position: int
     """List the sizes of checkpoints covering a position: fewest missing signers, then smallest, first."""
     found: list[tuple[int, int]] = []
     for size, names in fetch_all(connection, _SIZES, position, SIZES_MAX):
-        members = register.at(size).signing_keys
-        missing = len(members.keys() - set(json.loads(names)))
+        if not (signers := set(json.loads(names)).difference(register.owners)):
+            continue
+        missing = len(set(register.at(size).voters) - signers)
         if missing == 0:
             return [size, *(other for _, other in sorted(found))][:TRIED_MAX]
         found.append((missing, size))
     return [size for _, size in sorted(found)][:TRIED_MAX]
 
 
-def _notes(connection: sqlite3.Connection, size: int) -> Iterator[bytes]:
-    """Yield the members' agreeing checkpoint notes for a tree size."""
-    query = "SELECT position FROM checkpoint WHERE size = ? AND agrees = 1 ORDER BY position"
-    for (position,) in fetch_all(connection, query, size):
+def _notes(connection: sqlite3.Connection, register: NetworkState, size: int) -> Iterator[bytes]:
+    """Yield the members' agreeing checkpoint notes for a tree size, without those of added nodes."""
+    query = "SELECT position, sp FROM checkpoint WHERE size = ? AND agrees = 1 ORDER BY position"
+    for position, sp in fetch_all(connection, query, size):
+        if sp in register.owners:
+            continue
         entry = decode_entry(stored_entry(connection, position).entry)
         assert isinstance(entry, CheckpointEntry), "the store has noted it as one"
         yield entry.note

@@ -40,10 +40,16 @@ class NonMemberKeyError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class TrustedKeys:
-    """The 32-byte public keys that a verifier trusts, by SP. ever: includes members' former keys."""
+    """The 32-byte public keys that a verifier trusts, by SP.
+
+    current: of the members, whose signatures count. added: of their added nodes. ever: of both, with former
+    keys. providers: the member that runs or ran each known node.
+    """
 
     current: Mapping[str, frozenset[bytes]]
     ever: Mapping[str, frozenset[bytes]]
+    added: Mapping[str, frozenset[bytes]]
+    providers: Mapping[str, str]
 
 
 def derive_trusted_keys(
@@ -56,11 +62,16 @@ def derive_trusted_keys(
     """
     told = _keys_named_by_reader(network, vkeys)
     register = NetworkState(network)
+    names = {*told, *network.voters}
     for number, raw in enumerate(acts):
         _vote(register, number, raw)
+        names.update(register.signing_keys)
+    for sp in told.keys() & register.owners.keys():
+        raise NonMemberKeyError(f"{sp} is a node of {register.owners[sp]}, and no member: leave its key out")
     current = {sp: frozenset({key.public_bytes_raw()}) for sp, key in register.signing_keys.items()}
     ever = {sp: _raw(register.past_keys(sp)) for sp in current}
-    return TrustedKeys({**current, **told}, {**ever, **told})
+    added = {one.sp: current.pop(one.sp) for one in register.public.added_nodes}
+    return TrustedKeys(current | told, ever | told, added, {sp: register.provider_of(sp) for sp in names})
 
 
 def replay_admissions(network: Network, acts: Iterable[bytes]) -> Network:
@@ -99,7 +110,8 @@ def _vote(register: NetworkState, number: int, raw: bytes) -> None:
         ) from error
     for act in _votes(block):
         try:
-            register.apply(block.sp, act, number, _ANY_DAY)
+            # A proof lacks the announcements of releases, on which the admission of an added node depends.
+            register.apply(block.sp, act, number, _ANY_DAY, is_stored=isinstance(act, AdmitMember))
         except ActRejectedError:
             continue
 

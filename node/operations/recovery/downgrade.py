@@ -45,6 +45,7 @@ _FUNDS_MANAGED = (
 )
 _TAKEOVER_ENABLED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"enable_takeover"%'"""
 _RELATIONSHIP_ENDED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"end_relationship"%'"""
+_NODE_ADDED = "SELECT 1 FROM act WHERE CASE WHEN in_effect THEN act ->> '$.member.owner' IS NOT NULL END"
 _RULES_BACKDATED = """
     SELECT 1 FROM act WHERE fault IS NULL AND act LIKE '{"act":"agree_rules"%'
     AND CASE WHEN json_valid(act) THEN act ->> 'from_trade_date' <= day END
@@ -67,6 +68,10 @@ def downgrade(data_folder: Path) -> Path:
             if reading.execute(_RELATIONSHIP_ENDED).fetchone():
                 raise StoreError(
                     "a firm has ended a relationship, which no earlier release supports: stay on this release"
+                )
+            if reading.execute(_NODE_ADDED).fetchone():
+                raise StoreError(
+                    "a member has added a node, which no earlier release reads: stay on this release"
                 )
             if reading.execute(_RULES_BACKDATED).fetchone():
                 raise StoreError(

@@ -12,6 +12,7 @@ file a node is in generation 1.
 import base64
 import binascii
 import hashlib
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated
 
@@ -25,7 +26,7 @@ from node.consortium.setup.settings import SettingsError
 from node.core.base.private_file import write_private
 from node.core.base.toml_files import is_wrong_file_type, read_toml
 from node.operations.proofs.check import join_names
-from node.operations.proofs.keys import derive_trusted_keys
+from node.operations.proofs.keys import TrustedKeys, derive_trusted_keys
 from node.operations.proofs.proof import ProofInvalidError
 
 GENERATION_FILE = "generation.toml"  # beside the network file
@@ -154,19 +155,32 @@ def members_at(generation: Generation, network: Network) -> dict[str, Ed25519Pub
 
     Raises GenerationError if the file holds blocks that were not signed by members of their time.
     """
+    return _parse_keys(_derive_keys(generation, network).current)
+
+
+def nodes_at(generation: Generation, network: Network) -> dict[str, Ed25519PublicKey]:
+    """Like `members_at`, with added nodes. They may have the longest archive, so they sign too, uncounted."""
+    known = _derive_keys(generation, network)
+    return _parse_keys({**known.current, **known.added})
+
+
+def _derive_keys(generation: Generation, network: Network) -> TrustedKeys:
     try:
         acts = [base64.b64decode(act, validate=True) for act in generation.acts]
-        known = derive_trusted_keys(network, acts).current
+        return derive_trusted_keys(network, acts)
     except (binascii.Error, ValueError, ProofInvalidError) as error:
         raise GenerationError(
             f"the governance acts in the file were altered, or belong to another network: {error}."
             " Get the file again from the member that proposed it"
         ) from error
+
+
+def _parse_keys(known: Mapping[str, frozenset[bytes]]) -> dict[str, Ed25519PublicKey]:
     return {sp: Ed25519PublicKey.from_public_bytes(*keys) for sp, keys in sorted(known.items())}
 
 
 def verify_signers(generation: Generation, network: Network, source: Path) -> tuple[str, ...]:
-    """Verify a generation's signatures, and return the signers. source: the file, for error messages.
+    """Verify a generation's signatures, and return the members among the signers. source: the file.
 
     Raises GenerationError if it belongs to another network or any signature is wrong.
     """
@@ -175,19 +189,19 @@ def verify_signers(generation: Generation, network: Network, source: Path) -> tu
             f"{source} belongs to another network, with the id {generation.statement.network}. This node's "
             f"network has the id {network.id.hex()}. Get the file from the member that proposed it"
         )
-    members = members_at(generation, network)
+    nodes = nodes_at(generation, network)
     for one in generation.signatures:
-        if one.sp not in members:
+        if one.sp not in nodes:
             raise GenerationError(
                 f"{source} is signed by {one.sp}, which is not a member at the statement's last block. "
                 "Run `yakujo ledger rebuild --propose` again, and have only members sign the new file"
             )
-        if not _is_signature(one, generation.statement, members[one.sp]):
+        if not _is_signature(one, generation.statement, nodes[one.sp]):
             raise GenerationError(
                 f"{source}: the signature of {one.sp} does not match the statement, which was altered "
                 "afterwards. Get the file again from the member that proposed it, and sign it again"
             )
-    return tuple(sorted({one.sp for one in generation.signatures}))
+    return tuple(sorted({one.sp for one in generation.signatures} & members_at(generation, network).keys()))
 
 
 def majority_size(members: int) -> int:

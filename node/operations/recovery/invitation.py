@@ -8,7 +8,7 @@ from adapters.secret_files import read_secret_text
 from node.consortium.network.founding_signatures import signature_faults
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network, SpName
-from node.consortium.setup.cards import SetupError
+from node.consortium.setup.cards import CARD_FILE, SetupError
 from node.consortium.setup.lone_network import (
     NewProvider,
     draft_settings,
@@ -28,7 +28,10 @@ from node.operations.recovery.generation import (
 
 
 class MemberInvitation(BaseModel):
-    """A member's invitation to the provider `sp`. It grants no vote, and no access to encrypted routes."""
+    """A member's invitation to the provider `sp`. It grants no vote, and no access to encrypted routes.
+
+    owner, bic: the member's own name and BIC, if `sp` is to be its added node.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -38,10 +41,14 @@ class MemberInvitation(BaseModel):
     route_tls: bool | None = None
     network: Network
     generation: Generation | None = None
+    owner: SpName | None = None
+    bic: str | None = None
 
 
-def write_invitation(path: Path, sp: str, settings: NodeSettings, ledger: EmbeddedLedger) -> None:
-    """Write an invitation that only its owner can read."""
+def write_invitation(
+    path: Path, sp: str, settings: NodeSettings, ledger: EmbeddedLedger, *, is_own: bool = False
+) -> None:
+    """Write an invitation with mode 0600. is_own: for an added node of this member."""
     network = load_network(settings.network_file)
     own = () if is_wildcard(ledger.host) else (f"{ledger.host}:{ledger.cluster_port}",)
     invitation = MemberInvitation(
@@ -51,6 +58,8 @@ def write_invitation(path: Path, sp: str, settings: NodeSettings, ledger: Embedd
         route_tls=ledger.route_tls,
         network=network,
         generation=load_current_generation(settings.network_file, network),
+        owner=settings.sp if is_own else None,
+        bic=settings.provider_bic if is_own else None,
     )
     write_toml_data(path, invitation.model_dump(mode="json", exclude_none=True))
 
@@ -78,7 +87,11 @@ def accept_invitation(folder: Path, invitation: MemberInvitation, provider: NewP
     if is_complete and not _has_joined(folder, invitation, provider):
         raise SetupError(f"{folder} has a node with other settings: choose another folder")
     card = folder / f"{provider.sp}.join.toml"
-    write_toml(card, ensure_keys(folder, provider).model_copy(update={"address": provider.address}))
+    keys = ensure_keys(folder, provider)
+    if invitation.owner is not None:  # in both cards, so that neither admits a voting member by mistake
+        keys = keys.model_copy(update={"member": keys.member.model_copy(update={"owner": invitation.owner})})
+        write_toml(folder / CARD_FILE, keys)
+    write_toml(card, keys.model_copy(update={"address": provider.address}))
     if not is_complete:
         if invitation.generation is not None:
             write_generation(generation_file(folder / NETWORK_FILE), invitation.generation)

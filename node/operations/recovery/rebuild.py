@@ -62,7 +62,7 @@ from node.operations.recovery.generation import (
     check_majority,
     generation_file,
     load_current_generation,
-    members_at,
+    nodes_at,
     read_generation,
     verify_signers,
     write_generation,
@@ -280,7 +280,7 @@ def _check_newer(node: OfflineNode, statement: GenerationStatement) -> None:
 def _key(node: OfflineNode, proposed: Generation) -> Ed25519PrivateKey:
     """Return this member's signing key as of the statement's last block."""
     sp, folder, wrapping = node.settings.sp, node.settings.keys_folder, load_key_protection(node.settings)
-    public = members_at(proposed, node.network).get(sp)
+    public = nodes_at(proposed, node.network).get(sp)
     if public is None:
         raise GenerationError(
             f"{sp} is not a member at the statement's last block, so it cannot sign: have the members sign"

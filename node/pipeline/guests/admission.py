@@ -69,7 +69,7 @@ class GuestAdmission:
     def _list_admissions(self, guests: list[Guest]) -> Iterator[GovernanceAct]:
         firms = self._state.public.by_lei
         allowed = self._state.served_by(self._sp).intersection(self.settings.sponsors)
-        voted = [one.act for one in self._state.proposals.open if self._sp in one.said]
+        voted = [one.act for one in self._state.proposals.open if one.is_backed_by(self._sp)]
         for guest in islice(
             (one for one in guests if one.id not in firms and one.sponsor in allowed), OPEN_MAX
         ):
@@ -103,7 +103,8 @@ class GuestAdmission:
 
     def _list_votes(self) -> Iterator[GovernanceAct]:
         counts = Counter(self._state.public.sponsors.values())
-        for one in self._state.proposals.open if self.settings.vote else ():
+        can_vote = self.settings.vote and self._sp in self._state.public.voters
+        for one in self._state.proposals.open if can_vote else ():
             if isinstance(one.act, AdmitInstitution) and (sponsor := self._find_sponsor(one, one.act)):
                 counts[sponsor] += 1
                 if counts[sponsor] <= GUESTS_MAX and self._sp not in one.said:
@@ -114,7 +115,7 @@ class GuestAdmission:
         guest, firms = act.institution, self._state.public.by_lei
         for lei in (lei for one in act.relationships for lei in (one.broker, one.investor)):
             if is_guest_of(guest.lei, lei) and not is_guest_id(lei):
-                providers = (one.sp for one in firms[lei].delegations if one.sp in proposal.said)
+                providers = (one.sp for one in firms[lei].delegations if proposal.is_backed_by(one.sp))
                 if act in (
                     build_admission(guest.lei, firms[lei], sp, guest.identity_key) for sp in providers
                 ):

@@ -90,7 +90,7 @@ def build_key_list(view: StoreReader, keys: NodeKeys, following: Ed25519PrivateK
 def _signing(
     sp: str, register: NetworkState, keys: NodeKeys, following: Ed25519PrivateKey | None
 ) -> list[SigningKeyInfo]:
-    known = next((fingerprint(m.signing_key) for m in register.now.members if m.sp == sp), None)
+    known = next((fingerprint(m.signing_key) for m in register.now.nodes if m.sp == sp), None)
     texts = [(format_signing_key(keys.signing.public_key()), False)]
     if following is not None:
         texts.append((format_signing_key(following.public_key()), True))

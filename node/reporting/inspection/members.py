@@ -41,6 +41,12 @@ class MemberStatus(OutputModel):
     lag: int | None
 
 
+class AddedNodeStatus(MemberStatus):
+    """The status of a node that the member `owner` has added. It has no vote."""
+
+    owner: str
+
+
 class Expiry(OutputModel):
     """A delegation, or a series of announced day keys, that expires soon."""
 
@@ -54,6 +60,16 @@ def list_member_statuses(
 ) -> tuple[MemberStatus, ...]:
     """Return the status of every member, for a ledger of `size` entries."""
     return tuple(_member(connection, member.sp, size) for member in register.now.members)
+
+
+def list_added_nodes(
+    connection: sqlite3.Connection, register: NetworkState, size: int
+) -> tuple[AddedNodeStatus, ...]:
+    """Return the status of every added node, for a ledger of `size` entries."""
+    return tuple(
+        AddedNodeStatus(**dict(_member(connection, one.sp, size)), owner=one.provider)
+        for one in register.now.added_nodes
+    )
 
 
 def agreed_size(standing: tuple[MemberStatus, ...]) -> int | None:
@@ -77,11 +93,11 @@ def list_expiries(register: NetworkState, sp: str, today: datetime.date) -> Iter
 
 def list_open_votes(register: NetworkState, sp: str) -> Iterator[str]:
     """Describe each proposal on which an SP has yet to vote, with its id and supporters."""
-    for one in register.proposals.open if register.is_member(sp) else ():
+    for one in register.proposals.open if sp in register.public.voters else ():
         if not isinstance(one.act, JointStatement) and sp not in one.said:
             yield (
                 f"{one.id[:SHORT_DIGITS]}: {describe_act(one.act)}, voted for by "
-                f"{', '.join(sorted(one.said))}"
+                f"{', '.join(sorted(one.said)) or 'nobody yet'}"
             )
 
 

@@ -13,5 +13,5 @@ def count_replicas(settings: NodeSettings, state: NetworkState) -> int:
     for stream in NatsStoreFiles(folder, STREAM).blocks.parents[1].glob(f"{STREAM}*"):  # of any generation
         if stored := NatsStoreFiles(folder, stream.name).read_replicas():
             return stored
-    is_fourth = state.genesis.lone_founder and len(state.now.members) > GROWN_REPLICAS
+    is_fourth = state.genesis.lone_founder and len({*state.now.voters} - {settings.sp}) >= GROWN_REPLICAS
     return GROWN_REPLICAS if is_fourth else state.genesis.replicas

@@ -60,11 +60,13 @@ from node.reporting.inspection.failed_notices import find_failed_notices
 from node.reporting.inspection.heartbeat import CatchUpProgress, Heartbeat, OperatorAction, read_heartbeat
 from node.reporting.inspection.host_status import HostStatus, read_host_status
 from node.reporting.inspection.members import (
+    AddedNodeStatus,
     Expiry,
     LedgerTimeStatus,
     MemberStatus,
     agreed_size,
     describe_expiry,
+    list_added_nodes,
     list_expiries,
     list_member_statuses,
     list_open_votes,
@@ -157,6 +159,7 @@ class NodeStatus(OutputModel):
     last_block_sp: str | None
     agreed_size: int | None
     members: tuple[MemberStatus, ...]
+    added_nodes: tuple[AddedNodeStatus, ...] = ()
     passed_over: int
     results: dict[str, int]
     alarms: tuple[StatusAlarm, ...]
@@ -222,6 +225,7 @@ def read_node_status(
         last_block_sp=last.sp if last else None,
         agreed_size=agreed_size(standing),
         members=standing,
+        added_nodes=list_added_nodes(connection, register, at.size),
         passed_over=_count(connection, "archive WHERE fault IS NOT NULL"),
         alarms=alarms,
         expiring=expiring,

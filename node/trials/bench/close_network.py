@@ -86,7 +86,7 @@ class CloseNetwork(WholePathNetwork):
         await self._wait(self._has_all_answers, "the custodians' answers", _ANSWER_SECONDS)
         if status is None:
             self._unsettled.clear()
-            if count := count_rows(self.provider, "instruction WHERE rowid > 0 AND standing <> 'settled'"):
+            if count := self._count_rows("instruction WHERE rowid > 0 AND standing <> 'settled'"):
                 raise DemoError(f"{count} confirmed instructions do not count as settled")
 
     @override
@@ -139,12 +139,15 @@ class CloseNetwork(WholePathNetwork):
             numbered = enumerate(instructions[first : first + ANSWERS_PER_FILE], self._answers)
             texts = [_write_answer(self._banks[client], number, one, status) for number, one in numbered]
             self._answers += len(texts)
-            unfinished = self.provider.client_folder(client, "in") / ".answers"
+            unfinished = self.providers[self._banks[client].sp].client_folder(client, "in") / ".answers"
             unfinished.write_bytes("$".join(texts).encode())
             unfinished.rename(unfinished.with_name(f"{self._answers:09}.fin"))
 
+    def _count_rows(self, rows: str) -> int:
+        return sum(count_rows(one, rows) for one in self.providers.values())
+
     def _has_all_answers(self) -> bool:
-        if (stored := count_rows(self.provider, "custodian_answer WHERE position > 0")) > self._stored:
+        if (stored := self._count_rows("custodian_answer WHERE position > 0")) > self._stored:
             self._stored, self._last_progress = stored, time.monotonic()
         return stored == self._answers
 
@@ -166,6 +169,6 @@ def _write_answer(bank: DemoFirm, number: int, instruction: str, status: str | N
     else:
         kind, function, rest = 548, "INST", f":16R:STAT\r\n:25D::{status}\r\n:16S:STAT\r\n:16S:GENL\r\n-}}"
     sent = f"0900260105{bank.bic}AXXX{number:010}2601050900N"
-    header = f"{{1:F01{PROVIDER_BICS[bank.sp]}AXXX0000000000}}{{2:O{kind}{sent}}}{{4:"
+    header = f"{{1:F01{PROVIDER_BICS[BROKER.sp]}AXXX0000000000}}{{2:O{kind}{sent}}}{{4:"
     link = (":16R:LINK", f":20C::RELA//{reference}", ":16S:LINK")
     return "\r\n".join((header, ":16R:GENL", f":20C::SEME//K{number}", f":23G:{function}", *link, rest))

@@ -64,13 +64,7 @@ class WholePathNetwork:
     async def start(self, stack: AsyncExitStack) -> None:
         """Found the network and start its nodes and clients, which end with `stack`. Raises DemoError."""
         self._folder.mkdir()
-        founded = await found_providers(self._program, self._folder, self._firms, self._build_plan())
-        self.providers = {one.sp: one for one in founded}
-        self._configure()
-        for provider in founded:
-            stack.push_async_callback(provider.end)
-            await provider.start()
-        await self._wait(lambda: all(map(entries_applied, founded)), "the ledger")
+        await self._start_nodes(stack)
         for firm in self._firms:
             await self._add_ssis(firm, self.providers[firm.sp])
         for firm in self._firms:
@@ -82,6 +76,15 @@ class WholePathNetwork:
             stack.push_async_callback(asyncio.wait, [task])
             stack.callback(task.cancel)
         await self._wait(lambda: all(one.is_ready() for one in self._sessions), "the FIX logons")
+
+    async def _start_nodes(self, stack: AsyncExitStack) -> None:
+        founded = await found_providers(self._program, self._folder, self._firms, self._build_plan())
+        self.providers = {one.sp: one for one in founded}
+        self._configure()
+        for provider in founded:
+            stack.push_async_callback(provider.end)
+            await provider.start()
+        await self._wait(lambda: all(map(entries_applied, founded)), "the ledger")
 
     def _build_plan(self) -> dict[str, Any]:
         plan, leis = build_network_plan(), (BROKER.lei, MANAGER_C.lei)
@@ -152,7 +155,9 @@ class WholePathNetwork:
         self._due.clear()
         return seconds
 
-    def _plan_trade(self, funds: int, manager: DemoFirm, banks: Sequence[str]) -> list[DemoPayload]:
+    def _plan_trade(
+        self, funds: int, manager: DemoFirm, banks: Sequence[str], broker: DemoFirm = BROKER
+    ) -> list[DemoPayload]:
         """Return both sides' messages of the next trade, and note what it must cause."""
         self._trades += 1
         quantities = {
@@ -160,13 +165,13 @@ class WholePathNetwork:
             for place, fund in enumerate(manager.funds[:funds])
         }
         [dates] = list_trade_dates(current_time(TOKYO).date())
-        trade = build_trade(self._trades, quantities, (BROKER.bic, manager.bic), dates)
+        trade = build_trade(self._trades, quantities, (broker.bic, manager.bic), dates)
         trade = {**trade, "48": self._isins[self._trades % len(self._isins)]}
         allocations, messages = trade["78"], list[DemoPayload]()
         assert isinstance(allocations, list), "a repeating group"
-        for client in (BROKER.client, manager.client, *banks):
+        for client in (broker.client, manager.client, *banks):
             self._due.update((client, str(fund["154"])) for fund in allocations)
-        for firm, kind, tag in ((BROKER, "AS", "755"), (manager, "J", "70")):
+        for firm, kind, tag in ((broker, "AS", "755"), (manager, "J", "70")):
             self._due[firm.client, _AGREED] += 1
             reference = f"{kind}{self._trades:08}"
             fields: Fields = {**trade, **FIELDS_OF_KIND[kind], tag: reference}

@@ -254,7 +254,8 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "the nodes disagree",
         {"held": UnreleasedReason.DISPUTED},
         "they they",
-        "Your service provider and Example Securities' have different results, and are investigating.",
+        "The nodes that serve you and Example Securities have different results."
+        " Their operators are investigating.",
         "Example Securities側と貴社側のサービスプロバイダーで照合結果が不一致、調査中",
     ),
 ]

@@ -1,0 +1,164 @@
+"""Measure one close at a provider whose firms are spread over one, two or four nodes.
+
+    python tests/whole/spread_close.py NODES [TRADES]
+
+Four brokers trade evenly with four asset managers. Every net amount must reach each client exactly once.
+A fifth node serves no firm, and so shows the cost of other nodes' trades.
+"""
+
+import asyncio
+import json
+import os
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import psutil
+
+from node.trials.bench.close import MIX
+from node.trials.bench.close_network import _CUSTODIAN, MATCHED, CloseNetwork, _LargeManager
+from node.trials.demo.custodians import custodian_of
+from node.trials.demo.ledger_view import count_rows, entries_applied, query_store
+from node.trials.demo.market import BROKER, DemoFirm, _lei
+from node.trials.demo.program import current_program
+from node.trials.demo.provider_setup import _claim_provider, build_client_settings
+from node.trials.demo.providers import DemoProvider
+from node.trials.drill.release_setup import found_providers
+
+NODES = ("sp1", "sp1-b", "sp1-c", "sp1-d", "sp1-e")
+PROCESSES = 4
+BROKER_MESSAGES = {
+    "reads": {"AS": "AS"},
+    "copies": {"allocation_instruction": "J", "investor_calculation": "J"},
+}
+MANAGER_MESSAGES = {"reads": {"J": "J"}, "copies": {"execution_notice": "AS", "confirmation": "AK"}}
+
+
+class SpreadBroker(DemoFirm):
+    funds = ()
+
+
+class SpreadNetwork(CloseNetwork):
+    """A lone provider with a mirror. Each of its nodes serves as many brokers as asset managers."""
+
+    def __init__(self, folder: Path, nodes: int) -> None:
+        super().__init__(current_program(), folder, PROCESSES)
+        self._names = NODES[:nodes]
+        self._brokers = list(self._build_firms(SpreadBroker, "PQRS"))
+        self._managers = list(self._build_firms(_LargeManager, "ABCD"))
+        self._firms = (*self._brokers, *self._managers)
+        self._banks = {bank.client: bank for bank in map(custodian_of, self._firms)}
+        self.crossing = 0
+
+    async def close(self, trades: int) -> None:
+        """Send all trades at once, and have each instruction acknowledged, matched and settled."""
+        planned, self.crossing = [], 0
+        for number in range(trades):
+            turn, place = divmod(number, 4)
+            broker, manager = self._brokers[place], self._managers[(place + turn) % 4]
+            banks = [custodian_of(one).client for one in (broker, manager)]
+            planned.append(self._plan_trade(MIX[37 * turn % len(MIX)], manager, banks, broker))
+            self.crossing += broker.sp != manager.sp
+        await self._send(planned)
+        await self._wait(self._has_all_answers, "the acknowledgements")
+        await self.report(MATCHED)
+        await self.report(None)
+
+    def read_usage(self) -> Counter[str]:
+        """Return the processor milliseconds of each writer and of all processes, and the ledger's size."""
+        query = "SELECT COUNT(*), SUM(entries), SUM(length(block)) FROM archive"
+        [(blocks, entries, size)] = query_store(self.provider, query)
+        usage = Counter(blocks=blocks, entries=entries, ledger_bytes=size)
+        for sp, node in self.providers.items():
+            writer = psutil.Process(node.pid)
+            usage[f"writer {sp}"] = 1e3 * sum(writer.cpu_times()[:2])
+            for process in (writer, *writer.children(recursive=True)):
+                usage["all processes"] += 1e3 * sum(process.cpu_times()[:4])
+        return usage
+
+    def _build_firms(self, kind: type[DemoFirm], letters: str) -> Iterator[Any]:
+        for place, letter in enumerate(letters):
+            lei, sp = _lei(f"9999SPREADFIRM{letter}000"), self._names[place % len(self._names)]
+            yield kind(f"Firm {letter}", lei, f"DEM{letter}JPJT", sp, f"firm-{letter.lower()}", "fix", letter)
+
+    def _build_plan(self) -> dict[str, Any]:
+        return super()._build_plan() | {
+            "institutions": [
+                {
+                    "lei": one.lei,
+                    "name": one.name,
+                    "bic": one.bic,
+                    "role": "investor" if one.funds else "broker",
+                }
+                for one in self._firms
+            ],
+            "relationships": [
+                {"broker": a.lei, "investor": b.lei} for a in self._brokers for b in self._managers
+            ],
+        }
+
+    async def _start_nodes(self, stack: AsyncExitStack) -> None:
+        founding = [replace(one, sp=BROKER.sp, client="") for one in self._firms]
+        [first] = await found_providers(self._program, self._folder, founding, self._build_plan())
+        added = [_claim_provider(sp, self._folder / sp, sftp=False) for sp in self._names[1:]]
+        (mirror := self._folder / "mirror").mkdir()
+        with first.editing() as settings:
+            settings["mirror_folder"] = str(mirror)
+        await self._start_node(first, stack)
+        await self._wait(lambda: self._has_announced(1), "the first node")
+        await self._program.run_all(one for node in added for one in self._list_commands(node))
+        for node in added:
+            await self._start_node(node, stack)
+        await self._wait(lambda: self._has_announced(1 + len(added)), "the added nodes")
+
+    def _has_announced(self, nodes: int) -> bool:
+        rows = """act WHERE act LIKE '{"act":"installed"%'"""
+        return entries_applied(self.provider) > 0 and count_rows(self.provider, rows) >= nodes
+
+    async def _start_node(self, node: DemoProvider, stack: AsyncExitStack) -> None:
+        self.providers[node.sp] = node
+        with node.editing() as settings:
+            settings.update(page={"port": node.page_port}, processes=PROCESSES)
+        for firm in (one for one in self._firms if one.sp == node.sp):
+            messages = MANAGER_MESSAGES if firm.funds else BROKER_MESSAGES
+            node.write_client(build_client_settings(firm, node) | messages)
+            self._add_bank(custodian_of(firm), _CUSTODIAN)
+        stack.push_async_callback(node.end)
+        await node.start()
+
+    def _list_commands(self, node: DemoProvider) -> Iterator[tuple[object, ...]]:
+        """Yield the commands that add a node, and hand it its firms before their first trade."""
+        first, invitation = self.provider.folder, self._folder / f"{node.sp}.toml"
+        host, wait = ("--host", "127.0.0.1"), ("--wait", "120")
+        yield "invite", node.sp, first, "--own", *host, "--output", invitation
+        yield "join", invitation, node.folder, *host, "--port", str(node.ledger_port)
+        yield "admit", node.folder / f"{node.sp}.join.toml", first, *wait
+        for lei in (one.lei for one in self._firms if one.sp == node.sp):
+            yield "keys", "add", node.folder, "--institution", lei
+            for verb, whom in (("delegate", node.folder / "member.toml"), ("revoke", BROKER.sp)):
+                signed = self._folder / f"{lei}.{verb}.json"
+                yield verb, self._folder / "institutions" / lei, whom, "--network", first, "--output", signed
+                yield "submit", signed, first, *wait
+
+
+async def measure(folder: Path, nodes: int, trades: int = 400) -> dict[str, float]:
+    """Return the figures of one close, for each trade. A first small one opens all relationships."""
+    async with AsyncExitStack() as stack:
+        network = SpreadNetwork(folder / "network", nodes)
+        await network.start(stack)
+        await network.close(16)
+        before = network.read_usage()
+        await network.close(trades)
+        used = {**(network.read_usage() - before), "between nodes": network.crossing}
+    return {name: round(value / trades, 2) for name, value in used.items()}
+
+
+if __name__ == "__main__":
+    with TemporaryDirectory() as scratch:
+        figures = asyncio.run(measure(Path(scratch), *map(int, sys.argv[1:])))
+    sys.stdout.write(json.dumps({**figures, "load average": round(os.getloadavg()[0], 1)}, indent=2) + "\n")
