@@ -3,9 +3,11 @@
 from collections.abc import Iterable
 from contextlib import closing
 
-from network_setup import keys_of
+from governance_acts import delegate, revoke
+from messages import block, file, report
+from network_setup import INVESTOR, client, keys_of
 from plain_store import open_sqlite
-from scene import Node, Scene
+from scene import Node, Scene, outcomes
 
 from node.consortium.network.act import AdmitMember, GovernanceAct, encode_act
 from node.consortium.network.network_file import Member
@@ -53,3 +55,15 @@ def read_state(node: Node) -> NetworkState:
     """Rebuild the network state from a node's store."""
     with closing(node.reading()) as connection:
         return load_network_state(connection, node.network)
+
+
+async def agree_across_nodes(scene: Scene) -> Node:
+    """Agree a trade between the broker on sp1 and the investor on sp1-b; return that node."""
+    added = await add_node(scene, "sp1-b", (INVESTOR,), [client("investor")])
+    await publish_acts(scene, added, delegate(INVESTOR, "sp1-b", 1), revoke(INVESTOR, "sp2", 2))
+    await scene.sp1.arrives("broker", report("B-1"))
+    await added.arrives("investor", file(block("A-1", order="B-1")))
+    await scene.settled()
+    assert outcomes(added)[-1][4] == "MAGR"
+    assert outcomes(added) == outcomes(scene.sp1)
+    return added

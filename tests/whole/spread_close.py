@@ -14,12 +14,21 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from functools import partial
+from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 import psutil
 
+from node.consortium.network.act import Delegate, Revoke, StartRelationship
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.cards import CARD_FILE, load_card
+from node.core.base.logs import LogLevel, configure_logging
+from node.core.keys.identity import load_identity, sign_statement
+from node.operations.governance.act_submission import submit_acts
+from node.reporting.inspection.store_reader import load_current_state
 from node.trials.bench.close import MIX
 from node.trials.bench.close_network import _CUSTODIAN, MATCHED, CloseNetwork, _LargeManager
 from node.trials.demo.custodians import custodian_of
@@ -40,6 +49,8 @@ MANAGER_MESSAGES = {"reads": {"J": "J"}, "copies": {"execution_notice": "AS", "c
 
 
 class SpreadBroker(DemoFirm):
+    """A broker, whose one SSI names no fund."""
+
     funds = ()
 
 
@@ -97,9 +108,7 @@ class SpreadNetwork(CloseNetwork):
                 }
                 for one in self._firms
             ],
-            "relationships": [
-                {"broker": a.lei, "investor": b.lei} for a in self._brokers for b in self._managers
-            ],
+            "relationships": [],
         }
 
     async def _start_nodes(self, stack: AsyncExitStack) -> None:
@@ -112,9 +121,13 @@ class SpreadNetwork(CloseNetwork):
         await self._start_node(first, stack)
         await self._wait(lambda: self._has_announced(1), "the first node")
         await self._program.run_all(one for node in added for one in self._list_commands(node))
+        await asyncio.to_thread(submit_acts, first.settings, list(self._sign_statements()), 120)
         for node in added:
             await self._start_node(node, stack)
         await self._wait(lambda: self._has_announced(1 + len(added)), "the added nodes")
+
+    def _load_state(self, provider: DemoProvider) -> NetworkState:
+        return load_current_state(provider.settings)
 
     def _has_announced(self, nodes: int) -> bool:
         rows = """act WHERE act LIKE '{"act":"installed"%'"""
@@ -132,7 +145,7 @@ class SpreadNetwork(CloseNetwork):
         await node.start()
 
     def _list_commands(self, node: DemoProvider) -> Iterator[tuple[object, ...]]:
-        """Yield the commands that add a node, and hand it its firms before their first trade."""
+        """Yield the commands that add a node, with keys for its firms."""
         first, invitation = self.provider.folder, self._folder / f"{node.sp}.toml"
         host, wait = ("--host", "127.0.0.1"), ("--wait", "120")
         yield "invite", node.sp, first, "--own", *host, "--output", invitation
@@ -140,10 +153,25 @@ class SpreadNetwork(CloseNetwork):
         yield "admit", node.folder / f"{node.sp}.join.toml", first, *wait
         for lei in (one.lei for one in self._firms if one.sp == node.sp):
             yield "keys", "add", node.folder, "--institution", lei
-            for verb, whom in (("delegate", node.folder / "member.toml"), ("revoke", BROKER.sp)):
-                signed = self._folder / f"{lei}.{verb}.json"
-                yield verb, self._folder / "institutions" / lei, whom, "--network", first, "--output", signed
-                yield "submit", signed, first, *wait
+
+    def _sign_statements(self) -> Iterator[Any]:
+        """Yield each firm's delegation to its node, and then its relationships, as in an enrolment."""
+        wanted = list[tuple[DemoFirm, Any]]()
+        for firm in (one for one in self._firms if one.sp != BROKER.sp):
+            delegation = load_card(self._folder / firm.sp / CARD_FILE).delegations[firm.lei]
+            wanted += [
+                (firm, partial(Delegate, delegation=delegation)),
+                (firm, partial(Revoke, sp=BROKER.sp)),
+            ]
+        for broker, manager in product(self._brokers, self._managers):
+            start = partial(StartRelationship, broker=broker.lei, investor=manager.lei)
+            wanted += [(broker, start), (manager, start)]
+        numbers, network = Counter[str](), self._load_state(self.provider).id.hex()
+        for firm, build in wanted:
+            numbers[firm.lei] += 1
+            act = build(institution=firm.lei, number=numbers[firm.lei])
+            key = load_identity(self._folder / "institutions" / firm.lei, None).signing
+            yield act.model_copy(update={"signature": sign_statement(key, act.bytes_to_sign(network))})
 
 
 async def measure(folder: Path, nodes: int, trades: int = 400) -> dict[str, float]:
@@ -159,6 +187,7 @@ async def measure(folder: Path, nodes: int, trades: int = 400) -> dict[str, floa
 
 
 if __name__ == "__main__":
+    configure_logging(level=LogLevel.ERROR)
     with TemporaryDirectory() as scratch:
         figures = asyncio.run(measure(Path(scratch), *map(int, sys.argv[1:])))
     sys.stdout.write(json.dumps({**figures, "load average": round(os.getloadavg()[0], 1)}, indent=2) + "\n")

@@ -36,7 +36,8 @@ def test_three_members_of_which_one_has_three_nodes(tmp_path: Path):
         network.daemons["sp1-c"].end()  # two of five servers are left, and suffice
         trade(network, "sp2", 2)
         report = done("node", "recover", added, "--backups", tmp_path / "backups", "--key", tmp_path / "key")
-        assert "need not resend" in " ".join(report.split())
+        assert "need not resend" in " ".join(report.split()), report
+        (added / "exchange").symlink_to(tmp_path / "exchange")
         start(network, stack, "sp1-b")
         trade(network, "sp1-b", 3)
         assert network.statuses("sp1-b") == ["MAGR"] * 3
@@ -62,6 +63,10 @@ def serve_manager(network: Consortium, sp: str) -> None:
     )
     network.told("submit", signed, first, *WAIT)
     network.serve(sp, "manager-cp932")
+    shared, file = network.root / "exchange", folder / "clients/manager-cp932.toml"  # on another machine
+    (folder / "exchange").rename(shared)
+    (folder / "exchange").symlink_to(shared)
+    file.write_text(file.read_text().replace("../exchange/", f"{shared}/"))
 
 
 def start(network: Consortium, stack: ExitStack, *nodes: str) -> None:
@@ -86,6 +91,7 @@ def check_majorities(network: Consortium) -> None:
         assert (refused.returncode, "is a node of sp1" in " ".join(refused.stderr.split())) == (2, True)
     assert asyncio.run(count_voting_servers(f"http://127.0.0.1:{network.first_port + 2}")) == 3
     until(lambda: as_data("status", network.folder("sp1-b"))["guard"]["failures_survived"] == 1)
+    until(lambda: all(one["agrees"] for one in as_data("status", network.folder("sp2"))["added_nodes"]))
     status = as_data("status", network.folder("sp2"))
     assert [one["sp"] for one in status["members"]] == list(SERVED)
     assert [(one["owner"], one["agrees"]) for one in status["added_nodes"]] == [("sp1", True)] * 2
@@ -117,7 +123,7 @@ def test_a_lone_provider_gets_its_lost_ledger_from_an_added_node(tmp_path: Path)
         assert "to sp1-b." in " ".join(network.recover(*statement).stdout.split())
         for _ in range(2):
             assert yakujo("recover", network.folder("sp1-b"), *statement).returncode == 1
-        assert "Generation 2" in network.recover(*statement).stdout
+        assert "continues the ledger" in network.recover(*statement).stdout
         done("recover", network.folder("sp1-b"), *statement)
         start(network, stack, "sp1", "sp1-b")
         level(network, "sp1", "sp1-b")

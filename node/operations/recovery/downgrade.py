@@ -70,9 +70,7 @@ def downgrade(data_folder: Path) -> Path:
                     "a firm has ended a relationship, which no earlier release supports: stay on this release"
                 )
             if reading.execute(_NODE_ADDED).fetchone():
-                raise StoreError(
-                    "a member has added a node, which no earlier release reads: stay on this release"
-                )
+                raise StoreError("a member has added a node, which needs this release: stay on it")
             if reading.execute(_RULES_BACKDATED).fetchone():
                 raise StoreError(
                     "a firm has signed backdated rules, which an earlier release would reject:"

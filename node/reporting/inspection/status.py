@@ -199,9 +199,9 @@ def read_node_status(
     counts = Counts() if is_brief else read_counts(connection, view.settings.sp) + count_archived(connection)
     queues, counted = _queues_of(view, counts), _counted(counts)
     at, last, alarms = read_ledger_head(connection), _last_block(view), _alarms(connection, running=running)
-    clock = read_time_status(connection, [one.sp for one in register.now.members], own=view.settings.sp)
+    clock = read_time_status(connection, register.now.voters, own=view.settings.sp)
     waits, expiring = find_matching_wait(connection, register.contracts, at.size), _expiring(view)
-    standing, codes = list_member_statuses(connection, register, at.size), list_awaited_codes(view)
+    codes = list_awaited_codes(view)
     findings = (
         *map(_finding, _pulse_findings(view, pulse, running=running)),
         *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
@@ -223,9 +223,7 @@ def read_node_status(
         time=clock,
         last_block=from_microseconds(last.time) if last else None,
         last_block_sp=last.sp if last else None,
-        agreed_size=agreed_size(standing),
-        members=standing,
-        added_nodes=list_added_nodes(connection, register, at.size),
+        **_of_members(view, at.size),
         passed_over=_count(connection, "archive WHERE fault IS NOT NULL"),
         alarms=alarms,
         expiring=expiring,
@@ -241,6 +239,12 @@ def read_node_status(
         findings=tuple(one.text for one in findings),
         coded_findings=findings,
     )
+
+
+def _of_members(view: StoreReader, size: int) -> dict[str, Any]:
+    members = list_member_statuses(view.connection, view.register, size)
+    added = list_added_nodes(view.connection, view.register, size)
+    return {"members": members, "added_nodes": added, "agreed_size": agreed_size(members)}
 
 
 def _counted(counts: Counts) -> dict[str, Any]:

@@ -120,12 +120,15 @@ class WholePathNetwork:
 
     async def _add_ssis(self, firm: DemoFirm, provider: DemoProvider) -> None:
         """Queue a firm's SSIs in a store of any release, and wait until they apply."""
-        state = NetworkState(load_network(provider.folder / NETWORK_FILE))
+        state = self._load_state(provider)
         with WriteLock(provider.data), closing(connect(provider.store)) as connection:
             for entry in build_ssi_entries(state, firm):
                 queue_public(connection, entry)
         ready = "standing_detail JOIN instructing USING (institution) WHERE institution = ?"
         await self._wait(lambda: count_rows(provider, ready, firm.lei) > 0, "the SSIs")
+
+    def _load_state(self, provider: DemoProvider) -> NetworkState:
+        return NetworkState(load_network(provider.folder / NETWORK_FILE))
 
     async def trade(self, count: int, funds: int) -> float:
         """Send some trades at once, and return the seconds until the last delivery. Raises DemoError."""

@@ -3,9 +3,10 @@
 import pytest
 from added_nodes import admit_node
 from governance_acts import DAY, admit, delegate, enact, key
-from network_setup import BROKER, INVESTOR, RIVAL, founded, network
+from network_setup import BROKER, INVESTOR, RIVAL, founded, lei, network
 
 from node.consortium.network.act import (
+    AdmitInstitution,
     AdmitMember,
     EnableTakeover,
     GovernanceAct,
@@ -15,7 +16,7 @@ from node.consortium.network.act import (
     StopContract,
 )
 from node.consortium.network.faults import founding_faults
-from node.consortium.network.network_file import Member, Network, copy_network
+from node.consortium.network.network_file import Institution, Member, Network, copy_network
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 
 
@@ -104,3 +105,19 @@ def test_the_number_of_nodes_is_limited():
 def test_a_network_file_has_no_added_nodes():
     members = (*network().members, admit_node("sp1-b").member)
     assert "after the founding" in next(founding_faults(copy_network(network(), members=members)))
+
+
+def test_a_request_to_admit_a_firm_is_no_vote_and_ends_with_its_node():
+    state = with_nodes("sp1-b", "sp1-c")
+    first, second = (
+        AdmitInstitution(
+            institution=Institution(lei=lei(f"NEW{n}"), name="New", role="broker", identity_key=key(n))
+        )
+        for n in (7, 8)
+    )
+    assert not any(state.apply(sp, first, 2, DAY) for sp in ("sp1-b", "sp1-c", "sp1"))
+    assert state.apply("sp2", first, 3, DAY)
+    state.apply("sp1-b", second, 4, DAY)
+    assert list(state.pending.values()) == [(second, ())]
+    state.apply("sp1", RemoveMember(sp="sp1-b"), 5, DAY)
+    assert not state.pending

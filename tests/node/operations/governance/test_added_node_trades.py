@@ -1,31 +1,28 @@
 """An added node serves firms like any other, and gives its provider no more weight."""
 
+import asyncio
 from contextlib import closing
 from pathlib import Path
 
-from added_nodes import add_node, publish_acts
+import pytest
+from added_nodes import add_node, agree_across_nodes, publish_acts, read_state
+from audits import audited, own
 from governance_acts import delegate, revoke
+from guest_scene import add_guests, new_guest
 from memory_ledger import MemoryLedger
-from messages import block, file, report
-from network_setup import INVESTOR, client
-from scene import Node, Scene, in_folder, outcomes, running
+from messages import report
+from network_setup import BROKER, INVESTOR
+from scene import in_folder, running
+from waits import until
 
 from adapters.clock import epoch_microseconds
+from node.consortium.network.act import RemoveMember
 from node.consortium.network_state.ledger_time import read_ledger_time
+from node.consortium.setup.settings import GuestSettings
+from node.core.store.store import STORE_FILE, StoreError
+from node.operations.recovery.downgrade import downgrade
 
 HOUR = 3_600_000_000
-
-
-async def agree_across_nodes(scene: Scene) -> Node:
-    """Agree a trade between the broker on sp1 and the investor on sp1-b; return that node."""
-    added = await add_node(scene, "sp1-b", (INVESTOR,), [client("investor")])
-    await publish_acts(scene, added, delegate(INVESTOR, "sp1-b", 1), revoke(INVESTOR, "sp2", 2))
-    await scene.sp1.arrives("broker", report("B-1"))
-    await added.arrives("investor", file(block("A-1", order="B-1")))
-    await scene.settled()
-    assert outcomes(added)[-1][4] == "MAGR"
-    assert outcomes(added) == outcomes(scene.sp1)
-    return added
 
 
 async def test_three_fast_clocks_of_one_provider_do_not_move_ledger_time(tmp_path: Path):
@@ -36,3 +33,37 @@ async def test_three_fast_clocks_of_one_provider_do_not_move_ledger_time(tmp_pat
         await scene.settled()
         with closing(scene.sp3.reading()) as connection:
             assert 0 < read_ledger_time(connection) <= epoch_microseconds()
+    assert (await asyncio.to_thread(audited, scene.sp1.folder / STORE_FILE, own("sp1"))).findings == ()
+    with pytest.raises(StoreError, match="has added a node"):
+        downgrade(scene.sp3.folder)
+
+
+async def test_the_members_admit_the_guest_of_a_firm_on_an_added_node(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger(), {})) as scene:
+        added, update = await add_node(scene, "sp1-b", (BROKER,)), new_guest()
+        await publish_acts(scene, added, delegate(BROKER, "sp1-b", 1), revoke(BROKER, "sp1", 2))
+        await added.stop()
+        added.guests = GuestSettings(sponsors=(BROKER,), vote=True)
+        await added.start()
+        await add_guests(scene, added, update)
+        state = read_state(scene.sp3)
+    assert update.guest.id in state.served_by("sp1-b")
+    assert len(state.proposals.all[-1].said.keys() - {"sp1-b"}) == 2
+
+
+async def test_the_node_of_a_removed_member_reads_no_further_trade(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        added = await add_node(scene, "sp3-b", (INVESTOR,))
+        await publish_acts(scene, added, delegate(INVESTOR, "sp3-b", 1))
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        for node in (added, scene.sp3):
+            await node.stop()
+        for node in (scene.sp1, scene.sp2):
+            await publish_acts(scene, node, RemoveMember(sp="sp3"))
+        await scene.sp1.arrives("broker", report("B-2"))
+        await scene.settled()
+        await added.start()
+        await until(lambda: added.head().size >= scene.sp2.head().size)
+        query = "SELECT COUNT(*) FROM said WHERE source <> ''"
+        assert (added.rows(query), scene.sp2.rows(query)) == ([(1,)], [(2,)])

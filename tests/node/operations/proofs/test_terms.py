@@ -1,12 +1,14 @@
 """An outsider verifies the terms that both sides attested, and learns of no other trade."""
 
 import json
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import forged_blocks
 import pytest
 import typer
+from added_nodes import agree_across_nodes
 from forged_blocks import act, delegate, say
 from guest_scene import add_guests, new_guest
 from memory_ledger import MemoryLedger
@@ -26,6 +28,9 @@ from node.consortium.network.network_file import Institution
 from node.consortium.setup.node_folder import write_toml
 from node.consortium.setup.settings import GuestSettings
 from node.core.keys.keyring import KeyRing
+from node.operations.proofs import check as proof_check
+from node.operations.proofs.keys import derive_trusted_keys
+from node.operations.proofs.proof import read_proof
 from node.operations.proofs.terms import TermsProof
 from node.operations.proofs.terms_export import prove_terms
 from node.reporting.inspection.trade_trace import TraceNotFoundError
@@ -150,3 +155,16 @@ async def test_a_guest_is_never_said_to_have_attested(tmp_path: Path):
             assert [one.origin for one in list_guest_sources(view, proof["agreed"]["trade"])] == ["file"]
     code, output = run_verify(scene.sp3, proof)
     assert (code, "The guest signed nothing" in output, "attested" in output) == (0, True, False)
+
+
+async def test_two_nodes_of_one_provider_are_one_provider(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"]})) as scene:
+        terms = export(await agree_across_nodes(scene), "A-1")
+    code, output = run_verify(scene.sp3, terms)
+    assert (code, "One provider, sp1, signed for both sides." in output) == (0, True)
+    assert f"{INVESTOR} signed by sp1 (node sp1-b) at" in output
+    proofs, network = [read_proof(one["proof"].encode()) for one in terms["attestations"]], scene.sp3.network
+    [proof] = (one for one in proofs if one.sp == "sp1-b")
+    assert list(derive_trusted_keys(network, proof.acts).current) == ["sp1", "sp2", "sp3"]
+    assert b"sp1-b" not in proof.checkpoint
+    assert proof_check.verify(replace(proof, acts=()), network).author == "sp1-b (provider not proven)"

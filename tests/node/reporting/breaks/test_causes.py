@@ -256,7 +256,7 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "they they",
         "The nodes that serve you and Example Securities have different results."
         " Their operators are investigating.",
-        "Example Securities側と貴社側のサービスプロバイダーで照合結果が不一致、調査中",
+        "Example Securities側と貴社側のノードで照合結果が不一致、調査中",
     ),
 ]
 
