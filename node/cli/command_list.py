@@ -116,6 +116,7 @@ SECTIONS = {
         Command("firm", "Create a firm's identity, authorize providers, submit statements"),
         Command("firm identity", "Create a firm's identity (its signing key)", "identity", "identity"),
         Command("firm delegate", "Authorize a provider to act for a firm", "delegate", "delegate"),
+        Command("firm move", "Move a firm between a provider's nodes", "move"),
         Command("firm revoke", "End a provider's authority to act for a firm", "delegate.revoke", "revoke"),
         Command(
             "firm replace-identity", "Replace a firm's key", "identity.replace_identity", "replace-identity"

@@ -33,18 +33,15 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.base.exit_codes import FOUND
 from node.core.keys.identity import load_identity
 from node.core.keys.keyring import KeyRing
-from node.core.ledger.entry import Entry
+from node.core.ledger.entry import DocumentEntry, Entry, GrantEntry
 from node.operations.governance.act_submission import submit_entries
-from node.operations.governance.custodian_notes import instruction_grants
+from node.operations.governance.custodian_notes import build_handover
 from node.operations.governance.key_grants import (
     announce_day_keys,
     build_grants,
     build_retirements,
     document_grants,
-    find_sp_keys,
     load_grantee_keys,
-    next_secrets,
-    user_action_grants,
 )
 from node.operations.governance.retention import check_retention
 from node.operations.governance.statements import sign_day_destruction
@@ -96,23 +93,21 @@ def grant(
     refuse_on_standby(folder)
     settings = load_node_settings(folder)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    days = (_date(first), _date(last))
     with open_reader(settings) as view:
-        if card is not None and sp is None:
+        if sp is not None and card is None:
+            every = build_handover(view, ring, institution, validate_sp_name(sp), days)
+        elif card is not None and sp is None:
             later = load_grantee_keys(card)
-        elif sp is not None and card is None:
-            later = find_sp_keys(view, institution, validate_sp_name(sp))
+            every = [
+                *document_grants(view, ring, institution, later.lasting, is_sp=False),
+                *build_grants(view, ring, institution, later.of_day, *days),
+            ]
         else:
             raise SetupError("give --reader CARD or --sp SP")
-        documents = document_grants(view, ring, institution, later.lasting, is_sp=sp is not None)
-        granted = build_grants(view, ring, institution, later.of_day, _date(first), _date(last))
-        following = next_secrets(view, ring, institution) if sp is not None else []
-        days = (later.of_day, _date(first), _date(last))
-        done = user_action_grants(view, institution, *days) if sp is not None else []
-        told = instruction_grants(view, institution, later.of_day) if sp is not None else []
-    what = f"documents granted: {len(documents)}; secrets granted" if documents else "secrets granted"
-    # Custodian state goes first: the other SP starts instructing once it has the rest.
-    every = [*told, *documents, *granted, *following, *done]
-    _submit(settings, every, what, 0 if no_wait else wait, count=len(granted))
+    documents, granted = (sum(isinstance(one, kind) for one in every) for kind in (DocumentEntry, GrantEntry))
+    what = f"documents granted: {documents}; secrets granted" if documents else "secrets granted"
+    _submit(settings, every, what, 0 if no_wait else wait, count=granted)
 
 
 @keys.command()

@@ -232,13 +232,15 @@ async def serve(
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.register
     first = _startup_replay(store, replica, ledger, pace, lease)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
-    decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
+    opened = _without_moving(settings, state)
+    decrypting, links, outbound = _transport(opened, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     replica.landings.on_archived = inbound.note_published
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
-    api = _api(settings, clients, handlers, inbound, store, changed, accepts, parser, first, desk)
+    api = _api(opened, clients, handlers, inbound, store, changed, accepts, parser, first, desk)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
-    operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
+    serving.paused.update(clients.keys() - {one.name for one in opened.clients})
+    operate = partial(build_command_handler, settings, serving, handlers, ring, changed, taken_over)
     replicate = partial(build_replication, settings, state, ring, serving, (api, desk), lease, today)
     start = partial(start_serving, settings, store, replicate(is_ledger_safe, to_publish, changed.add()))
     pipeline = list_pipeline_tasks(serving, api, replica.caught_up, lease)
@@ -251,9 +253,15 @@ async def serve(
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
-        *_operators(settings, links, api, guarded, operating, first),
+        *_operators(settings, links, api, guarded, operate(replica=replica, ledger=ledger), first),
     )
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
+
+
+def _without_moving(settings: NodeSettings, state: NetworkState) -> NodeSettings:
+    """Leave out the clients whose links stay closed, because their firm is moving or has moved."""
+    clients = (one for one in settings.clients if not state.moves.is_closed(one.institution, settings.sp))
+    return settings.model_copy(update={"clients": tuple(clients)})
 
 
 def _startup_replay(
@@ -329,9 +337,8 @@ def _transport(  # noqa: PLR0917 - the parts built by `serve`
     decrypting = DecryptingIntake(inbound, clients, keyrings, settings.data_folder)
     store.read(partial(prepare_folders, settings=settings))
     links = (make_links or build_links)(settings, decrypting)
-    sender = DeliverySender(
-        links_by_client(clients, links), clients, store, changed.add(), keyrings, lease=lease
-    )
+    linked = links_by_client({one.name: clients[one.name] for one in settings.clients}, links)
+    sender = DeliverySender(linked, clients, store, changed.add(), keyrings, lease=lease)
     return decrypting, links, sender
 
 

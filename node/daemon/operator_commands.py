@@ -16,13 +16,18 @@ from adapters.errors import YakujoError
 from adapters.link import SessionCommandError, SessionLink
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.settings import NodeSettings
+from node.core.base.event_fanout import EventFanout
 from node.core.base.named_tasks import run_together
 from node.core.base.requests import queue_request, send_request, serve_requests
 from node.core.keys.keyring import KeyRing
+from node.core.ledger.ledger import Ledger
 from node.core.store.archived_days import ArchivedDayError
 from node.core.store.store import Store
+from node.daemon.move_context import MoveContext
+from node.daemon.move_service import COMPLETE_MOVE, PREPARE_MOVE, MoveService
 from node.daemon.reload import OperatorResult, SettingsReloader
 from node.daemon.retries import FailedWorkRetrier
+from node.operations.moving.channel import MoveChannel
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
@@ -78,10 +83,11 @@ def build_command_handler(
     serving: ClientServices,
     handlers: EntryHandlers,
     ring: KeyRing,
-    changed: asyncio.Event,
+    changed: EventFanout,
     taken_over: Callable[[NodeSettings], None],
     *,
     replica: Replica,
+    ledger: Ledger,
 ) -> "OperatorCommandHandler":
     """Build the node's command handler. changed: set on new deliveries. taken_over: see SettingsReloader."""
 
@@ -91,7 +97,10 @@ def build_command_handler(
 
     reloading = SettingsReloader(settings, serving, handlers.register, ring, taken_over, on_switch=announce)
     retrying = FailedWorkRetrier(serving, handlers, replica, changed, settings.data_folder)
-    return OperatorCommandHandler(settings, reloading, serving, Redelivery(serving.store, changed), retrying)
+    channel = MoveChannel(settings.sp, handlers.register, ring, ledger)
+    node = MoveContext(handlers.register, ring, serving, reloading, channel, changed, replica.caught_up)
+    redelivery, moving = Redelivery(serving.store, changed), MoveService(node, changed.add())
+    return OperatorCommandHandler(settings, reloading, serving, redelivery, retrying, moving=moving)
 
 
 def request_reload(settings: NodeSettings) -> None:
@@ -110,6 +119,8 @@ class OperatorCommandHandler:
         serving: ClientServices,
         redelivery: "Redelivery",
         retrying: FailedWorkRetrier,
+        *,
+        moving: MoveService,
     ) -> None:
         self.last: deque[OperatorAction] = deque(maxlen=KEPT)
         self._folder = settings.data_folder
@@ -117,6 +128,7 @@ class OperatorCommandHandler:
         self._serving = serving
         self._redelivery = redelivery
         self._retrying = retrying
+        self._moving = moving
 
     async def run(self) -> None:
         """Retry the work that was set aside, and handle commands until cancelled."""
@@ -126,12 +138,18 @@ class OperatorCommandHandler:
             ("retries", self._retrying.run_once()),
             ("awaited files", self._retrying.watch_day_files()),
         )
-        await run_together((("orders", orders), *retries))
+        await run_together((("moves", self._moving.run()), ("orders", orders), *retries))
 
     async def _answer(self, question: bytes) -> bytes:
         order = OperatorCommand.model_validate_json(question)
         if order.word == WOULD_READ:
             return (await self._reloading.preview()).model_dump_json().encode()
+        outcome = await self._carry_out(order)
+        for text in (*outcome.done, *(f"not done, {text}" for text in outcome.refused)):
+            self.last.appendleft(OperatorAction(at=current_time(), text=text))
+        return outcome.model_dump_json().encode()
+
+    async def _carry_out(self, order: OperatorCommand) -> OperatorResult:
         if order.word == READ_AGAIN:
             outcome = await self._reloading.reload()
         elif order.word == DELIVER_AGAIN:
@@ -144,13 +162,13 @@ class OperatorCommandHandler:
             outcome = await self._retrying.release(order.reference)
         elif order.word == DISMISS:
             outcome = await self._retrying.dismiss(order.reference)
+        elif order.word in (PREPARE_MOVE, COMPLETE_MOVE):
+            outcome = await self._moving.advance(order.word, order.reference, order.number)
         elif order.word in (TAKE_OVER, FETCH_SETTINGS):
             outcome = OperatorResult(refused=("this host is not a standby: run the command on the standby",))
         else:
             outcome = await self._order(order)
-        for text in (*outcome.done, *(f"not done, {text}" for text in outcome.refused)):
-            self.last.appendleft(OperatorAction(at=current_time(), text=text))
-        return outcome.model_dump_json().encode()
+        return outcome
 
     async def _deliver_again(self, order: OperatorCommand) -> OperatorResult:
         about = f"client {order.client}"

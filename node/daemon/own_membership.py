@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from adapters.messages import CodedText
+from node.consortium.network.act_moves import MoveStep
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.keys.keyring import KeyRing
@@ -67,6 +68,9 @@ def _faults(
         if client.institution not in served:
             text = CodedText("alarm_not_delegated", client=client.name, lei=client.institution, sp=sp)
             yield f"client/{client.name}", text
+    for move in filter(None, map(register.moves.find_open, sorted(served))):
+        if sp in (move.source, move.target) and move.step is not MoveStep.PREPARE:
+            yield f"move/{move.institution}", CodedText("alarm_moving", lei=move.institution, sp=move.target)
     for lei in sorted(one for one in served if keys.find(one) is None):
         yield f"keys/{lei}", _lacking_keys(settings, lei)
     for lei in sorted(served.intersection(register.guests.sponsors)):

@@ -8,6 +8,7 @@ import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 import structlog
@@ -28,7 +29,7 @@ from node.consortium.setup.user_files import read_user_files
 from node.core.base.output_model import OutputModel
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import InstitutionKeys
-from node.core.store import delivery_table
+from node.core.store import delivery_table, moved_rows
 from node.core.store.store import Job
 from node.daemon.outside_folders import find_folder_problems
 from node.daemon.ports import ListeningPort
@@ -105,6 +106,39 @@ class SettingsReloader:
         self._files: dict[str, str] = {}
         self._turn = asyncio.Lock()
 
+    @property
+    def settings(self) -> NodeSettings:
+        """The settings in effect."""
+        return self._serving.with_current_clients(self._settings)
+
+    async def follow_moves(self) -> None:
+        """Close and open the links of moving firms, and drop the clients of those that have left."""
+        async with self._turn:
+            before = dict(self._serving.clients)
+            staying = {name: one for name, one in before.items() if not self._has_left(one.settings)}
+            if len(staying) < len(before) or self._list_paused(staying) != self._serving.paused:
+                for fault in await self._serving.prepare(staying):  # its link raises the alarm
+                    log.warning("moved_client_not_ready", reason=fault)
+                await self._switch(staying, before.keys() - staying.keys())
+                self._taken_over(self.settings)
+
+    async def _switch(self, wanted: Clients, leaving: set[str]) -> None:
+        serving, paused = self._serving, self._list_paused(wanted)
+        gone = [name for name, one in serving.clients.items() if self._has_left(one.settings)]
+        closing = (leaving | paused).intersection(serving.clients) - serving.paused
+        serving.paused.clear()
+        serving.paused.update(paused)
+        await serving.commit_change(wanted, closing, self._on_switch)
+        if gone:  # the firm's other node has these deliveries
+            await serving.store.write(partial(moved_rows.replace_queue, clients=gone, rows=[]))
+
+    def _list_paused(self, clients: Clients) -> set[str]:
+        moves, sp = self._register.moves, self._settings.sp
+        return {name for name, one in clients.items() if moves.is_closed(one.institution.lei, sp)}
+
+    def _has_left(self, client: ClientSettings) -> bool:
+        return self._register.moves.has_left(client.institution, self._settings.sp)
+
     async def begin(self) -> None:
         """Record which files are in effect: those unchanged since the node read them."""
         if self._settings.file is not None:
@@ -142,7 +176,7 @@ class SettingsReloader:
                 await self._remove_people({one.name for one in changes})
             else:
                 self._ring.add(read.added_keys)
-                await self._serving.commit_change(read.clients, self._leaving(read), self._on_switch)
+                await self._switch(read.clients, self._leaving(read))
                 await self._keyrings.refresh()
                 if read.settings.page is not None:
                     await asyncio.to_thread(self._sign_ins.update_roster, read.people)
@@ -219,6 +253,8 @@ class SettingsReloader:
         provider_bic = (settings or self._settings).provider_bic
         clients: Clients = {}
         for one in settings.clients if settings else self._readable():
+            if self._has_left(one):
+                continue
             try:
                 clients[one.name] = client = build_client(one, self._register.now, provider_bic)
                 client.format.load_secrets()

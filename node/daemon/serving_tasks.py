@@ -58,6 +58,7 @@ def list_action_tasks(
     """Yield the task that handles users' actions."""
     if desk is not None:
         rules = partial(register.agreed.known, but=frozenset())
+        desk.is_closed = partial(register.moves.is_closed, sp=serving.deliveries.sp)
         previewer = Previewer(serving.store, register, serving.deliveries, today)
         yield "acts", desk.run(serving.inbound.store_arrival, serving.store, queued, rules, previewer)
 

@@ -24,6 +24,7 @@ OWNERS = {
 
 WRITE_ANY_TABLE = {
     "node/core/store/replicated_rows.py": "copies rows from the active host's store into its standby's",
+    "node/core/store/moved_rows.py": "copies a moving firm's rows from its old node's store",
     "node/core/store/bundles.py": "moves the rows of closed trades out of the store and back, unchanged",
     "node/core/store/migrations.py": "upgrades the tables of an earlier release",
     "node/core/store/position_migration.py": "the same",

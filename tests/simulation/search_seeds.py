@@ -7,6 +7,7 @@ import textwrap
 import time
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
@@ -24,7 +25,8 @@ def search(arguments: Sequence[str]) -> int:
     faults, traffic, findings = Counter[str](), Counter[str](), dict[str, list[int]]()
     began = time.monotonic()
     for seed in count(options.seed):
-        story = simulate(add_guests(draw_plan(seed, options.faults, options.matching)), options.keep)
+        plan = add_guests(draw_plan(seed, options.faults, options.matching))
+        story = simulate(replace(plan, has_move=options.move), options.keep)
         faults += story.faults
         traffic += story.traffic
         if story.finding is not None:
@@ -58,6 +60,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
         help=f"default: {NEWEST}",
     )
     add("--faults", nargs="+", default=names, choices=names, metavar="NAME", help=", ".join(names))
+    add("--move", action="store_true", help="in the end, move a firm to an added node and back")
     add("--full", action="store_true", help="print all events, and the nodes' logs")
     add("--keep", type=lambda text: Path(text).absolute(), metavar="FOLDER", help="keep the hosts' files")
     options = parser.parse_args(arguments)

@@ -71,6 +71,7 @@ class SimulatedHost(Node):
     _is_restoring: bool = False
     _power: asyncio.Lock = field(default_factory=asyncio.Lock)
     is_disk_full: bool = False
+    awaits_clients: bool = False
 
     @property
     def settings(self) -> NodeSettings:
@@ -125,7 +126,7 @@ class SimulatedHost(Node):
         parts = (self.network, KeyRing(self.keys), self.store, self.ledger, ready.set)
         serve = partial(
             compose.serve,
-            make_links=lambda *_: {"folder": self.link} if self.clients else {},
+            make_links=self._make_links,
             make_workers=self.make_workers,
             taken_over=self._apply_settings,
             pace=self.pace,
@@ -145,6 +146,10 @@ class SimulatedHost(Node):
                         )
                     while self.is_disk_full:  # noqa: ASYNC110 - as the node polls
                         await asyncio.sleep(1)
+
+    def _make_links(self, settings: NodeSettings, _: object) -> dict:
+        self.link.clients = {one.name for one in settings.clients}
+        return {"folder": self.link} if self.clients or self.awaits_clients else {}
 
     async def _catch_up(self) -> None:
         """Apply the ledger without clients, as `yakujo node replace-store` does."""
@@ -267,6 +272,15 @@ class SimulatedLink(MemoryLink):
         super().__init__()
         self._host, self._transmit = host, transmit
         self._arrivals: list[asyncio.Task[bool]] = []
+        self.clients: set[str] = set()
+
+    async def release(self, clients) -> None:
+        """See Link."""
+        self.clients -= set(clients)
+
+    async def change(self, clients) -> None:
+        """See Link."""
+        self.clients = set(clients)
 
     async def run(self, receive: Receive) -> None:
         """See Link. Its end breaks the clients' connections."""

@@ -36,7 +36,7 @@ _IS_PENDING = """SELECT is_pending FROM standing_index JOIN standing_change USIN
     WHERE content ->> 'person' = ?"""
 
 
-def _queue(host: SimulatedHost, *builders) -> None:
+def queue_entries(host: SimulatedHost, *builders) -> None:
     """Queue entries as a command does. builders: each takes the network's state."""
     with closing(open_sqlite(host.folder / STORE_FILE)) as connection, connection:
         state = load_network_state(connection, host.network)
@@ -59,7 +59,7 @@ async def grow(network: SimulatedNetwork, _: Random) -> None:
         vote = encode_act(AdmitMember(member=Member(sp=sp, signing_key=key)))
         for voter in voters[: len(voters) // 2 + 1]:
             while not (has_voted := partial(_has_rows, network, _HAS_VOTED, voter, vote.decode()))():
-                _queue(await network.await_active(voter), lambda _: ActEntry(vote))
+                queue_entries(await network.await_active(voter), lambda _: ActEntry(vote))
                 await wait_for(has_voted, 40)  # a restore or takeover may lose the vote
         network.story.add_fault("grow", f"{sp} joins {', '.join(voters)}")
         network.add_member(sp)
@@ -140,7 +140,7 @@ async def remove_user(network: SimulatedNetwork, chance: Random) -> None:
     ]
     for query, build in chance.sample(steps, 2):
         while not _has_rows(network, query, name):
-            _queue(await network.await_active(sp), build)
+            queue_entries(await network.await_active(sp), build)
             await wait_for(partial(_has_rows, network, query, name), 40)
     network.story.add_fault("remove-user", f"{name} at {sp}")
     network.leavers[name] = sp

@@ -91,6 +91,7 @@ class SimulatedNetwork:
         self.link_faults: list[LinkFault] = []
         self.guest_clients: list[ClientSettings] = []
         self.leavers: dict[str, str] = {}
+        self.moved: dict[tuple[str, str], str] = {}  # the node that serves a firm, by firm and provider
         self.backups: dict[str, Path] = {}
         self.trade_date, self.broker_account = DAY, 100
         self.work: list[asyncio.Task] = []
@@ -101,9 +102,10 @@ class SimulatedNetwork:
             self.hosts.append(self._build_host(plan.standby, f"{plan.standby}b"))
         self.scene = Scene(self.ledger, {host.name: host for host in self.hosts})
 
-    def add_member(self, sp: str) -> None:
-        """Start the host of a newly admitted member."""
+    def add_member(self, sp: str, firms: tuple[str, ...] = ()) -> None:
+        """Start the host of a newly admitted member or node. firms: those that will move to it."""
         self.hosts.append(host := self._build_host(sp, sp))
+        host.keys, host.awaits_clients = keys_of(sp, firms), bool(firms)
         self.scene.nodes[sp] = host
         self._tasks.create_task(host.supervise())
 
@@ -165,7 +167,7 @@ class SimulatedNetwork:
 
     def list_providers(self, firm: str) -> list[str]:
         """List the members that serve a firm."""
-        return [sp for sp, firms in self.plan.served.items() if firm in firms]
+        return [self.moved.get((firm, sp), sp) for sp, firms in self.plan.served.items() if firm in firms]
 
     def find_active(self, sp: str) -> SimulatedHost | None:
         """Return the host at which a member's clients can connect now."""
@@ -198,14 +200,24 @@ class SimulatedNetwork:
         """Send as a client does: in order, and the same again until the member acknowledges it."""
         message.origin = message.origin or f"file-{len(self.messages)}"
         self.messages[message.origin] = message
-        self._by_content[message.sp, message.client, message.raw][message.origin] = message
+        self._by_content[_name_provider(message.sp), message.client, message.raw][message.origin] = message
         arrival = Arrival(message.client, message.origin, message.raw)
-        async with self.locks[f"{message.client} at {message.sp}"]:
-            while (host := self.find_active(message.sp)) is None or not await host.link.submit(arrival):  # noqa: ASYNC110 - it reconnects
+        async with self.locks[f"{message.client} at {_name_provider(message.sp)}"]:
+            while (host := self._connect(message)) is None or not await host.link.submit(arrival):  # noqa: ASYNC110 - it reconnects
                 await asyncio.sleep(0.3)
-        message.is_acknowledged = True
+        message.sp, message.is_acknowledged = host.sp, True
         if message.trade:
             self.story.add(f"{message.client} -> {host.name}: {message.reference}", message.trade)
+
+    def _connect(self, message: ClientMessage) -> SimulatedHost | None:
+        """Return the host of a client's provider that takes its messages now."""
+        nodes = {one.sp for one in self.hosts if _name_provider(one.sp) == _name_provider(message.sp)}
+        hosts = list(filter(None, map(self.find_active, nodes)))
+        if len(nodes) > 1:
+            hosts = [one for one in hosts if one.link.receive and message.client in one.link.clients]
+        if len(hosts) > 1:
+            self.story.fail("two nodes serve one client", message.client)
+        return next(iter(hosts), None)
 
     def _transmit(self, host: SimulatedHost, delivery: Delivery) -> None:
         forward = partial(self._deliver, host, delivery)
@@ -220,7 +232,7 @@ class SimulatedNetwork:
             return
         self.story.add(f"{host.name} -> {delivery.client}: {delivery.kind} {delivery.answers}", "answers")
         if (answered := self.messages.get(delivery.answers)) is not None:
-            for one in self._by_content[host.sp, delivery.client, answered.raw].values():
+            for one in self._by_content[_name_provider(host.sp), delivery.client, answered.raw].values():
                 one.answers.append(delivery)  # it also answers the same bytes under another file name
         if delivery.client in DESK_CLIENTS:
             self.receive_at_desk(delivery)
@@ -251,6 +263,10 @@ class SimulatedNetwork:
         if not is_up or not all(host.is_at_rest() for host in self.hosts if host.is_serving):
             return False
         return len({host.head() for host in self.hosts}) == 1
+
+
+def _name_provider(sp: str) -> str:
+    return sp.partition("-")[0]
 
 
 async def wait_for(condition: Callable[[], object], seconds: float = PATIENCE_SECONDS):

@@ -133,8 +133,27 @@ async def _play(network: SimulatedNetwork) -> None:
     if network.plan.loses_host:
         await lose_only_host(network, trades)
         await _check_round(network, [*trades, waiting, *guests])
+    if network.plan.has_move:
+        await _move_and_return(network, trades, [waiting, *guests])
     network.story.traffic.update(trades=len(trades), messages=len(network.messages))
     await check_stores(network)
+
+
+async def _move_and_return(
+    network: SimulatedNetwork, trades: list[SimulatedTrade], others: list[SimulatedTrade]
+) -> None:
+    from simulated_moves import SimulatedMove  # noqa: PLC0415 - a comparison's earlier tree has no moves
+
+    move = SimulatedMove(network)
+    await move.add_node()
+    for _ in range(2):
+        network.start(move.play(), "move")
+        trades += [ConversationTrade(network, len(trades) + n, agrees_first=True, steps=n) for n in range(4)]
+        for trade in trades:
+            if isinstance(trade, ConversationTrade) and trade.trade_date == network.trade_date:
+                network.start(_run_later(move.chance.uniform(0, 15), trade.play), trade.name)
+        await _check_round(network, [*trades, *others])
+        move.check_deliveries()
 
 
 async def _play_desks(network: SimulatedNetwork) -> None:

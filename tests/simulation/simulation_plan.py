@@ -47,6 +47,7 @@ class SimulationPlan:
     a step of the desks, and no outcome of theirs is a finding. loses_host: in the end, a lone provider goes
     back to a backup. has_guests: the broker, whose only provider is sp1, sponsors guests.
     has_link_records: all members replicate their links' state, as with a mirror or three replicas.
+    has_move: in the end, a firm moves to an added node and back. No seed draws it.
     """
 
     seed: int
@@ -67,6 +68,7 @@ class SimulationPlan:
     has_blotters: bool = False  # the desks' day ends with each firm's true blotter
     loses_host: bool = False
     has_link_records: bool = False
+    has_move: bool = False
 
     @property
     def served(self) -> Mapping[str, tuple[str, ...]]:

@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from dataclasses import replace
 
 from memory_link import unmarked
 from scene import Node, Scene, digest, first_answers, outcomes
@@ -16,8 +17,10 @@ async def check_stores(network: SimulatedNetwork) -> None:
     """Assert that all nodes agree, and, if the faults allow it, account for each row."""
     scene = network.scene
     assert len({node.head() for node in network.hosts}) == 1
-    assert_all_final(scene)
+    assert_all_final(replace(scene, nodes={one.name: one for one in network.hosts if not one.awaits_clients}))
     assert not any(node.rows("SELECT 1 FROM waiting_message") for node in network.hosts)
+    if network.plan.has_move:
+        return  # a node that a firm has left keeps its trades as they were
     if not any(any(host.home.glob("old-days/*")) for host in network.hosts):
         assert_one_state(scene)
     is_plain = network.plan.standby is None and not network.plan.desks and not network.plan.loses_host

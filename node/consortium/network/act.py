@@ -9,6 +9,7 @@ from typing import Annotated
 from pydantic import Field, TypeAdapter, ValidationError
 
 from canonical.encoding import canonical_bytes, from_canonical_bytes
+from node.consortium.network.act_moves import MoveFirm
 from node.consortium.network.act_statements import (
     AgreeRules,
     CorrectEntry,
@@ -120,7 +121,7 @@ InstitutionAct = (
     | CorrectEntry
 )
 GovernanceAct = Annotated[
-    MembersAct | InstitutionAct | WithdrawVote | InstalledContracts, Field(discriminator="act")
+    MembersAct | InstitutionAct | WithdrawVote | InstalledContracts | MoveFirm, Field(discriminator="act")
 ]
 ACT: TypeAdapter[GovernanceAct] = TypeAdapter(GovernanceAct)
 

@@ -3,6 +3,7 @@
 from typing import Final
 
 from canonical.base import Canonical
+from node.consortium.network.act_moves import MoveFirm
 from node.consortium.network.act_statements import (
     AgreeRules,
     CorrectEntry,
@@ -124,6 +125,8 @@ def _governing(act: Canonical) -> str:
             return "let a member's standby take over from its active host"
         case SetQuorum():
             return f"{act.about} needs {Quorum(act.over, act.part, act.of)} of the members"
+        case MoveFirm():
+            return f"move {act.institution} from {act.source} to {act.target}: {act.step.value}"
         case WithdrawVote(proposal=digest):
             return f"withdraw the vote for {digest[:SHORT_DIGITS]}"
         case InstalledContracts(contracts=contracts):

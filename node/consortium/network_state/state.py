@@ -52,6 +52,7 @@ from node.consortium.network.act import (
     WithdrawVote,
     act_digest,
 )
+from node.consortium.network.act_moves import MoveFirm
 from node.consortium.network.act_votes import DEFAULT_QUORUMS, Quorum
 from node.consortium.network.network_file import Delegation, Institution, Network
 from node.consortium.network_state import vote_checks as checks
@@ -68,6 +69,7 @@ from node.consortium.network_state.master_data import (
     check_not_retroactive,
 )
 from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members, check_voter
+from node.consortium.network_state.moves import FirmMoves
 from node.consortium.network_state.proposals import ActRejectedError, Proposals
 from node.consortium.network_state.relationship_starts import RelationshipStarts
 from node.consortium.network_state.rules_history import LATEST, RulesHistory
@@ -111,7 +113,7 @@ class NetworkState:
         self.owners: Mapping[str, str] = self._past_keys.owners  # of each node that was ever added
         self._announced = AnnouncedKeys(genesis)
         self.beginnings = RelationshipStarts(genesis, self.delegation)
-        self.departures = Departures(genesis)
+        self.departures, self.moves = Departures(genesis), FirmMoves()
         self._digest: bytes | None = None
         self.encoder = StateEncoder()
         self._history: list[tuple[int, Network]] = [(-1, genesis)]
@@ -285,6 +287,10 @@ class NetworkState:
                 in_effect = True
             case InstalledContracts():
                 self.installed[sp] = act.contracts
+                in_effect = True
+            case MoveFirm():
+                self._set_network(self.moves.apply(sp, act, self.public))
+                self.departures.record_providers(self.public.by_lei[act.institution])
                 in_effect = True
             case Vote():
                 check_voter(sp, act, self._past_keys)
@@ -470,6 +476,7 @@ class NetworkState:
         before, self.public = self.public, network
         if network.institutions != before.institutions:
             self._announced.update_delegations(network)
+            self.moves.review(network)
 
 
 def _register_digest(register: NetworkState) -> bytes:

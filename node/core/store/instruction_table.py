@@ -190,6 +190,12 @@ def touch_instructions(connection: sqlite3.Connection, names: Iterable[str]) -> 
             connection.execute(declare(_TOUCH, "instruction", text=1), (name[:REFERENCE_CHARACTERS],))
 
 
+def list_of_firm(connection: sqlite3.Connection, lei: str) -> list[str]:
+    """List the references of a firm's instructions, except archived ones."""
+    query = "SELECT reference FROM main.instruction WHERE institution = ?"
+    return [reference for (reference,) in fetch_all(connection, declare(query, "instruction"), lei)]
+
+
 def delete(connection: sqlite3.Connection, reference: str) -> None:
     """Delete an instruction."""
     query = "DELETE FROM instruction WHERE reference = ?"

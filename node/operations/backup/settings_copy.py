@@ -31,12 +31,12 @@ _BASELINE_FILE: Final = (
 _NODE: Final = "node.toml"
 _SHARED: Final = ("provider_bic", "api", "page", "guests")
 _MAPPINGS: Final = "mappings"
-_OWN_CONTENT: Final = ("certificate_file", "key_file")
+OWN_CONTENT: Final = ("certificate_file", "key_file")
 
 _Tree: TypeAlias = dict[str, Any]
 
 
-class _SettingsFile(NamedTuple):
+class SettingsFile(NamedTuple):
     """node.toml or a client's file. name: its path in the node's folder.
 
     host_values: those that may differ between hosts. named: the content of the files that it names. Both are
@@ -60,10 +60,10 @@ class SettingsCopy:
         settings = load_settings(node_file)
         self.notes: list[str] = []
         self._folder, self._data = node_file.parent.resolve(), settings.data_folder
-        self._theirs = {part: _SettingsFile(*row) for part, row in cbor2.loads(exported).items()}
+        self._theirs = {part: SettingsFile(*row) for part, row in cbor2.loads(exported).items()}
         stored = self._data / _BASELINE_FILE
         self._baseline = cbor2.loads(stored.read_bytes()) if stored.exists() else {}
-        own = _read_files(settings)
+        own = read_settings_files(settings)
         self._wanted: dict[Path, bytes | None] = {self._folder / one.name: None for one in own.values()}
         for part, theirs in self._theirs.items():
             self._plan_file(part, theirs, own.get(part))
@@ -88,44 +88,39 @@ class SettingsCopy:
                 _write(path.with_suffix(".previous"), old)
             self.notes.append(f"{self._shown(path)}: {'removed' if self._wanted[path] is None else 'copied'}")
 
-    def _plan_file(self, part: str, theirs: _SettingsFile, own: _SettingsFile | None) -> None:
+    def _plan_file(self, part: str, theirs: SettingsFile, own: SettingsFile | None) -> None:
         given, present = parse_toml(theirs.text), parse_toml(own.text) if own else {}
         tree, path = deepcopy(given), self._folder / theirs.name
         if part == _NODE:
             tree = {name: value for name, value in present.items() if name not in _SHARED}
             tree |= {name: deepcopy(given[name]) for name in _SHARED if name in given}
-        if own is not None and _get(present, "link.kind") == _get(given, "link.kind"):
+        if own is not None and get_dotted(present, "link.kind") == get_dotted(given, "link.kind"):
             self._keep_own_values(part, tree, theirs, own)
         if tree == given:
             self._wanted[path] = theirs.text
         else:
             self._wanted[path] = own.text if own and tree == present else tomli_w.dumps(tree).encode()
         for key, content in theirs.named.items():
-            if (named := _get(tree, key)) is not None and not is_credential(Path(named)):
+            if (named := get_dotted(tree, key)) is not None and not is_credential(Path(named)):
                 self._plan_named(key, (path.parent / named).resolve(), content)
         if theirs.mappings:
             folder = Path(normpath(path.parent / tree[_MAPPINGS]))
             self._wanted |= dict.fromkeys(set(toml_files(folder, "**/*.toml")) - self._wanted.keys())
             self._wanted |= {folder / name: content for name, content in theirs.mappings.items()}
 
-    def _keep_own_values(self, part: str, tree: _Tree, theirs: _SettingsFile, own: _SettingsFile) -> None:
+    def _keep_own_values(self, part: str, tree: _Tree, theirs: SettingsFile, own: SettingsFile) -> None:
         baseline = self._baseline.get(part, {})
         for key, active in theirs.host_values.items():
             value = own.host_values.get(key, active)
             if value in (active, baseline.get(key, active)):
                 continue
-            place, _, name = key.rpartition(".")
-            table = _get(tree, place) if place else tree
-            if value is None:
-                del table[name]
-            else:
-                table[name] = value
+            set_dotted(tree, key, value)
             kept, other = value or "the default", active or "the default"
             self.notes.append(f"{theirs.name}: {key} stays {kept}; the active host has {other}")
 
     def _plan_named(self, key: str, path: Path, content: bytes) -> None:
         """Copy a named file, but replace no certificate or key, and nothing outside the node's folder."""
-        is_shared = path.is_relative_to(self._folder) and key.rpartition(".")[2] not in _OWN_CONTENT
+        is_shared = path.is_relative_to(self._folder) and key.rpartition(".")[2] not in OWN_CONTENT
         if is_shared or _read(path) in (None, content):
             self._wanted[path] = content
         else:
@@ -137,19 +132,20 @@ class SettingsCopy:
 
 def export_settings(node_file: Path) -> bytes:
     """Encode the files that a standby needs. Raises SettingsError, OSError."""
-    return cbor2.dumps(_read_files(load_settings(node_file)))
+    return cbor2.dumps(read_settings_files(load_settings(node_file)))
 
 
 def record_baseline(settings: NodeSettings) -> None:
     """Record that a new standby's files, just restored from a backup, have the active host's values."""
-    _save_baseline(settings.data_folder, _read_files(settings))
+    _save_baseline(settings.data_folder, read_settings_files(settings))
 
 
-def _save_baseline(data_folder: Path, files: Mapping[str, _SettingsFile]) -> None:
+def _save_baseline(data_folder: Path, files: Mapping[str, SettingsFile]) -> None:
     _write(data_folder / _BASELINE_FILE, cbor2.dumps({part: one.host_values for part, one in files.items()}))
 
 
-def _read_files(settings: NodeSettings) -> dict[str, _SettingsFile]:
+def read_settings_files(settings: NodeSettings) -> dict[str, SettingsFile]:
+    """Read node.toml, and each client's file under "client NAME"."""
     assert settings.file is not None, "the settings were loaded from files"
     shared = {key: value for key, value in _find_host_values(settings) if key.partition(".")[0] in _SHARED}
     found = {_NODE: _read_file(settings.file, _NODE, shared)}
@@ -162,15 +158,15 @@ def _read_files(settings: NodeSettings) -> dict[str, _SettingsFile]:
     return found
 
 
-def _read_file(file: Path, name: str, values: Mapping[str, object]) -> _SettingsFile:
+def _read_file(file: Path, name: str, values: Mapping[str, object]) -> SettingsFile:
     tree = parse_toml(text := file.read_bytes())
     named = {key: one for key, one in values.items() if not is_folder_setting(key)}
     paths = {key: one for key, one in named.items() if isinstance(one, Path) and not is_credential(one)}
     mappings = toml_files(paths[_MAPPINGS], "**/*.toml") if _MAPPINGS in paths else ()
-    return _SettingsFile(
+    return SettingsFile(
         name,
         text,
-        {key: _get(tree, key) for key in values},
+        {key: get_dotted(tree, key) for key in values},
         {key: path.read_bytes() for key, path in paths.items() if path.is_file()},
         {str(path.relative_to(paths[_MAPPINGS])): path.read_bytes() for path in mappings},
     )
@@ -185,10 +181,21 @@ def _find_host_values(model: BaseModel, prefix: str = "") -> Iterator[tuple[str,
             yield prefix + name, value
 
 
-def _get(tree: Any, key: str) -> Any:
+def get_dotted(tree: Any, key: str) -> Any:
+    """Return the value under a key such as "link.port" in a TOML tree; None if it has none."""
     for name in key.split("."):
         tree = tree.get(name) if isinstance(tree, dict) else None
     return tree
+
+
+def set_dotted(tree: Any, key: str, value: object) -> None:
+    """Set a value in a TOML tree; None removes it."""
+    place, _, name = key.rpartition(".")
+    table = get_dotted(tree, place) if place else tree
+    if value is None:
+        del table[name]
+    else:
+        table[name] = value
 
 
 def _read(path: Path) -> bytes | None:

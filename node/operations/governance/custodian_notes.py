@@ -14,10 +14,26 @@ from node.consortium.encryption.cipher import encrypt_entry, new_secret
 from node.consortium.encryption.institution_secrets import encrypt_for_institution
 from node.consortium.network_state.shared_day import read_shared_day
 from node.consortium.setup.cards import SetupError
-from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.entry import (
+    DocumentEntry,
+    Entry,
+    EntryKind,
+    GrantEntry,
+    KeyEntry,
+    SealedEntry,
+    decode_entry,
+)
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.operations.governance.key_grants import KeyOfDay
+from node.operations.governance.key_grants import (
+    KeyOfDay,
+    build_grants,
+    document_grants,
+    find_sp_keys,
+    next_secrets,
+    user_action_grants,
+)
 from node.pipeline.publishing.dispatch_batch import pack_records
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.decisions import build_cancelled
@@ -93,6 +109,25 @@ def build_instructing_switch(view: StoreReader, lei: str, *, begins: bool) -> Do
     return (
         build_start_entry(view.register, lei, size) if begins else build_end_entry(view.register, lei, size)
     )
+
+
+def build_handover(
+    view: StoreReader,
+    ring: KeyRing,
+    lei: str,
+    sp: str,
+    days: tuple[datetime.date | None, datetime.date | None] = (None, None),
+) -> list[Entry]:
+    """Build all entries that give another SP of an institution its history. Raises SetupError."""
+    keys = find_sp_keys(view, lei, sp)
+    documents = document_grants(view, ring, lei, keys.lasting, is_sp=True)
+    secrets: list[Entry] = [
+        *build_grants(view, ring, lei, keys.of_day, *days),
+        *next_secrets(view, ring, lei),
+    ]
+    actions = user_action_grants(view, lei, keys.of_day, *days)
+    # Custodian state goes first: the other SP starts instructing once it has the rest.
+    return [*instruction_grants(view, lei, keys.of_day), *documents, *secrets, *actions]
 
 
 def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:

@@ -103,7 +103,7 @@ def build_grants(
     days = (first or datetime.date.min, last or datetime.date.max)
     return [
         grant_secret(secret, grantee(secret.day))
-        for secret in _secrets(view, ring, lei).for_institution(lei, *days)
+        for secret in load_day_secrets(view, ring, lei).for_institution(lei, *days)
     ]
 
 
@@ -114,10 +114,11 @@ def next_secrets(view: StoreReader, ring: KeyRing, lei: str) -> list[KeyEntry]:
     SetupError or SecretsUnreadableError.
     """
     today = read_shared_day(view.connection, view.register, view.settings.sp)
-    return _secrets(view, ring, lei).create_missing_entries(lei, today)
+    return load_day_secrets(view, ring, lei).create_missing_entries(lei, today)
 
 
-def _secrets(view: StoreReader, ring: KeyRing, lei: str) -> DaySecrets:
+def load_day_secrets(view: StoreReader, ring: KeyRing, lei: str) -> DaySecrets:
+    """Load a node's day secrets. Raises SetupError unless it acts for the institution."""
     register = load_network_state(view.connection, view.network)
     _check_served(view, lei)
     secrets = DaySecrets(view.settings.sp, register, ring)

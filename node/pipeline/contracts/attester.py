@@ -44,10 +44,16 @@ class Attester:
         return bool(rows)
 
     def _keys_for(self, secret: DaySecret) -> dict[str, Ed25519PrivateKey]:
-        """Return the signing keys of the parties that this node currently serves."""
+        """Return the signing keys of the parties that this node currently serves.
+
+        It no longer signs for a firm that is about to finish a move. If the delegation ended first, that
+        signature would void the attestation for the other party too.
+        """
         served, own = self._register.served_by(self._sp), self._ring.keys
         return {
             lei: keys.signing
             for lei in (secret.broker, secret.investor)
-            if lei in served and (keys := own.find(lei))
+            if lei in served
+            and (keys := own.find(lei))
+            and not self._register.moves.find_successor(lei, self._sp)
         }

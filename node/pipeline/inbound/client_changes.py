@@ -9,7 +9,7 @@ name returns to that institution.
 
 import sqlite3
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 
 import structlog
@@ -33,6 +33,7 @@ class ClientServices:
     """The running components that serve clients, reconfigured together when clients change.
 
     clients: by name, updated in place. links: by kind. doors: the links and servers of each kind.
+    paused: the clients of moving firms, whose messages are queued while their links are closed.
     """
 
     clients: Clients
@@ -42,6 +43,7 @@ class ClientServices:
     inbound: MessageIntake
     outbound: DeliverySender
     store: Store
+    paused: set[str] = field(default_factory=set[str])
 
     def with_current_clients(self, settings: NodeSettings) -> NodeSettings:
         """Return the node's settings with the clients that are served now."""
@@ -58,7 +60,7 @@ class ClientServices:
     async def abort_change(self) -> None:
         """Undo `prepare`, and keep serving the current clients."""
         for kind, door in self.doors.items():
-            await door.prepare(_settings_of(kind, self.clients))
+            await door.prepare(_settings_of(kind, self._filter_open(self.clients)))
 
     async def commit_change(self, wanted: Clients, leaving: Collection[str], on_switch: Job[None]) -> None:
         """Switch to serving these clients.
@@ -66,6 +68,9 @@ class ClientServices:
         leaving: clients whose link stops or restarts. Their stored messages are parsed with the old settings.
         on_switch: runs in the transaction that switches, before any message of a new client is parsed.
         """
+        linked = self._filter_open(wanted)
+        if self.paused:
+            await self.prepare(linked)  # frees the ports of the others
         await self.outbound.release(leaving)
         for door in self.doors.values():
             await door.release(leaving)
@@ -76,8 +81,11 @@ class ClientServices:
                 del self.clients[name]
             await self.store.write(partial(self._serve, wanted=wanted, on_switch=on_switch))
         for kind, door in self.doors.items():
-            await door.change(_settings_of(kind, wanted))
-        self.outbound.set_links(links_by_client(wanted, self.links))
+            await door.change(_settings_of(kind, linked))
+        self.outbound.set_links(links_by_client(linked, self.links))
+
+    def _filter_open(self, clients: Clients) -> Clients:
+        return {name: one for name, one in clients.items() if name not in self.paused}
 
     def _serve(self, connection: sqlite3.Connection, wanted: Clients, on_switch: Job[None]) -> None:
         separate_client_data(connection, wanted)

@@ -350,6 +350,13 @@ def remove_rows(connection: sqlite3.Connection, rows: Collection[int]) -> list[b
     ]
 
 
+def remove_unpublished(connection: sqlite3.Connection, sender: str, in_flight: Collection[int]) -> None:
+    """Remove the reminders and dispatch records of a firm that has moved, except rows of published blocks."""
+    query = """DELETE FROM outbox WHERE sender = ? AND kind <> 'record'
+        AND id NOT IN (SELECT value FROM json_each(?))"""
+    connection.execute(query, (sender, json.dumps(list(in_flight))))
+
+
 def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
     """Remove the submissions that a block of `sp` has already put on the ledger."""
     query = """DELETE FROM outbox WHERE kind = 'submission'

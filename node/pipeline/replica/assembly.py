@@ -199,7 +199,7 @@ def build_handlers(
         secrets=secrets,
         documents=documents,
         deferral=deferral,
-        governance=GovernanceHandler(register, secrets, shredding, deferral),
+        governance=GovernanceHandler(sp, register, secrets, shredding, deferral),
         checkpoints=CheckpointHandler(sp, register, BlockKey(sp, register, ring.signing)),
         submissions=submissions,
         results=results,

@@ -18,6 +18,7 @@ from node.consortium.network.act import (
     Revoke,
     decode_act,
 )
+from node.consortium.network.act_moves import MoveFirm, MoveStep
 from node.consortium.network_state.replay import load_announced_keys, replay_acts
 from node.consortium.network_state.rules_history import rules_alarm_key
 from node.consortium.network_state.state import ActRejectedError, NetworkState
@@ -31,6 +32,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.replica.day_shredder import DayShredder
+from node.pipeline.settlement.moved_firms import apply_move
 
 log = structlog.get_logger(__name__)
 _lines = ThrottledLog(log)
@@ -43,8 +45,14 @@ class GovernanceHandler:
     """
 
     def __init__(
-        self, register: NetworkState, secrets: DaySecrets, shredding: DayShredder, deferral: DeferralQueue
+        self,
+        sp: str,
+        register: NetworkState,
+        secrets: DaySecrets,
+        shredding: DayShredder,
+        deferral: DeferralQueue,
     ) -> None:
+        self._sp = sp
         self._register = register
         self._secrets = secrets
         self._shredding = shredding
@@ -77,6 +85,8 @@ class GovernanceHandler:
                 case Delegate() | Revoke() | ReplaceIdentity():
                     self._load_added_keys()
                     self._secrets.retire_institution(connection, act.institution)
+                case MoveFirm():
+                    self._move(connection, position, act)
                 case DestroyDay():
                     self._shred(connection, position, act.institution, act.day)
                 case AgreeRules():
@@ -129,6 +139,11 @@ class GovernanceHandler:
                 )
         except (ActRejectedError, OverflowError) as error:
             _lines.warning("announced_keys_skipped", sp=sp, fault=str(error))
+
+    def _move(self, connection: sqlite3.Connection, position: int, act: MoveFirm) -> None:
+        apply_move(connection, self._sp, position, act)
+        if act.step is MoveStep.FINISH:
+            self._secrets.retire_institution(connection, act.institution)
 
     def _load_added_keys(self) -> None:
         """Load new keys without waiting for a reload: the very next entry may be encrypted for them."""

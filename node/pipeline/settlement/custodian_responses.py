@@ -40,7 +40,7 @@ from node.pipeline.publishing.dispatch_batch import unpack_records
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.attempts import clear_failed_attempt
 from node.pipeline.settlement.dispatch import restore_quantity_type
-from node.pipeline.settlement.dispatch_reader import DispatchReader
+from node.pipeline.settlement.dispatch_reader import DispatchReader, leave_to_successor
 from node.pipeline.settlement.dispatch_record import decode_records, may_be_pairing
 from node.pipeline.settlement.due_messages import DueMessage, add_due, remove_due
 from node.pipeline.settlement.holds import clear_hold, find_hold, name_withdrawal
@@ -165,7 +165,9 @@ class CustodianResponseHandler:
         lei = secret.broker
         if lei not in self._register.served_by(sp):
             raise BadCiphertextError(f"{sp} sent a settlement note for a firm that it does not act for")
-        if entry.kind is EntryKind.DISPATCH:
+        if entry.kind is EntryKind.DISPATCH and (successor := self._register.moves.find_successor(lei, sp)):
+            leave_to_successor(connection, lei, successor, decode_records(unpack_records(raw)))
+        elif entry.kind is EntryKind.DISPATCH:
             self._dispatches.apply(connection, lei, sp, decode_records(unpack_records(raw)))
         else:
             self.apply_note(connection, sp, position, raw, secret)

@@ -195,6 +195,20 @@ class DispatchReader:
         return not self._deliveries.is_current_day(terms.settlement_date)
 
 
+def leave_to_successor(
+    connection: sqlite3.Connection, lei: str, successor: str, records: Sequence[DispatchRecord]
+) -> None:
+    """Void the records that a moving firm's old node publishes after the switch.
+
+    Its queue may have been copied already, so their messages would never leave. The new node decides them.
+    """
+    for record in records:
+        known = instruction_table.read_dispatch(connection, record.row.reference)
+        is_open = known.institution == lei and record.function not in known.functions
+        if is_open and (record.addressees or record.hold):
+            add_due(connection, DueMessage(record.reference, record.row.reference, lei, successor))
+
+
 def _mark_recorded(
     connection: sqlite3.Connection, author: str, record: DispatchRecord, known: DispatchState
 ) -> None:

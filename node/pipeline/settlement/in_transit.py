@@ -39,6 +39,14 @@ def end_transit(connection: sqlite3.Connection, reference: str, *, is_needless: 
             delivery_table.skip_repetition(connection, reference)
 
 
+def pass_transit(connection: sqlite3.Connection, lei: str, source: str, target: str) -> None:
+    """Note that a firm's instructions in one node's queue now wait in another's."""
+    for name, carrier in settings_matching(connection, f"{IN_TRANSIT}*").items():
+        reference = name.removeprefix(IN_TRANSIT)
+        if carrier == source and instruction_table.read_dispatch(connection, reference).institution == lei:
+            start_transit(connection, reference, target)
+
+
 def would_overtake(connection: sqlite3.Connection, reference: str, sp: str) -> bool:
     """Return whether a provider's message about an instruction could arrive before that instruction."""
     return _find_carrier(connection, reference) not in (None, sp)

@@ -1,7 +1,7 @@
 """Route users' requests to their action handlers, inside the node."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
@@ -94,6 +94,7 @@ class ActionDispatcher:
 
     def __init__(self, settings: NodeSettings, network: Network, ring: KeyRing | None = None) -> None:
         self.replication = Replication()
+        self.is_closed: Callable[[str], bool] = lambda _: False  # whether a firm is moving between nodes
         self._settings = settings
         self._network = network
         self._ring = ring
@@ -186,7 +187,7 @@ class ActionDispatcher:
         self, person: User, about: str, what: Mapping[str, Any], behind: frozenset[str]
     ) -> ActionResponse:
         (topic, scope), tools = HANDLERS[about], self._tools
-        if tools is None:
+        if tools is None or self.is_closed(person.rights.institution):
             return ActionResponse(ActionStatus.LATER)
         try:
             async with tools.lock(person.rights.institution, scope) if scope else nullcontext():

@@ -33,6 +33,11 @@ def save_choices(connection: sqlite3.Connection, choices: Mapping[str, str]) -> 
     save_setting(connection, _CHOICES, json.dumps({**choices, **kept}))
 
 
+def save_choice(connection: sqlite3.Connection, lei: str, choice: str) -> None:
+    """Store the choice that a firm brings from another node. From the next start on, node.toml gives it."""
+    save_setting(connection, _CHOICES, json.dumps({**_load_choices(connection), lei: choice}))
+
+
 def read_choice(connection: sqlite3.Connection, lei: str) -> str | None:
     """Return "hold" or "instruct"; None while a firm of an upgraded node has not chosen."""
     if is_guest_id(lei):  # nobody can approve a guest's details for one trade: see settlement.guest_details
