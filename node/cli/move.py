@@ -17,10 +17,11 @@ from node.daemon.move_context import list_addresses
 from node.daemon.move_service import COMPLETE_MOVE, PREPARE_MOVE
 from node.daemon.move_target import locate_fetched, read_fetched
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
+from node.operations.firm_move.channel import MoveError
+from node.operations.firm_move.firm_settings import ASIDE, SettingsImport, list_firm_files, put_aside
 from node.operations.governance.act_submission import describe_outcome, submit_act
-from node.operations.moving.channel import MoveError
-from node.operations.moving.firm_settings import ASIDE, SettingsImport, list_firm_files, put_aside
-from node.reporting.inspection.store_reader import load_current_state
+from node.pipeline.inbound.steps.unapproved_details import read_choice
+from node.reporting.inspection.store_reader import load_current_state, open_reader
 
 
 def move(
@@ -64,7 +65,8 @@ def _bring(folder: Path, settings: NodeSettings, lei: str) -> None:
     _run_in_node(settings, PREPARE_MOVE, lei)
     firm = read_fetched(settings, lei)
     if firm is not None and load_current_state(settings).moves.last[lei].step is MoveStep.PREPARE:
-        files = SettingsImport(settings, firm)
+        with open_reader(settings) as view:
+            files = SettingsImport(settings, firm, read_choice(view.connection, lei))
         files.write()
         if faults := send_command(settings, OperatorCommand(word=READ_AGAIN)).refused:
             put_aside(reversed(files.loaded))  # they would prevent the node's next start

@@ -230,16 +230,14 @@ async def serve(
     built = await apply(changed=changed, make_handlers=make_handlers, judges=workers.judges)
     clients, deliveries, handlers, replica = built
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.register
-    first = _startup_replay(store, replica, ledger, pace, lease)
+    first, opened = _startup_replay(store, replica, ledger, pace, lease), _without_moving(settings, state)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
-    opened = _without_moving(settings, state)
     decrypting, links, outbound = _transport(opened, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     replica.landings.on_archived = inbound.note_published
     inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
     api = _api(opened, clients, handlers, inbound, store, changed, accepts, parser, first, desk)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
-    serving.paused.update(clients.keys() - {one.name for one in opened.clients})
     operate = partial(build_command_handler, settings, serving, handlers, ring, changed, taken_over)
     replicate = partial(build_replication, settings, state, ring, serving, (api, desk), lease, today)
     start = partial(start_serving, settings, store, replicate(is_ledger_safe, to_publish, changed.add()))

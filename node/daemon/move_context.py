@@ -11,7 +11,6 @@ from typing import Final, TypeVar
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_os_error
 from adapters.link import ReplicatedFiles
-from adapters.links.http.settings import HttpLinkSettings
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.core.keys.keyring import KeyRing
@@ -19,10 +18,11 @@ from node.core.ledger.entry import Entry
 from node.core.store.internal_errors import raise_if_fatal, report_error
 from node.core.store.store import STORE_FILE, read_store
 from node.daemon.reload import SettingsReloader
-from node.operations.moving.channel import MoveChannel, MoveError
+from node.operations.firm_move.channel import MoveChannel, MoveError
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.reporting.inspection.store_reader import StoreReader
+from node.web.api.service import ApiService
 from node.web.uploads import saved_layouts, storage
 from node.web.users.origins import list_origins
 from node.web.users.roster import SIGN_INS
@@ -111,7 +111,7 @@ def list_addresses(settings: NodeSettings, lei: str) -> dict[str, str]:
     found, api = dict[str, str](), settings.api
     for client in (one for one in settings.clients if one.institution == lei):
         text = client.link.description
-        if api is not None and isinstance(client.link, HttpLinkSettings):
+        if api is not None and client.link.kind == ApiService.kind:
             text = f"the API at {api.host}:{api.port}"
         found[f"client {client.name}"] = text
     if settings.page is not None:

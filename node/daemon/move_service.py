@@ -8,7 +8,7 @@ from node.daemon.move_context import MoveContext
 from node.daemon.move_source import respond
 from node.daemon.move_target import MoveTarget
 from node.daemon.reload import OperatorResult
-from node.operations.moving.channel import MoveError
+from node.operations.firm_move.channel import MoveError
 
 PREPARE_MOVE: Final = "prepare move"
 COMPLETE_MOVE: Final = "complete move"

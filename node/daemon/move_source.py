@@ -15,11 +15,11 @@ from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import fetch_all
 from node.daemon.move_context import MoveContext, list_addresses, list_state_files
 from node.operations.backup.settings_copy import read_settings_files
+from node.operations.firm_move import inventory
+from node.operations.firm_move.channel import MoveError
+from node.operations.firm_move.firm_settings import FirmSettings, list_firm_files, read_rules
+from node.operations.firm_move.state_files import read_files
 from node.operations.governance.custodian_notes import build_handover
-from node.operations.moving import inventory
-from node.operations.moving.channel import MoveError
-from node.operations.moving.firm_settings import FirmSettings, list_firm_files, read_rules
-from node.operations.moving.state_files import read_files
 from node.pipeline.clients.people_records import is_people_document
 from node.pipeline.clients.settings_files import digest_settings_files, read_loaded_settings
 from node.pipeline.inbound.steps.unapproved_details import read_choice
@@ -51,7 +51,7 @@ class MoveSource:
         queries: Mapping[str, Callable[..., Any]] = {
             "settings": self._export_settings,
             "days": partial(inventory.list_days, ring=ring, lei=lei),
-            "inventory": partial(inventory.take_inventory, ring=ring, lei=lei),
+            "inventory": partial(inventory.take_inventory, ring=ring, lei=lei, is_source=True),
             "instructions": lambda view: instruction_table.list_of_firm(view.connection, lei),
             "people": self._export_people,
             "files": self._export_files,

@@ -32,11 +32,11 @@ from node.core.store.archive_table import count_entries
 from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import fetch_all
 from node.daemon.move_context import MoveContext, list_state_files
+from node.operations.firm_move import inventory
+from node.operations.firm_move.channel import MoveError, list_siblings
+from node.operations.firm_move.firm_settings import FirmSettings, read_rules
+from node.operations.firm_move.state_files import replace_files
 from node.operations.governance.key_grants import announce_day_keys
-from node.operations.moving import inventory
-from node.operations.moving.channel import MoveError, list_siblings
-from node.operations.moving.firm_settings import FirmSettings, read_rules
-from node.operations.moving.state_files import replace_files
 from node.pipeline.inbound.steps.unapproved_details import save_choice
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.users.roster import Roster

@@ -27,7 +27,7 @@ from node.daemon.move_context import MoveContext
 from node.daemon.move_service import COMPLETE_MOVE, PREPARE_MOVE, MoveService
 from node.daemon.reload import OperatorResult, SettingsReloader
 from node.daemon.retries import FailedWorkRetrier
-from node.operations.moving.channel import MoveChannel
+from node.operations.firm_move.channel import MoveChannel
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica

@@ -105,6 +105,7 @@ class SettingsReloader:
         self._sign_ins = PageSessions(settings.data_folder)
         self._files: dict[str, str] = {}
         self._turn = asyncio.Lock()
+        serving.paused.update(self._list_paused(serving.clients))  # the node has started without their links
 
     @property
     def settings(self) -> NodeSettings:

@@ -9,5 +9,5 @@ securities   imports lists into the provider's cross-reference
 proofs       proofs for outsiders that an entry is on the ledger
 recovery     restores a lost store, and rebuilds a lost stream
 backup       encrypted backups, restores from them, and archive files of old days
-moving       moves a firm between two nodes of one provider
+firm_move    moves a firm between two nodes of one provider
 """

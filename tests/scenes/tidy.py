@@ -48,7 +48,7 @@ PACKAGES = {
         "proofs",
         "recovery",
         "backup",
-        "moving",
+        "firm_move",
     ),
     "web": ("trade_actions", "uploads", "users", "action_handlers", "audit_trail", "api", "page"),
     "daemon": (),

@@ -1,18 +1,20 @@
 """A firm moves to an added node and back, under traffic, while either node is killed."""
 
 import asyncio
+import shutil
 from collections import Counter
 from random import Random
 
 from added_nodes import admit_node, read_state
-from governance_acts import delegate
-from network_setup import BROKER, INVESTOR
+from governance_acts import card
+from network_setup import BROKER, INVESTOR, identity_of
 from simulated_host import SimulatedHost
 from simulated_members import queue_entries
 from simulated_network import SimulatedNetwork, wait_for
 
-from node.consortium.network.act import GovernanceAct, encode_act
+from node.consortium.network.act import Delegate, GovernanceAct, encode_act
 from node.consortium.network.act_moves import MoveStep
+from node.consortium.securities.cross_reference import SECURITIES_FILE
 from node.consortium.setup.settings import load_settings
 from node.core.base import requests
 from node.core.ledger.entry import ActEntry
@@ -20,7 +22,10 @@ from node.daemon.move_service import COMPLETE_MOVE, PREPARE_MOVE
 from node.daemon.move_target import read_fetched
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand
 from node.daemon.reload import OperatorResult
-from node.operations.moving.firm_settings import SettingsImport
+from node.operations.firm_move.firm_settings import SettingsImport
+from node.operations.firm_move.inventory import list_obstacles
+from node.operations.governance.statements import build_statement
+from node.reporting.inspection.store_reader import open_reader
 
 ATTEMPTS_MAX = 6
 _LAST_STEP = """SELECT act ->> 'step' FROM act WHERE act ->> 'act' = 'move' AND fault IS NULL
@@ -40,13 +45,19 @@ class SimulatedMove:
         """Admit and start the second node."""
         await self._publish(admit_node(self.nodes[1]))
         self.network.add_member(self.nodes[1], (self.firm,))
+        for file in self.network.find_active(self.provider).folder.glob(f"{SECURITIES_FILE}*"):
+            shutil.copy(file, self.network.hosts[-1].folder)  # as if imported there too
         await self.network.await_active(self.nodes[1])
+        if self.network.plan.has_guests:
+            with open_reader(self.network.find_active("sp1").settings) as view:
+                assert any("has guests" in one for one in list_obstacles(view, BROKER))
 
     async def play(self) -> None:
         """Have the firm delegate, and repeat `yakujo firm move` until it succeeds."""
         network, (source, target) = self.network, self.nodes
-        number = read_state(await network.await_active(source)).next_number(self.firm)
-        await self._publish(delegate(self.firm, target, number))
+        state = read_state(await network.await_active(source))
+        signing = (identity_of(self.firm), state.genesis, state.next_number(self.firm))
+        await self._publish(build_statement(Delegate, *signing, delegation=card(target, self.firm)))
         killing = asyncio.create_task(self._kill(Random(self.chance.random())))
         for _ in range(ATTEMPTS_MAX):
             if (result := await self._run_command(await network.await_active(target))).done:
@@ -98,7 +109,7 @@ class SimulatedMove:
             return result
         if read_state(host).moves.last[self.firm].step is MoveStep.PREPARE:
             settings = load_settings(host.home / "node.toml")
-            SettingsImport(settings, read_fetched(settings, self.firm)).write()
+            SettingsImport(settings, read_fetched(settings, self.firm), "hold").write()
             if (result := await self._ask(host, READ_AGAIN)).refused:
                 return result
         return await self._ask(host, COMPLETE_MOVE)

@@ -14,9 +14,10 @@ import virtual_time
 from complete_ssis import queue_ssis
 from desk_traffic import DeskTraffic
 from network_setup import BROKER, INVESTOR, RIVAL
+from random_conversations import Conversation
 from scene import DAY
 from simulated_members import ALL_FAULTS, check_leavers, lose_only_host
-from simulated_network import NATIVE_CLIENTS, OPENING, SimulatedNetwork, wait_for
+from simulated_network import FUNDS, NATIVE_CLIENTS, OPENING, SimulatedNetwork, wait_for
 from simulated_ssis import queue_fund_ssis
 from simulated_trades import ConversationTrade, NativeTrade, SimulatedTrade
 from simulated_waiting import WaitingTrade
@@ -148,7 +149,11 @@ async def _move_and_return(
     await move.add_node()
     for _ in range(2):
         network.start(move.play(), "move")
-        trades += [ConversationTrade(network, len(trades) + n, agrees_first=True, steps=n) for n in range(4)]
+        for steps in range(4):
+            used = {one.fund_number for one in (*trades, *others) if isinstance(one, ConversationTrade)}
+            trades.append(new := ConversationTrade(network, len(trades), agrees_first=True, steps=steps))
+            new.fund_number = max(set(range(len(FUNDS) // 2)) - used)  # the network has no further funds
+            new.talk = Conversation(new.fund_number, new.chance, contract=network.plan.matching)
         for trade in trades:
             if isinstance(trade, ConversationTrade) and trade.trade_date == network.trade_date:
                 network.start(_run_later(move.chance.uniform(0, 15), trade.play), trade.name)

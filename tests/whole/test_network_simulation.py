@@ -70,6 +70,15 @@ def test_a_private_fund_an_import_and_a_guest_release_messages_after_restore_and
     assert story.traffic["guests"] == 2
 
 
+@pytest.mark.parametrize(("seed", "topology"), [(3, 0), (1, LONE)])
+def test_a_firm_moves_to_an_added_node_and_back(seed: int, topology: int):
+    plan = SimulationPlan(seed, (("crash",),), topology=topology, has_move=True, has_link_records=True)
+    story = simulate(replace(plan, has_guests=topology != LONE, private_codes=topology != LONE))
+    assert story.finding is None, story.format()
+    assert story.faults["move"] == 2
+    assert any(name.startswith("kill after") for name in story.faults)
+
+
 @pytest.mark.parametrize("topology", range(3))
 def test_crashes_on_a_faulty_ledger_lose_no_row(topology: int):
     rounds, ledger = ((*KEEPING_ROWS, "crash", "crash"),), Faults(0.1, 0.1, 0.1, delay=0.2, late=0.1)

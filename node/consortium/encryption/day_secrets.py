@@ -173,6 +173,10 @@ class DaySecrets:
         made = (self.create_entry(*one, day) for one in sides if self.current_secret(*one, day) is None)
         return [entry for entry in made if entry is not None]
 
+    def awaits_first(self, broker: str, investor: str) -> bool:
+        """Return whether a relationship has no secret yet, and this node could create one."""
+        return (broker, investor) not in self._chains and self._was_founded(broker, investor)
+
     def acts_for(self, lei: str) -> bool:
         """Return whether this node's SP currently acts for an institution."""
         return lei in self._register.served_by(self._sp)

@@ -122,8 +122,8 @@ def build_handover(
     keys = find_sp_keys(view, lei, sp)
     documents = document_grants(view, ring, lei, keys.lasting, is_sp=True)
     secrets: list[Entry] = [
+        *next_secrets(view, ring, lei),  # first: they show a returning SP that it has missed some
         *build_grants(view, ring, lei, keys.of_day, *days),
-        *next_secrets(view, ring, lei),
     ]
     actions = user_action_grants(view, lei, keys.of_day, *days)
     # Custodian state goes first: the other SP starts instructing once it has the rest.

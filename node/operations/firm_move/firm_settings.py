@@ -16,8 +16,8 @@ from adapters.toml_text import parse_toml
 from node.consortium.setup.page_settings import ApprovalSettings
 from node.consortium.setup.settings import NodeSettings, load_client_settings
 from node.operations.backup.settings_copy import OWN_CONTENT, SettingsFile, get_dotted, set_dotted
-from node.operations.moving.channel import MoveError
-from node.operations.moving.state_files import write_with_folders
+from node.operations.firm_move.channel import MoveError
+from node.operations.firm_move.state_files import write_with_folders
 from node.pipeline.clients.settings_files import digest_settings_files
 
 ASIDE: Final = ".moved"
@@ -81,9 +81,10 @@ class SettingsImport:
     """The files that give a firm its settings at the new node. Raises MoveError, OSError.
 
     A client's file that is here already, loaded or put aside, keeps its addresses and paths.
+    choice: this node's present one about the firm's unapproved details, if any.
     """
 
-    def __init__(self, settings: NodeSettings, firm: FirmSettings) -> None:
+    def __init__(self, settings: NodeSettings, firm: FirmSettings, choice: str | None) -> None:
         assert settings.file is not None, "the settings were loaded from files"
         self._node_file, self._home, self._firm = settings.file, settings.file.parent.resolve(), firm
         clients, users = list_firm_files(settings, firm.lei)
@@ -94,7 +95,7 @@ class SettingsImport:
         self._wanted: dict[Path, bytes] = {}
         self.loaded = [self._plan_client(one) for one in firm.clients.values()]
         self.loaded += (self._plan(self._home / f"people/{one}.toml", firm.users[one]) for one in firm.users)
-        self._rules = read_rules(settings, firm.lei, settings.unapproved_details.get(firm.lei, ""))
+        self._rules = read_rules(settings, firm.lei, settings.unapproved_details.get(firm.lei, choice or ""))
 
     def write(self) -> None:
         """Write the files. Each follows those that it needs, so the node can start after any of them."""
@@ -102,7 +103,7 @@ class SettingsImport:
         if self._rules != self._firm.rules:
             text = self._node_file.read_bytes()
             write_with_folders(self._node_file.with_suffix(".previous"), text)
-            write_with_folders(self._node_file.resolve(), _set_rules(text, self._firm))
+            write_with_folders(self._node_file.resolve(), _set_rules(text, self._firm, self._rules))
         for path, content in self._wanted.items():
             write_with_folders(path, content)
         for path in self.loaded:
@@ -147,11 +148,10 @@ def _parse(path: Path) -> dict[str, Any]:
         raise MoveError(f"{path} is not TOML: {error}") from error
 
 
-def _set_rules(text: bytes, firm: FirmSettings) -> bytes:
+def _set_rules(text: bytes, firm: FirmSettings, before: FirmRules) -> bytes:
     """Return node.toml with a firm's rules. It keeps its comments if they can simply be added."""
     tree, lei, rules = parse_toml(text), firm.lei, firm.rules
     approvals = [one.model_dump(mode="json", exclude_defaults=True) for one in rules.approvals]
-    tree.setdefault("unapproved_details", {})[lei] = rules.unapproved_details
     page = tree.get("page", {})
     for name, values in (
         ("approvals", [one for one in page.get("approvals", ()) if one["institution"] != lei] + approvals),
@@ -162,8 +162,11 @@ def _set_rules(text: bytes, firm: FirmSettings) -> bytes:
     ):
         if values or name in page:
             page[name] = values
-    head, line = b"\n[unapproved_details]\n", tomli_w.dumps({lei: rules.unapproved_details}).encode()
-    added = text.replace(head, head + line) if head in text else text + head + line
+    added = text
+    if rules.unapproved_details != before.unapproved_details:
+        tree.setdefault("unapproved_details", {})[lei] = rules.unapproved_details
+        head, line = b"\n[unapproved_details]\n", tomli_w.dumps({lei: rules.unapproved_details}).encode()
+        added = text.replace(head, head + line) if head in text else text + head + line
     for one in approvals:
         added += f"\n[[page.approvals]]\n{tomli_w.dumps(one)}".replace(
             "[above]", "[page.approvals.above]"

@@ -64,7 +64,7 @@ class MoveChannel:
             if len(received) == size:
                 fault, response = cbor2.loads(received)
                 if fault:
-                    raise MoveError(f"at {source}: {fault}")
+                    raise MoveError("\n".join(f"at {source}: {line}" for line in fault.splitlines()))
                 return response
         raise MoveError(f"{source} does not respond: see `yakujo status` there")
 

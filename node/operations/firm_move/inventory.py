@@ -28,9 +28,9 @@ def list_obstacles(view: StoreReader, lei: str) -> Iterator[str]:
             f"messages of {firm} wait for an unknown fund, security or counterparty ({len(waiting)}):"
             " add the code, or have the firm cancel them"
         )
-    query = "SELECT DISTINCT client FROM part WHERE client IN (SELECT value FROM json_each(?))"
-    for (client,) in fetch_all(connection, query, json.dumps(list_senders(view, lei))):
-        yield f"a message of client {client} waits for its other parts: have the client send or cancel them"
+    query = "SELECT client, MAX(key) FROM part WHERE client IN (SELECT value FROM json_each(?)) GROUP BY 1"
+    for client, key in fetch_all(connection, query, json.dumps(list_senders(view, lei))):
+        yield f"message {key} of client {client} waits for its other parts: have it completed or cancelled"
     if list_failed_for(connection, lei):
         yield f"work for {firm} is set aside: retry or dismiss it, as `yakujo status` describes"
     if is_in_quarantine(connection):
@@ -61,9 +61,13 @@ def has_earlier_open_results(view: StoreReader, ring: KeyRing, lei: str, target:
     )
 
 
-def take_inventory(view: StoreReader, ring: KeyRing, lei: str) -> dict[str, int]:
+def take_inventory(view: StoreReader, ring: KeyRing, lei: str, *, is_source: bool = False) -> dict[str, int]:
     """Name all that a node has from the ledger about a firm, each with a measure that only grows."""
     connection, secrets, found = view.connection, load_day_secrets(view, ring, lei), dict[str, int]()
+    for sides in (one for one in view.register.now.first_rules if lei in one):
+        # Only the old node can make the first secret of a relationship that has never traded. A grant does.
+        if secrets.is_complete(*sides) or (is_source and secrets.awaits_first(*sides)):
+            found[f"the relationship of {' and '.join(sides)}"] = 0
     for secret in secrets.for_institution(lei):
         name = f"the trades of {secret.day} between {secret.broker} and {secret.investor}"
         if secrets.is_complete(secret.broker, secret.investor):

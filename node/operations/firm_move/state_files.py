@@ -5,7 +5,7 @@ from pathlib import Path
 
 from adapters.link import ReplicatedFiles
 from node.core.base.private_file import make_private_folder, write_private
-from node.operations.moving.channel import MoveError
+from node.operations.firm_move.channel import MoveError
 
 
 def read_files(files: ReplicatedFiles) -> dict[str, bytes]:
