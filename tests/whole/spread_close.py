@@ -1,9 +1,9 @@
 """Measure one close at a provider whose firms are spread over one, two or four nodes.
 
-    python tests/whole/spread_close.py NODES [TRADES]
+    python tests/whole/spread_close.py NODES [TRADES [IDLE]]
 
 Four brokers trade evenly with four asset managers. Every net amount must reach each client exactly once.
-A fifth node serves no firm, and so shows the cost of other nodes' trades.
+IDLE further nodes serve no firm, and so show the cost of other nodes' trades.
 """
 
 import asyncio
@@ -57,9 +57,9 @@ class SpreadBroker(DemoFirm):
 class SpreadNetwork(CloseNetwork):
     """A lone provider with a mirror. Each of its nodes serves as many brokers as asset managers."""
 
-    def __init__(self, folder: Path, nodes: int) -> None:
+    def __init__(self, folder: Path, nodes: int, idle: int) -> None:
         super().__init__(current_program(), folder, PROCESSES)
-        self._names = NODES[:nodes]
+        self._names, self._added = NODES[:nodes], NODES[1 : nodes + idle]
         self._brokers = list(self._build_firms(SpreadBroker, "PQRS"))
         self._managers = list(self._build_firms(_LargeManager, "ABCD"))
         self._firms = (*self._brokers, *self._managers)
@@ -114,7 +114,7 @@ class SpreadNetwork(CloseNetwork):
     async def _start_nodes(self, stack: AsyncExitStack) -> None:
         founding = [replace(one, sp=BROKER.sp, client="") for one in self._firms]
         [first] = await found_providers(self._program, self._folder, founding, self._build_plan())
-        added = [_claim_provider(sp, self._folder / sp, sftp=False) for sp in self._names[1:]]
+        added = [_claim_provider(sp, self._folder / sp, sftp=False) for sp in self._added]
         (mirror := self._folder / "mirror").mkdir()
         with first.editing() as settings:
             settings["mirror_folder"] = str(mirror)
@@ -174,10 +174,10 @@ class SpreadNetwork(CloseNetwork):
             yield act.model_copy(update={"signature": sign_statement(key, act.bytes_to_sign(network))})
 
 
-async def measure(folder: Path, nodes: int, trades: int = 400) -> dict[str, float]:
+async def measure(folder: Path, nodes: int, trades: int = 400, idle: int = 0) -> dict[str, float]:
     """Return the figures of one close, for each trade. A first small one opens all relationships."""
     async with AsyncExitStack() as stack:
-        network = SpreadNetwork(folder / "network", nodes)
+        network = SpreadNetwork(folder / "network", nodes, idle)
         await network.start(stack)
         await network.close(16)
         before = network.read_usage()
