@@ -12,6 +12,8 @@ from guest_scene import add_guests, new_guest
 from memory_ledger import MemoryLedger
 from messages import report
 from network_setup import BROKER, INVESTOR
+from page_users import person
+from page_views import viewing
 from scene import in_folder, running
 from waits import until
 
@@ -67,3 +69,12 @@ async def test_the_node_of_a_removed_member_reads_no_further_trade(tmp_path: Pat
         await until(lambda: added.head().size >= scene.sp2.head().size)
         query = "SELECT COUNT(*) FROM said WHERE source <> ''"
         assert (added.rows(query), scene.sp2.rows(query)) == ([(1,)], [(2,)])
+
+
+async def test_the_operators_page_names_the_owner(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger(), {})) as scene:
+        await add_node(scene, "sp1-b")
+        async with viewing(scene.sp2) as page:
+            assert (await page.text("/node", person("operator", "", "operate"))).count(
+                "node of sp1, no vote"
+            ) == 1
