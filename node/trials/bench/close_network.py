@@ -6,7 +6,7 @@ import time
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import closing
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
@@ -51,7 +51,7 @@ class CloseNetwork(WholePathNetwork):
         super().__init__(program, folder, 1)
         self._processes = processes
         self._managers = [
-            _LargeManager(**asdict(one) | {"sp": BROKER.sp, "format": "fix"}) for one in MANAGERS
+            _LargeManager(**asdict(replace(one, sp=BROKER.sp, format="fix"))) for one in MANAGERS
         ]
         self._firms = (BROKER, *self._managers)
         codes = (f"JP3{number:05}000" for number in range(SECURITIES))
