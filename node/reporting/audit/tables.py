@@ -67,6 +67,11 @@ def _lacks_only_record(pair: RowPair) -> bool:
     return pair.stored["agreed"] is None or '"is_reconstructed":true' in pair.stored["agreed"]
 
 
+def _lacks_only_origin(pair: RowPair) -> bool:
+    """Return whether an answer differs only in that an earlier release did not record if it is manual."""
+    return pair.own is not None and pair.stored == pair.own | {"is_manual": None}
+
+
 _BELOW = "position < :size"
 _FAULT = {"fault": "fault IS NOT NULL"}  # the wording may differ between releases
 _FINALITY = {"finality": "CASE finality WHEN 'provisional' THEN 'open' ELSE finality END"}
@@ -112,6 +117,7 @@ COMPARISONS = (
         "an answer from the custodian of {institution}",
         "answers of custodians",
         within=_BELOW,
+        excuse=_lacks_only_origin,
     ),
     TableComparison(
         "instructing", "the record that {institution} instructs custodians", "institutions that instruct"
