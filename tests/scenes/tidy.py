@@ -158,7 +158,7 @@ REAL_TIME = {  # who reads the system's clock instead of adapters/clock.py, and 
 # The names of the matching that say nothing about its storage: they are about messages and their figures.
 NOT_STORAGE = {
     *("account_key", "account_of", "relationship", "OWN_BLOCK", "Entry", "Spoken", "Stating", "stated_in"),
-    *("Values", "block_values", "terms_values", "figures_of", "without_internals"),
+    *("Values", "block_values", "terms_values", "figures_of", "without_internals", "CONSENT_KINDS"),
 }
 STORAGE = (FACADE, "canonical.contracts.state", "node.pipeline.history.sides")
 

@@ -6,7 +6,8 @@ from typing import Final
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.inbound.backlog import count_unread_messages, list_senders
+from node.pipeline.clients.permissions import AccessRights
+from node.pipeline.inbound.backlog import count_unread_messages, filter_behind, list_senders
 from node.reporting.breaks.queue_models import Backlog
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -38,6 +39,16 @@ def read_backlog(view: StoreReader, institution: str, at: datetime) -> Backlog |
     for (first,) in fetch_all(connection, _FIRST, institution):
         times += fetch_all(connection, declare(_RECEIVED, "submission raw"), first)[0]
     oldest = min(filter(None, times), default=to_microseconds(at))
-    if unread + queued + answers <= USUAL_COUNT and to_microseconds(at) - oldest <= USUAL_SECONDS * 1_000_000:
+    is_usual = queued + answers <= USUAL_COUNT and to_microseconds(at) - oldest <= USUAL_SECONDS * 1_000_000
+    if is_usual and not unread:  # one unread file hides all unsent trades, so the queue must say why
         return None
     return Backlog(messages=unread + queued, answers=answers, oldest=from_microseconds(oldest))
+
+
+def is_processing(view: StoreReader, rights: AccessRights) -> bool:
+    """Return whether a trade that a user cannot find may be among the firm's received messages."""
+    firm, connection = rights.institution, view.connection
+    return rights.hears is None and bool(
+        filter_behind(connection, list_senders(view.settings.clients, firm))
+        or fetch_all(connection, _FIRST, firm)
+    )

@@ -149,8 +149,11 @@ class ApiCall:
         return name
 
 
-def or_404(found: Found | None, subject: str = "trade with this reference or id") -> Found:
-    """Return the result of a lookup. Raises HttpError if there is none."""
+def or_404(found: Found | None, subject: str = "") -> Found:
+    """Return a trade, or another `subject`, that was looked up. Raises HttpError if there is none."""
     if found is None:
-        raise http_error(404, f"you have no {subject}: check it")
+        advice = (
+            "" if subject else ". While /v1/queue shows a backlog, it may be received but not yet processed"
+        )
+        raise http_error(404, f"you have no {subject or 'trade with this reference or id'}: check it{advice}")
     return found

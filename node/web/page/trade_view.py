@@ -26,6 +26,7 @@ from node.pipeline.trade_view.dry_run import calculate_trade
 from node.pipeline.trade_view.own_terms import summarize_for
 from node.pipeline.trade_view.pairing import find_agreed_twins, find_corrected
 from node.pipeline.trade_view.trade_summary import read_trade
+from node.reporting.breaks.backlog import is_processing
 from node.reporting.breaks.break_texts import describe_deal
 from node.reporting.breaks.models import Acts, TradeExplanation, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
@@ -160,7 +161,8 @@ async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
 
     told = await sources.ask(question, reader.language)
     if told is None:  # forbidden and unknown trades get the same response
-        return ViewResult("no_trade.html", {"name": name}, HTTPStatus.NOT_FOUND)
+        is_behind = await sources.ask(lambda store, _: is_processing(store, reader.rights))
+        return ViewResult("no_trade.html", {"name": name, "is_processing": is_behind}, HTTPStatus.NOT_FOUND)
     found, waiting, down = told
     acted, noted, answered = (
         one if (one := call.query.get(name, "")) in set(ActionStatus) else ""

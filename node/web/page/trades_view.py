@@ -14,6 +14,7 @@ from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_view.trade_summary import OPEN
 from node.reporting.breaks.action_required import find_action_required
+from node.reporting.breaks.backlog import is_processing
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.settlement_search import narrow_by_settlement
 from node.reporting.inspection.store_reader import StoreReader
@@ -115,6 +116,7 @@ async def _show(
         "page": found,
         "rejected": await search_rejected(sources, reader, asked),
         "asked": asked,
+        "is_processing": await sources.ask(lambda store, _: is_processing(store, reader.rights)),
         "states": tuple(STATES),
         "has_conditions": bool(asked.keys() - {"words", "before"}),
         "is_whole": reader.rights.hears is None,

@@ -167,6 +167,8 @@ async def test_the_queue_shows_the_backlog_and_calls_no_received_trade_unsent(sc
         await (browser := page.browser()).sign_in(page.sign_ins, CLERK.name)
         assert "received and still being processed: 16." in (await browser.get("/")).text
         assert "still being processed" in (await browser.get("/trades/B315")).text
+        for path in ("/trades/A315", "/trades?words=A315"):
+            assert "not listed yet. Do not send them again" in (await browser.get(path)).text
         listed = (await browser.get("/trades?first=2026-11-20&last=2026-11-20")).text
         assert listed.count("Messages are being processed") == 17
     await until(lambda: not node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))

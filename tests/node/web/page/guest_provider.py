@@ -122,3 +122,11 @@ async def provider(tmp_path_factory):
                 sending.cancel()
                 with suppress(asyncio.CancelledError):
                     await sending
+
+
+def first_form(text: str, name: str) -> tuple[str, dict[str, str]]:
+    """Return the path and the hidden fields of the first form that has a field."""
+    form = next(one for one in re.findall("<form.*?</form>", text, re.DOTALL) if f'name="{name}"' in one)
+    return re.findall('action="([^"]+)', form)[0], dict(
+        re.findall(r'"hidden" name="(\w+)" value="([^"]*)', form)
+    )

@@ -1,14 +1,13 @@
 """A sponsor imports a guest by its own code, and closes it."""
 
 import pytest
-from guest_provider import SETTINGS, Provider, provider  # noqa: F401 - a fixture
+from guest_provider import SETTINGS, Provider, first_form, provider  # noqa: F401 - a fixture
 from guest_trades import rewrite
 from instructed_custodians import told
 from messages import report
 from native_messages import broker_cancellation, heard
 from network_setup import BROKER
 from store_reader import seen
-from test_guest_pages import first_form
 
 from adapters.clock import current_time
 from node.web.api.queue_approvals import explain_with_approvals

@@ -8,7 +8,7 @@ from itertools import product
 import pytest
 from api_routes import call_operation, serve_operation
 from chromium import barriers, browser, signed_in  # noqa: F401 - a fixture
-from guest_provider import ADDRESS, SETTINGS, STAFF, Provider, provider  # noqa: F401 - a fixture
+from guest_provider import ADDRESS, SETTINGS, STAFF, Provider, first_form, provider  # noqa: F401 - a fixture
 from guest_scene import BIC, add_guests, build_ssi, new_guest
 from instructed_custodians import told
 from messages import block, file, report
@@ -31,14 +31,6 @@ SHEET = (
     "{0},2026-11-20,2026-11-25,Buy,JP3633400001,20000,2845.5,JPY,F1,56910,5691,56972601\n"
     "{0},2026-11-20,2026-11-25,Buy,JP3633400001,10000,2845.5,JPY,F2,28455,2845,28486300\n"
 )
-
-
-def first_form(text: str, name: str) -> tuple[str, dict[str, str]]:
-    """Return the path and the hidden fields of the first form that has a field."""
-    form = next(one for one in re.findall("<form.*?</form>", text, re.DOTALL) if f'name="{name}"' in one)
-    return re.findall('action="([^"]+)', form)[0], dict(
-        re.findall(r'"hidden" name="(\w+)" value="([^"]*)', form)
-    )
 
 
 @pytest.mark.parametrize("sponsor", [BROKER, INVESTOR])
