@@ -26,6 +26,7 @@ _NAMES_MIN: Final = 2
 _FILLED_MIN: Final = 0.6  # fraction of the columns: a title fills fewer
 TOTAL_FILLED_MAX: Final = 0.85  # fraction of the fullest row: a total leaves cells empty
 _NOTE_CELLS_MAX: Final = 2
+_SAME_DIGITS: Final = str.maketrans("123456789", "0" * 9)
 
 
 class RowKind(StrEnum):
@@ -88,7 +89,16 @@ class Table:
     def notes(self) -> tuple[GridRow, ...]:
         """The rows of text above the header and below the last trade."""
         end = self.trade_rows[-1].line
-        return (*self.titles, *(row for kind, row in self.body if kind is RowKind.NOTE and row.line > end))
+        below = (row for kind, row in self.body if kind is RowKind.NOTE and row.line > end)
+        return (*self.titles, *(row for row in below if row.line not in self.truncated_lines))
+
+    @cached_property
+    def truncated_lines(self) -> frozenset[int]:
+        """The lines at a text file's end that begin like a trade, and stop before its figures."""
+        end = self.trade_rows[-1].line
+        below = [row for kind, row in self.body if kind is RowKind.NOTE and row.line > end]
+        candidates = (*below[:1], *below[1:][-1:]) if self.grid.delimiter else ()
+        return frozenset(row.line for row in candidates if _begins_like_trade(row, self.trade_rows))
 
     @cached_property
     def names(self) -> tuple[tuple[str, ...], ...]:
@@ -138,6 +148,23 @@ def _cites_trade(row: GridRow, meanings: Sequence[str]) -> bool:
     cells = {one: cell.text for one, cell in zip(meanings, row.cells, strict=False) if not cell.merged_from}
     action = cells.get("action", "")
     return bool(cells.get("reference") and (action in ("C", "D", "X") or find_cancel_word(action)))
+
+
+def _begins_like_trade(row: GridRow, trades: Sequence[GridRow]) -> bool:
+    """Tell whether two of a row's cells begin like values of their columns, whatever their digits.
+
+    Directly below the trades, its first cell is enough if that is a date or its only cell.
+    """
+    filled = {at: cell.text for at, cell in enumerate(row.cells) if re.search(r"\w", cell.text)}
+    shapes = {at: text.translate(_SAME_DIGITS) for at, text in filled.items()}
+    fitting = [
+        at
+        for at, shape in shapes.items()
+        if any(one.cells[at].text.translate(_SAME_DIGITS).startswith(shape) for one in trades)
+    ]
+    if fitting == [0] and row.line == trades[-1].line + 1:
+        return len(filled) == 1 or is_date(filled[0])
+    return len(fitting) > 1
 
 
 def texts_of(row: GridRow) -> list[str]:

@@ -88,7 +88,8 @@ def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
     last = max(days, default=date.min)
     days |= {one for one in _list_days([row for row in (*read, *outside) if not row.errors]) if one > last}
     named = {(one.block.counterparty, one.fund) for each in rows.values() for one in each}
-    for row in (one for one in read if one.values[ACTION] == CANCEL and one.values.keys() >= {*_REQUIRED}):
+    ended = (one for one in read if one.values[ACTION] == CANCEL or one.is_reversal)
+    for row in (one for one in ended if one.values.keys() >= {*_REQUIRED}):
         named.update((one.block.counterparty, one.fund) for one in _build_rows(layout, row, funds))
     return BlotterTable(rows, days, errors, read, others, named)
 

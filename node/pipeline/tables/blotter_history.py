@@ -4,7 +4,7 @@ Some systems mark the cancelled row itself; others keep it, and add a row that r
 only where the file has another row that the cancellation may mean. Then the firm says which it does.
 """
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Hashable, Sequence
 from typing import Final
 
@@ -14,23 +14,26 @@ from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
+    AMOUNTS,
     PRICE,
     REFERENCE,
+    SETTLEMENT_DATE,
     SIDE,
     TRADE_DATE,
     is_quantity,
 )
 from node.pipeline.tables.questions import Question, options_of
-from node.pipeline.tables.rows import Row
+from node.pipeline.tables.rows import REVERSES, Row
 from node.pipeline.tables.unread import AMEND, CANCEL
 
-_VOID, _REVERSES = "void", "reverses"
-_QUESTION: Final = Question("cancelled_rows", "", options_of("cancelled_rows", _VOID, _REVERSES))
+_QUESTION: Final = Question("cancelled_rows", "", options_of("cancelled_rows", "void", REVERSES))
 _POSITION: Final = (TRADE_DATE, COUNTERPARTY, SIDE, SECURITY, ACCOUNT)
 
 
 def select_standing(layout: Layout, rows: Sequence[Row]) -> list[Row]:
     """Return the rows that stand at the end. A row whose effect is unclear gets an error."""
+    if any(one.is_reversal for one in rows):
+        rows = _drop_reversed(layout, rows)
     if not any(one.values[ACTION] in (AMEND, CANCEL) or EARLIER in one.values for one in rows):
         return list(rows)
     history, unmatched = _BlotterHistory(layout), list[Row]()
@@ -42,6 +45,27 @@ def select_standing(layout: Layout, rows: Sequence[Row]) -> list[Row]:
     for row in unmatched:
         history.cancel_below(row)
     return list(history.standing.values())
+
+
+def _drop_reversed(layout: Layout, rows: Sequence[Row]) -> list[Row]:
+    """Drop each negative row together with one equal row, if possible one with the same number.
+
+    Amounts and settlement date must be equal too, since a rebooking may differ only in those.
+    """
+    terms = (*_POSITION, PRICE, SETTLEMENT_DATE, *filter(is_quantity, layout.columns))
+    left = {one.line: one for one in rows}
+    for is_by_number in (True, False):
+        booked = defaultdict[Hashable, deque[Row]](deque)
+        for row in sorted(left.values(), key=lambda one: one.is_reversal):
+            amounts = (abs(row.values.get(one, 0)) for one in AMOUNTS)
+            equal = booked[is_by_number and _get_cited(row), *map(row.values.get, terms), *amounts]
+            if row.is_reversal and equal:
+                del left[row.line], left[equal.popleft().line]
+            elif not row.is_reversal and row.values[ACTION] != CANCEL:
+                equal.append(row)
+    for row in (one for one in left.values() if one.is_reversal):
+        row.errors.append(Finding("blotter_unclear", row.line))
+    return [one for one in left.values() if not one.is_reversal]
 
 
 class _BlotterHistory:
@@ -92,7 +116,7 @@ class _BlotterHistory:
     def _reverses(self, row: Row, *, is_plain: bool) -> bool:
         """Ask what a cancelled row does. is_plain: it repeats the only row with its number."""
         self._form.line = row.line
-        return (is_plain and not self._form.known_answer(_QUESTION)) or self._form.ask(_QUESTION) == _REVERSES
+        return (is_plain and not self._form.known_answer(_QUESTION)) or self._form.ask(_QUESTION) == REVERSES
 
     def _remove(self, *rows: Row) -> None:
         for row in rows:

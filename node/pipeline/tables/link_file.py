@@ -74,7 +74,7 @@ _RULES: Final = {
         Rule.NOT_ALLOWED,
     ),
 }
-_MAY_REVERSE: Final = (
+MAY_REVERSE: Final = (
     "minus",
     "negative",
     "sign_of_side",
@@ -187,7 +187,7 @@ class LinkFile:
         doubts = {one.topic for row in draft.sources for one in self.form.unanswered[row.line].values()}
         doubts |= {one.code for one in draft.errors}
         is_marked = any(row.values[ACTION] != NEW for row in draft.rows)
-        return is_marked or self.identities[draft.line].is_change or not doubts.isdisjoint(_MAY_REVERSE)
+        return is_marked or self.identities[draft.line].is_change or not doubts.isdisjoint(MAY_REVERSE)
 
     def iter_last_versions(self) -> Iterator[tuple[Draft, str]]:
         """Yield each number's last version, with a digest of all cells that identifies a resend."""

@@ -89,6 +89,7 @@ from node.pipeline.terms.market_dates import find_market_date
 from node.pipeline.terms.security_lookup import note_listing
 
 NEW: Final = "new"
+REVERSES: Final = "reverses"
 _ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
 _FUND_CODE: Final = re.compile(r"[A-Z_-]*[0-9][0-9A-Z_-]*")  # a mistyped code is an error, and no name
 _CAUSES: Final = {
@@ -120,6 +121,7 @@ class Row:
     rates: dict[int, Decimal] = field(default_factory=dict[int, Decimal])
     block: "Row | None" = None
     is_restated: bool = False
+    is_reversal: bool = False  # a blotter's negative row, which ends an equal row
 
     @property
     def line(self) -> int:
@@ -431,7 +433,7 @@ class RowReader:
 
     @cached_property
     def _side_of_minus(self) -> str:
-        """The side that a negative quantity means; empty where the layout has no such quantities."""
+        """The side that a negative quantity means, or REVERSES; empty where the layout has none."""
         layout = self._layout
         columns = [index for index, meaning in layout.meanings.items() if is_quantity(meaning)]
         cells = ((row.line, row.cells[index]) for row in layout.table.trade_rows for index in columns)
@@ -439,9 +441,9 @@ class RowReader:
         negative = {line: text for line, text, number in numbers if number and number.value < 0}
         example = next(iter(negative.values()), "")
         proposed = "sell" if example and self._are_sales_negative(columns[0]) else ""
-        question = Question(
-            "minus", "", options_of("minus", "sell", "buy", SKIP), proposed=proposed, example=example
-        )
+        reverses = [REVERSES] if layout.contract.is_blotter and SIDE in layout.columns else []
+        options = options_of("minus", "sell", "buy", *reverses, SKIP)
+        question = Question("minus", "", options, proposed=proposed, example=example)
         if not example and (
             SIDE in layout.columns or layout.quantity_sides or not self._form.known_answer(question)
         ):
@@ -469,12 +471,15 @@ class RowReader:
     def _apply_signs(self, row: Row) -> None:
         """Take the side from the sign of the quantities, or check it against them, and drop the signs."""
         minus = self._side_of_minus
+        if minus == REVERSES:
+            signs = {value < 0 for meaning, value in row.values.items() if is_quantity(meaning) and value}
+            minus, row.is_reversal = "", signs == {True} and row.values[ACTION] != CANCEL
         for meaning, (index, *_) in self._layout.columns.items():
             if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
                 continue
             row.values[meaning] = abs(quantity)
             side = minus if quantity < 0 else OPPOSITE.get(minus)
-            if row.values[ACTION] == CANCEL and SIDE in row.values:
+            if row.is_reversal or (row.values[ACTION] == CANCEL and SIDE in row.values):
                 continue
             if not minus and quantity < 0:
                 row.errors.append(Finding("negative", row.line, index))

@@ -61,7 +61,9 @@ def select_rows(layout: Layout) -> Selection:
     for_all = _ask_about_file(layout)
     for kind, row in layout.table.body:
         layout.form.line = row.line
-        if kind is RowKind.NOTE:
+        if row.line in layout.table.truncated_lines:
+            found.findings.append(Finding("row_truncated", row.line))
+        elif kind is RowKind.NOTE:
             found.findings += _check_note(layout, row)
         elif kind is RowKind.TOTAL or (kind is RowKind.TRADE and _is_unlabelled_total(layout, row)):
             found.totals += [] if any(map(is_average, texts_of(row))) else [row]

@@ -58,7 +58,7 @@ class FileTerms:
         if text not in self._party_questions:
             options, proposed = self._partners, self._known.similar_party(text)
             if self._layout.contract.is_blotter and COUNTERPARTY in self._layout.columns:
-                options, proposed = (*options, *options_of("party", OFF_NETWORK)), proposed or OFF_NETWORK
+                options = (*options, *options_of("party", OFF_NETWORK))
             self._party_questions[text] = Question(
                 "party", shortened(text), options, proposed=proposed, evidence=text
             )

@@ -1,6 +1,6 @@
 """Read a file into a blotter: its rows, what it speaks for, and what could not be read."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -12,11 +12,12 @@ from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOri
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.tables.blotter import BlotterTable
 from node.pipeline.tables.book_rows import BookBlock, BookRow
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import (
+    MAY_REVERSE,
     LinkFile,
     build_finding_problem,
     build_question_problem,
@@ -24,21 +25,24 @@ from node.pipeline.tables.link_file import (
     list_headings,
 )
 from node.pipeline.tables.master_data import build_lookup
-from node.pipeline.tables.meanings import ACCOUNT
+from node.pipeline.tables.meanings import ACCOUNT, is_quantity
 from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.standing_answers import StandingAnswers
 from node.pipeline.tables.terms import OFF_NETWORK
-from node.pipeline.tables.unread import CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL
 from node.reporting.breaks.book_models import BlotterSummary, UnreadRow
 from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.inspection.store_reader import StoreReader
 
 UNREAD_LISTED_MAX: Final = 100
+_ANY_SECURITY: Final = ""
 
 
 class Blotter(BaseModel):
     """A firm's statement: "this is all that we have on these days". funds, counterparties: None for all.
 
     differing: the blocks that differed at its first comparison; None before that.
+    doubtful: the securities in which an unread row may reverse, cancel or amend a row that was read.
     """
 
     summary: BlotterSummary
@@ -46,6 +50,11 @@ class Blotter(BaseModel):
     funds: frozenset[str] | None = None
     counterparties: frozenset[str] | None = None
     differing: frozenset[BookBlock] | None = None
+    doubtful: frozenset[str] = frozenset()
+
+    def may_overstate(self, block: BookBlock) -> bool:
+        """Return whether an unread row may take back some of a block's rows."""
+        return not self.doubtful.isdisjoint((block.security, _ANY_SECURITY))
 
     def covers(self, row: BookRow) -> bool:
         """Return whether the blotter speaks for a row's trade date, fund and counterparty."""
@@ -125,7 +134,26 @@ def build_blotter(
         rows=rows,
         funds=None if has_all_funds or "" in funds else funds,
         counterparties=None if has_all_parties else frozenset(party for party, _ in read.named),
+        doubtful=frozenset(_iter_doubtful(layout, read)),
     )
+
+
+def _iter_doubtful(layout: Layout, read: BlotterTable) -> Iterator[str]:
+    """Yield the security of each unread row that may end another. An amendment may change the security."""
+    if layout.table.truncated_lines:
+        yield _ANY_SECURITY
+    asked = layout.form.unanswered if isinstance(layout.form, StandingAnswers) else {}
+    for row in read.read:
+        causes = {one.code for one in row.errors} | {one.topic for one in asked.get(row.line, {}).values()}
+        if row.values[ACTION] == CANCEL:
+            causes.discard("minus")  # its sign is not read
+        if not causes:
+            continue
+        is_marked = row.is_reversal or row.values[ACTION] == CANCEL
+        if row.values[ACTION] == AMEND or EARLIER in row.values:
+            yield _ANY_SECURITY
+        elif is_marked or causes & {*MAY_REVERSE, "bad_action"} or not any(map(is_quantity, row.values)):
+            yield row.values.get(SECURITY, _ANY_SECURITY)
 
 
 def _for_blotter(error: Finding) -> Finding:

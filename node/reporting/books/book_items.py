@@ -1,6 +1,6 @@
 """Put the recorded comparison of a firm's books into its work queue. Nothing is compared here."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from typing import Final
 
@@ -9,21 +9,23 @@ from canonical.release.finding import DUPLICATE
 from node.consortium.network_state.market_rules import clock_for_security
 from node.reporting.books.results import BooksResult, load_result
 from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.book_models import BookDifference, BooksState, BooksStatus
+from node.reporting.breaks.book_models import BookDifference, BookDifferenceKind, BooksState, BooksStatus
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.models import WaitsFor, Words
 from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
+from node.reporting.breaks.queue_items import list_settlement_waits
 from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.trades import IndexedTrade
 
 PATH: Final = "/compare"
 DUPLICATE_GROUP: Final = f"settlement-{DUPLICATE}"
 
 
 def add_book_items(
-    builder: QueueItemBuilder, index: TradeIndex, items: dict[str, QueueItem]
+    builder: QueueItemBuilder, index: TradeIndex, items: dict[str, QueueItem], failing: Sequence[IndexedTrade]
 ) -> BooksStatus | None:
     """Add each difference to its trade's item, or as a new one. Return None for a firm without blotters."""
     found = load_result(builder.view, builder.institution)
@@ -34,11 +36,20 @@ def add_book_items(
         status = status.model_copy(update={"state": state, "missing": missing})
     elif found is None:
         return None
-    queued = {one.trade.id: key for key, one in items.items() if one.trade and one.waits_for is WaitsFor.US}
+    differing = {line.trade for one in result.differences for line in one.trades}
+    waits = (
+        list_settlement_waits(builder, (one for one in failing if one.id in differing)) if differing else ()
+    )
+    candidates = {one.key: one for one in reversed([*waits])} | items
+    queued = {(one.waits_for, one.trade.id): key for key, one in candidates.items() if one.trade}
     added, names = list(_list_file_items(builder, status)), SecurityNames(builder.view.register)
     for one in result.differences:
-        if key := next((queued.pop(line.trade) for line in one.trades if line.trade in queued), None):
-            items[key] = _with_note(items[key], describe_difference(one)).model_copy(update={"books": one})
+        places = (
+            (party, line.trade or "") for party in (WaitsFor.US, WaitsFor.CUSTODIAN) for line in one.trades
+        )
+        if key := next((queued.pop(place) for place in places if place in queued), None):
+            update = {"books": one, "waits_for": WaitsFor.US}  # a difference always needs the firm
+            items[key] = _with_note(candidates[key], describe_difference(one)).model_copy(update=update)
         else:
             added.append(_build_item(builder, names, status, one))
     releasable = set(status.releasable)
@@ -54,7 +65,9 @@ def describe_difference(one: BookDifference) -> Words:
     """Say in one sentence what differs."""
     is_text = one.field in ("currency", "settlement_date")
     booked, traded = (value if is_text else grouped(value) for value in (one.in_books, one.in_trades))
-    text = words(f"books_kind_{one.kind}", field=field_name(one.field), booked=booked, traded=traded)
+    is_outdated_figure = one.kind is BookDifferenceKind.UNCANCELLED and one.field != "quantity"
+    code = "books_outdated_figure" if is_outdated_figure else f"books_kind_{one.kind}"
+    text = words(code, field=field_name(one.field), booked=booked, traded=traded)
     return words("books_about", subject=one.account, text=text) if one.account else text
 
 

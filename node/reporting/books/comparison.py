@@ -71,12 +71,22 @@ def _compare_fund(
     if booked < traded and not is_complete:
         return None
     if any(one.state is TradeLineState.UNCANCELLED for one in lines):  # even if the sums happen to be equal
-        return FundMismatch(Kind.UNCANCELLED, "quantity", plain(booked), plain(traded))
+        return _compare_outdated(rows, lines)
     if booked != traded:
         kind = Kind.QUANTITY if rows and ours else Kind.NOT_AGREED if rows else Kind.NOT_BOOKED
         return FundMismatch(kind, "quantity", plain(booked), plain(traded))
     tolerance = total(one.tolerance for one in lines)
     return next(_compare_terms(rows, ours), None) or next(_compare_money(rows, ours, tolerance), None)
+
+
+def _compare_outdated(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> FundMismatch:
+    """Compare the books with what can settle now. A held replacement cannot settle beside the old one."""
+    live = [one.row for one in lines if one.state is not TradeLineState.HELD]
+    booked, traded = (total(one.quantity for one in side) for side in (rows, live))
+    found = FundMismatch(Kind.QUANTITY, "quantity", plain(booked), plain(traded))
+    if rows and booked == traded:
+        found = next(_compare_terms(rows, live), None) or next(_compare_money(rows, live, _ZERO), found)
+    return found._replace(kind=Kind.UNCANCELLED)
 
 
 def _compare_terms(rows: Sequence[BookRow], ours: Sequence[BookRow]) -> Iterator[FundMismatch]:

@@ -282,6 +282,8 @@ def _judge(
 ) -> tuple[BooksState, dict[str, FundMismatch]]:
     """Compare a block. A blotter cannot know of later trades and changes, so those are no differences."""
     is_complete, received = not blotter.summary.unread_count, blotter.summary.received.timestamp() * 1_000_000
+    if not is_complete and blotter.may_overstate(block):
+        return BooksState.INCOMPLETE, {}
     if funds := compare_block(rows, lines, is_complete=is_complete):
         was_equal = blotter.differing is not None and block not in blotter.differing
         known = [one for one in lines if one.since <= received]

@@ -122,3 +122,8 @@ class BooksStatus(OutputModel):
     missing: date | None = None
     blotters: tuple[BlotterSummary, ...] = ()
     releasable: tuple[str, ...] = ()
+
+    def count_left_out(self) -> int:
+        """Count the rows with firms outside the network, in the blotters of the latest one's days."""
+        current = (one for one in self.blotters if set(one.days) & set(self.blotters[0].days))
+        return sum(sum(one.other_counterparties.values()) for one in current)

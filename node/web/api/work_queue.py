@@ -122,7 +122,7 @@ class WorkQueueReader:
         further += self._list_guest_items(view, index, at, seconds_max)
         dismissed = filter_dismissed(view.connection, institution, (one.dismissible or "" for one in further))
         items |= {one.key: one for one in further if one.dismissible not in dismissed}
-        books = add_book_items(builder, index, items)
+        books = add_book_items(builder, index, items, failing)
         if with_waiting:
             items = _with_waits(builder, items, breaks, failing)
         _add_notes_and_assignees(builder, items, listed, halves)

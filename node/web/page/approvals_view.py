@@ -8,6 +8,7 @@ from functools import partial
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.settlement.decisions import BY_BOOKS
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.breaks.models import Words
@@ -90,7 +91,8 @@ def find_unsent_proposal(view: StoreReader, reader: Viewer, trade: str, seen: in
         if (last.did, last.position) == (UserActionKind.TURNED_DOWN, seen):
             return ended("waits_no_more")
         if last.did is UserActionKind.PROPOSED and find_proposal(view, last.institution, last.id) is None:
-            return ended("waits_expired")
+            is_by_books = last.offer.endswith(BY_BOOKS) and last.position == seen
+            return ended("waits_unproved" if is_by_books else "waits_expired")
     return None
 
 

@@ -5,6 +5,7 @@ from datetime import UTC, date, datetime
 import network_setup
 import pytest
 from amended_trades import Step, answer, cancel, figures, report
+from blotter_files import compare_file
 from instructed_custodians import status
 from instructing_node import FIRMS, build_scene, send
 from network_setup import BROKER, INVESTOR, RIVAL
@@ -23,7 +24,10 @@ CANCELLED = [cancel("broker", "A"), answer("manager", "XA")]
 
 
 def booked(name, order="O1", funds=("A 1000",), **more):
-    return [one(name, list(funds), links={"client_order": order}, **more) for one in (figures, report)]
+    return [
+        one(name, list(funds), links={"client_order": order} if order else {}, **more)
+        for one in (figures, report)
+    ]
 
 
 async def play(scene, steps):
@@ -84,6 +88,29 @@ async def test_a_rebooking_waits_until_the_old_instruction_is_cancelled(tmp_path
         assert count_new(scene) == 1
         await answer_cancellations(scene, "CAND")
         await until(lambda: count_new(scene) > 1)
+
+
+@pytest.mark.parametrize("order", ["", "O1"])
+async def test_a_missing_order_does_not_prove_another_security_unrelated(tmp_path, order):
+    async with running(scene := build_scene(tmp_path, "AB")):
+        await play(scene, [*booked("A", order), *CANCELLED, *booked("B", "", isin=SONY)])
+        assert count_new(scene) == 1
+        await answer_cancellations(scene, "CAND")
+        await until(lambda: count_new(scene) == 2)
+
+
+async def test_a_blotter_adds_the_outdated_price_to_the_item_that_waits_for_the_custodian(tmp_path):
+    head = "Trade Date,Broker,Side,Currency,ISIN,Fund,Quantity,Price"
+    async with running(scene := build_scene(tmp_path, "AB")):
+        await play(scene, [*booked("A"), *CANCELLED, *booked("B", price="1003")])
+    with seen(scene.sp1) as view, TradeIndex(scene.sp1.folder) as index:
+        compare_file(view, INVESTOR, f"{head}\n2026-11-20,{BROKER},Buy,JPY,JP3633400001,A,1000,1003".encode())
+        for at in (datetime(2026, 11, 20, 7, tzinfo=UTC), DUE):
+            queue = WorkQueueReader(INVESTOR).read(view, index, at, 60, with_waiting=True)
+            assert [one.cause for one in (*queue.items, *queue.waiting)] == ["settlement"] * 2
+            [item] = (one for one in queue.items if one.books)
+            assert (item.books.field, item.books.in_books, item.books.in_trades) == ("price", "1003", "1000")
+            assert "but 1,000 is instructed" in item.note.en
 
 
 async def test_sound_trades_pass_a_cancellation(tmp_path):

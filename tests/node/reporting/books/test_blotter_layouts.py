@@ -83,7 +83,35 @@ async def test_the_firm_says_what_an_unnumbered_cancellation_does(view, answer, 
 @pytest.mark.parametrize(("stated", "expected"), [(305, "agrees"), (405, "incomplete")])
 async def test_a_total_includes_other_counterparties_and_shows_a_lost_row(view, stated, expected):
     more = f"2026-11-20,Far East,Buy,JPY,{SONY},F1,5,2000,10000\nTotal,,,,,,{stated},,\n"
-    assert outcome(view, write(*NET, "F1,100,2000,200220") + more.encode()) == expected
+    file = write(*NET, "F1,100,2000,200220") + more.encode()
+    with pytest.raises(AssertionError, match="party:Far East"):  # no answer is preselected
+        read_blotter(view, INVESTOR, file)
+    assert outcome(view, file, party="other") == expected
+
+
+@pytest.mark.parametrize("cut", ["2026-11-2", "2026-11-20,BRKAJPJT", "2026-11-20,Far", f"{TERMS},JP36"])
+@pytest.mark.parametrize("rows", [[], ["F1,100,2000,200220"]])
+async def test_a_truncated_last_row_is_unread(view, rows, cut):
+    status = compare_file(view, INVESTOR, write(*NET, *rows) + cut.encode()).status
+    assert (status.state, [one.line for one in status.blotters[0].unread]) == ("incomplete", [3 + len(rows)])
+
+
+BOOKED, REVERSED = "F1,100,2000,200220", "F1,-100,2000,-200220"
+
+
+@pytest.mark.parametrize(
+    ("rows", "answer", "expected"),
+    [
+        ([BOOKED, BOOKED, REVERSED], "reverses", "agrees"),
+        ([REVERSED, BOOKED], "reverses", "not_booked"),
+        ([BOOKED, "F1,100,2000,200990", "F1,-100,2000,-200990"], "reverses", "agrees"),
+        (["F1,200,2000,400440", REVERSED], "reverses", "incomplete"),
+        ([BOOKED, BOOKED, REVERSED], "skip", "incomplete"),
+        ([BOOKED, BOOKED, "F1,100,x,200220"], "", "quantity"),
+    ],
+)
+async def test_a_negative_row_reverses_an_equal_row_or_proves_no_surplus(view, rows, answer, expected):
+    assert outcome(view, write(*NET, *rows), minus=answer) == expected
 
 
 async def test_a_japanese_list_of_blocks_agrees_and_the_broker_at_the_same_provider_sees_nothing(view):

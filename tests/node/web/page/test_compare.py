@@ -145,6 +145,7 @@ async def test_an_expected_blotter_is_missing_until_it_comes_and_reaches_nobody_
     queue = await books.send("agrees", "2026-11-20,Elsewhere,Sell,XYZ,USD,Z9,5,1")
     assert (queue["items"], queue["books"]["blotters"][0]["other_counterparties"]) == ([], {"Elsewhere": 1})
     await books.see("Agrees with your books")
+    await books.see("rows left out, as not on the network: 1")
     assert books.firm.node.rows(stored) == before
     assert [(await books.queue(lei)).get("books") for lei in (BROKER, RIVAL)] == [None, None]
     assert 'id="books"' not in (await firms[BROKER].clerk.get("/compare")).text
@@ -153,7 +154,7 @@ async def test_an_expected_blotter_is_missing_until_it_comes_and_reaches_nobody_
 async def test_a_difference_on_the_page_has_both_sides_and_ends_when_the_trade_comes(books):
     name, clerk = await books.agree(1000, allocates=True), books.firm.clerk
     fills = (books.row(1001, 200), books.row(1004, 400), books.row(5, broker="Far < East"))
-    await confirmed(clerk, (await clerk.drop("/compare", "books.csv", books.file(*fills))).to)
+    await confirmed(clerk, (await clerk.drop("/compare", "books.csv", books.file(*fills))).to, party="other")
     [item] = (await books.expect("differs"))["items"]
     assert item["title"]["en"] == f"{books.fund}: Your books have 1,200, but 600 are agreed."
     assert [[one["quantity"] for one in item["books"][side]] for side in ("rows", "trades")] == [
@@ -223,6 +224,7 @@ async def test_only_a_complete_and_equal_blotter_releases_in_bulk_also_at_the_ap
     form = {"proposal": unescape(re.search(r'name="proposal" value="([^"]+)', text)[1]), "approves": "Y"}
     await books.send("differs")
     assert (await firm.approver.post(f"/trades/{min(acts)}/answer", **form)).to.endswith("=changed")
+    await books.see("blotter no longer proves", f"/trades/{name}")
     books.rows.append(second)
     await books.send("pending")
     assert books.count_instructions() == before

@@ -96,6 +96,12 @@ def test_nothing_of_a_new_layout_is_sent_before_it_is_confirmed():
     assert open_topics(preview) == ["column"] * 12 + ["currency_of_country", "tax"]
 
 
+def test_a_truncated_last_row_is_an_error_but_a_footer_is_not():
+    file = "約定日,受渡日,売買,銘柄コード,単価,ファンド,数量\n2026/11/20,2026/11/25,買,7203,2845,F1,100\n"
+    assert errors(confirmed(f"{file}2026/11/20,2026/11/25".encode())) == [("3", "row_truncated")]
+    assert sent(confirmed(f"{file}以上\n2026/11/20".encode()))
+
+
 def test_what_is_sold_may_have_a_minus():
     """Only where each sale has one. Otherwise it may be a slip, or a reversal."""
     file = saved.sales_below_zero()
