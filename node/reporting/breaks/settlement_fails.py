@@ -13,13 +13,14 @@ from canonical.result import Difference, TradeStatus
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from canonical.settlement.quantity_type import DOUBTS
-from canonical.settlement.would_fail import DISPUTED, Turn, can_fail_settlement, knows_best
+from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.settlement.fund_status import (
     FundSettlementStatus,
     describe_finding,
     list_settlement_statuses,
 )
+from node.pipeline.settlement.guest_sides import list_failing_differences
 from node.pipeline.settlement.records import find_instruction
 from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.pipeline.trade_view.own_terms import ARE_AGREED
@@ -155,9 +156,7 @@ def _reported_ssi_differences(
 ) -> Iterator[tuple[str | None, Difference]]:
     """Yield the differing or missing SSI details reported with the trade's result."""
     if (result := find_current_result(view.connection, trade.id)) is not None:
-        yield from ((None, one) for one in result.block.differences if can_fail_settlement(one))
-        for fund in result.funds:
-            yield from ((fund.account.code, one) for one in fund.differences if can_fail_settlement(one))
+        yield from list_failing_differences(view.connection, result)
 
 
 def _of_detail(

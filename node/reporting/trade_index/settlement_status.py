@@ -11,7 +11,6 @@ from canonical.amounts import difference
 from canonical.result import TradeStatus
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
-from canonical.settlement.would_fail import can_fail_settlement
 from canonical.trade import Side
 from node.core.store.instruction_table import DELIVERED, delivery_states
 from node.core.store.statements import declare
@@ -19,6 +18,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.settlement.contradictions import IS_CONTRADICTED
 from node.pipeline.settlement.fund_status import build_fund_status
+from node.pipeline.settlement.guest_sides import list_failing_differences
 from node.pipeline.settlement.holds import HOLD
 from node.pipeline.settlement.inherited_instructions import IS_LISTED
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
@@ -153,6 +153,5 @@ def would_fail(
     if trade.status is not TradeStatus.MATCH_AGREED:
         return any(one.standing in (Standing.CANCELLING, Standing.KEPT) for one in told.values())
     result = find_current_result(store, trade.id) if may_differ else None
-    parts = (result.block.differences, *(fund.differences for fund in result.funds)) if result else ()
-    differs = any(can_fail_settlement(one) for differences in parts for one in differences)
+    differs = result is not None and any(list_failing_differences(store, result))
     return differs or any(one.is_stuck for one in told.values())

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from adapters.clock import current_time
 from canonical.agreed.record import AgreedTrade
+from canonical.contracts.facade import account_key
 from canonical.identifiers import Party
 from canonical.message import CalculationRequest, Kind, Message, Role
 from canonical.result import Partner, Result, TradeStatus, parting
@@ -19,6 +20,7 @@ from node.pipeline.history.agreed_trades import states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.facts import load_detail_inputs
+from node.pipeline.settlement.guest_sides import load_guest_sides
 from node.pipeline.settlement.provisional_ssis import without_provisional_ssis
 from node.pipeline.trade_view.dry_run import build_consent, try_messages
 from node.pipeline.trade_view.own_terms import find_record
@@ -88,7 +90,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         agreed=agreed,
         revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
         adopted=_try_adoption(view, half, change) if change is not None and change.by is not role else None,
-        agreed_details=_load_details(view, half) if change is not None and change.by is not role else (),
+        agreed_details=_load_details(view, half, role) if change and change.by is not role else (),
         outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         decisions=tuple(list_decisions(view, institution, trade, agreed)),
         has_trust_bank=any(map(_has_trust_bank, filter(None, (half, paired)))),
@@ -110,12 +112,18 @@ def _try_adoption(view: StoreReader, half: TradeSide, change: PendingChange) -> 
     return results[-1].agreed if results else None
 
 
-def _load_details(view: StoreReader, first: TradeSide) -> tuple[AgreedFund, ...]:
+def _load_details(view: StoreReader, first: TradeSide, role: Role) -> tuple[AgreedFund, ...]:
     """Load the agreed funds with the settlement details from which they are instructed."""
     results = map(Result.model_validate_json, iter_results(view.connection, first.id))
     result = next(filter(states_agreement, results), None)
     inputs = load_detail_inputs(view.connection, result, first.other) if result else None
-    return add_settlement_details(*inputs) if inputs else ()
+    if result is None or inputs is None:
+        return ()
+    instructed, funds = load_guest_sides(view.connection, result), list[AgreedFund]()
+    for one in add_settlement_details(*inputs):
+        own = one.last_known.get(role) or getattr(instructed.get(account_key(one.account)), role.value, None)
+        funds.append(replace(one, last_known=one.last_known | {role: own}))
+    return tuple(funds)
 
 
 def _load_superseded(

@@ -93,10 +93,11 @@ class Hosting:
 
 
 @asynccontextmanager
-async def hosting(folder: Path, update: GuestUpdate | None = None, today: date = DAY):
+async def hosting(folder: Path, update: GuestUpdate | None = None, today: date = DAY, network=None):
     """Run a scene in which the guest has the FIX client that its sponsor's node lacks."""
     update = update or new_guest()
     scene, node = build_scene(folder, update.guest.sponsor)
+    scene.sp1.network = scene.sp2.network = network or node.network
     node.today, offset = today, to_microseconds(MORNING) - epoch_microseconds()
     scene.sp1.clock = scene.sp2.clock = lambda: epoch_microseconds() + offset  # the trades are yet to settle
     async with running(scene):

@@ -34,6 +34,8 @@ async def test_trades_are_instructed_again_in_bulk_except_the_kept_one(tmp_path)
         assert host.instructed(ACCOUNTS) == ["NEWM", "G-700"] * 6
         for name in ("A1", "A2"):
             assert "G-701" in re.sub("<.*?>", "", await desk.read(desk.guest, f"/trades/{name}"))
+            review = (await desk.post(desk.guest, "/bulk", ("action", "consent"), ("trade", name))).text
+            assert re.findall(r"(\S+)\s+→\s+(\S+)", re.sub("<.*?>", "", review)) == [("G-700", "G-701")]
             await desk.press(desk.guest, name, CONSENT)
         assert host.instructed(ACCOUNTS)[12:] == ["CANC", "G-700"] * 2
         await desk.confirm_cancellations()

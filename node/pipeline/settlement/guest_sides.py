@@ -1,0 +1,46 @@
+"""A guest's settlement details as its sponsor instructs them.
+
+They come from the SSI that the sponsor has approved, so usually no message states them.
+"""
+
+import sqlite3
+from collections.abc import Iterator
+
+from canonical.contracts.facade import account_key
+from canonical.guest_ids import is_guest_id
+from canonical.message import Role
+from canonical.result import Difference, Result
+from canonical.settlement.conditions import flatten_settlement
+from canonical.settlement.would_fail import can_fail_settlement
+from canonical.trade import Settlement
+from node.pipeline.settlement.records import load_instructions
+
+
+def load_guest_sides(connection: sqlite3.Connection, result: Result) -> dict[str, Settlement]:
+    """Return the guest's side of each fund's latest instruction, by `account_key`; none between members."""
+    if is_guest_id(result.investor):
+        role, sponsor = Role.INVESTOR, result.broker
+    elif is_guest_id(result.broker):
+        role, sponsor = Role.BROKER, result.investor
+    else:
+        return {}
+    return {
+        key: Settlement.model_validate({role.value: records[-1].instruction.other})
+        for key, records in load_instructions(connection, sponsor, result.trade).items()
+    }
+
+
+def list_failing_differences(
+    connection: sqlite3.Connection, result: Result
+) -> Iterator[tuple[str | None, Difference]]:
+    """Yield a result's differing or missing settlement details, each with its fund's code.
+
+    Matching sees only messages, so a guest's detail that it reports as missing may be in the instruction.
+    """
+    yield from ((None, one) for one in result.block.differences if can_fail_settlement(one))
+    found = [(fund, one) for fund in result.funds for one in fund.differences if can_fail_settlement(one)]
+    sides = load_guest_sides(connection, result) if found else {}
+    for fund, one in found:
+        supplied = flatten_settlement(sides.get(account_key(fund.account)))
+        if one.broker or one.investor or one.field not in supplied:
+            yield fund.account.code, one

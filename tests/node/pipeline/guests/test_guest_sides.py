@@ -1,0 +1,19 @@
+"""A guest's approved SSI supplies the details that a market requires."""
+
+from datetime import date
+
+from detail_markets import market
+from guest_trades import allocation, hosting, report
+from network_setup import OPEN_FIGURES, SERVED, founded
+
+
+async def test_only_a_detail_that_the_instruction_lacks_is_missing(tmp_path):
+    tokyo = market("investor_agent", "investor_account", "investor_account_name")
+    calendar = {"name": "JPX", "first": date(2026, 1, 1), "last": date(2027, 12, 31)}
+    plan = {"markets": [tokyo.model_dump()], "calendars": [calendar]}
+    network = founded(SERVED, plan=plan, agreeing=OPEN_FIGURES)
+    async with hosting(tmp_path, network=network) as host:
+        await host.send(broker=report(), fix=allocation())
+        assert {"GCUSJPJT", "G-700"} <= set(host.instructed())
+        [missing] = (await host.call("get_today"))["settlement"]
+        assert "account holder is missing" in missing["title"]["en"]
