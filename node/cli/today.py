@@ -25,6 +25,7 @@ from node.core.keys.errors import KeyFileError
 from node.core.keys.keyring import KeyRing
 from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
 from node.reporting.breaks.models import Acts, OpenCause, Today, Words
+from node.reporting.breaks.queue_models import QueueCause
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.trade_index.index import TradeIndex
 
@@ -70,7 +71,7 @@ def today(
         open_reader(settings, None if as_json else language) as view,
     ):
         asked = day.date() if day is not None else None
-        at, found = current_time(), list[Today]()
+        at, found, overdue = current_time(), list[Today](), list[set[str]]()
         institutions = list_served_leis(view, institution)
         _load_signed_rules(view, institutions, language)
         for lei in institutions:
@@ -78,6 +79,7 @@ def today(
 
             queue = WorkQueueReader(lei).read(view, index, at, FILLING_MAX)
             found.append(summarize_day(view, index, lei, asked, at, seconds_max=FILLING_MAX, queue=queue))
+            overdue.append({one.key for one in queue.items if one.cause is QueueCause.OVERDUE})
         earlier = [index.open_before(one.institution_lei, one.day, 1) for one in found]
         found, clock = view.reveal(found, None), MarketClock(view.network.time_zone)
     if as_json:
@@ -88,7 +90,9 @@ def today(
         console.print("this provider serves no firm")
     for number, (one, before) in enumerate(zip(found, earlier, strict=True)):
         console.print("\n" if number else "", end="")
-        _print(console, one, clock, before[0].trade_date if before else None, language)
+        _print(
+            console, one, clock, before[0].trade_date if before else None, language, overdue=overdue[number]
+        )
 
 
 def _load_signed_rules(view: StoreReader, institutions: Sequence[str], language: str) -> None:
@@ -137,19 +141,32 @@ def choose_translation(words: Words, language: str) -> str:
     return escape_controls(words.ja if language == "ja" else words.en)
 
 
-def _print(console: Console, one: Today, clock: MarketClock, earlier: date | None, language: str) -> None:
-    """Print one institution's day. earlier: the latest earlier trade date with open trades."""
+def _print(
+    console: Console,
+    one: Today,
+    clock: MarketClock,
+    earlier: date | None,
+    language: str,
+    *,
+    overdue: set[str],
+) -> None:
+    """Print one institution's day. earlier: the latest earlier trade date with open trades.
+
+    overdue: the ids of the trades that the work queue asks the institution to chase.
+    """
     console.print(escape_controls(one.institution), style="dim")
     console.print(Text(choose_translation(one.headline, language), "bold"))
     console.print(_when(one, clock, language), style="dim")
     waiting = [cause for cause in one.causes if cause.acts is Acts.THEY]
+    late = [cause for cause in waiting if any(row.trade in overdue for row in cause.rows)]
     needing = [cause for cause in one.causes if cause.acts is not Acts.THEY]
     for heading, causes in (
         ("section_delayed", one.delayed),
         ("terminal_need_you", [cause for cause in needing if not cause.one_sided]),
         ("terminal_one_sided", [cause for cause in needing if cause.one_sided]),
+        ("terminal_overdue", late),
         ("section_rejected", one.rejected),
-        ("terminal_wait", waiting),
+        ("terminal_wait", [cause for cause in waiting if cause not in late]),
         ("section_settlement", one.settlement),
     ):
         if causes:
