@@ -1,6 +1,7 @@
 """The Guests section of Settings: the list, one form for a guest, the import, and the approval."""
 
 import hashlib
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
@@ -21,10 +22,12 @@ from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import format_code
 from node.pipeline.guests.checks import check_sponsor
+from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.history.waiting_messages import UnknownCode, WaitingMessage, list_waiting
 from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_input import COLUMNS, format_ssi
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.change_impact import ChangeScope, find_impact
 from node.web.action_handlers.guest_changes import GuestRequest, draft_guests, list_errors
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import BYTES_MAX, PAGE_PATH, load_guests
@@ -242,6 +245,7 @@ def _show_change(view: StoreReader, reader: Viewer, query: Form) -> ViewResult:
             values = {
                 "change": change,
                 "reviews": list(review_guest_ssis(view, change.proposal.updates, today)),
+                "closings": _count_unfinished(view, sponsor, change.proposal.updates),
                 "lines": [format_change(one, get_translator(reader.language)) for one in entry.changes],
                 "errors": [
                     _translate(text, reader)
@@ -254,6 +258,19 @@ def _show_change(view: StoreReader, reader: Viewer, query: Form) -> ViewResult:
             approval = ("answer guests", {"change": change.id, "approves": True})
             return ViewResult("guest_change.html", values, previews={"approval": approval})
     return _show_list(view, reader, {"told": ActionStatus.CHANGED})
+
+
+def _count_unfinished(
+    view: StoreReader, sponsor: str, updates: Iterable[GuestUpdate]
+) -> list[tuple[str, int, int]]:
+    """List each guest that would be closed: its name, open trades, and held or live instructions."""
+    closing = [one.guest for one in updates if one.guest.closed and one.before and not one.before.closed]
+    if not closing:
+        return []
+    impact = find_impact(view, ChangeScope(parties={sponsor if closing[1:] else closing[0].id}), sponsor)
+    trades = Counter(firm for one in impact.trades for firm in (one.broker, one.investor))
+    instructions = Counter(one.instruction.counterparty.lei for one in impact.instructions)
+    return [(one.name, trades[one.id], instructions[one.id]) for one in closing]
 
 
 def _describe_sponsor(view: StoreReader, reader: Viewer) -> dict[str, object]:

@@ -1,5 +1,7 @@
 """A sponsor imports a guest by its own code, and closes it."""
 
+import re
+
 import pytest
 from guest_provider import SETTINGS, Provider, first_form, provider  # noqa: F401 - a fixture
 from guest_trades import rewrite
@@ -37,7 +39,10 @@ async def test_a_closed_guest_has_no_users_and_no_new_trades(provider: Provider)
     assert (await user.post(path, **form)).to.endswith("done")
     link = provider.page.sign_ins.create_link(login)
 
+    await send(provider, report("U8", isin="JP3435000009"))
     await clerk.post(SETTINGS, id=guest, closed="yes")
+    [change] = re.findall(r'href="([^"]+change\?id=\w+)', (await lead.get(SETTINGS)).text)
+    assert "Open trades with Tsuga: 1. Held or live instructions: 2." in (await lead.get(change)).text
     assert await provider.approve("sato") == "done"
     assert "Closed" in (await clerk.get(SETTINGS)).text
     assert (await user.get("/")).to.startswith(("/sign-in", "/guest"))
