@@ -9,6 +9,7 @@ from decimal import Decimal
 from functools import partial
 from typing import Any, Final
 
+from canonical.guest_ids import is_guest_id
 from canonical.problems import Rule
 from node.core.store.instruction_table import list_undelivered_trades
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
@@ -111,6 +112,8 @@ def _list_overdue(
         "step": words("advice_overdue"),
         "summary": None if kind == Kind.ONE_SIDED else title,
     }
+    if kind in (Kind.ONE_SIDED, Kind.WORD) and is_guest_id(cause.counterparty_lei):
+        texts = {"title": words("queue_overdue_guest"), "step": words("advice_overdue_guest")}
     for trade in trades:
         if trade.rejected_by is None and builder.has_day_ended(trade, trade.trade_date):
             item = builder.for_trade(trade, QueueCause.OVERDUE, **texts)

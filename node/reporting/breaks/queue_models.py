@@ -156,6 +156,8 @@ class QueueItem(OutputModel):
     revised_funds: tuple[RevisedFund, ...] | None = None
     revised_date: date | None = None
     to_affirm: SkipJsonSchema[bool] = Field(default=False, exclude=True)  # the page calls it so, not unsent
+    # The trade of a proposal that was entered for a guest, with the guest as its counterparty.
+    guest_trade: SkipJsonSchema[QueuedTrade | None] = Field(default=None, exclude=True)
     books: BookDifference | None = None
 
 

@@ -142,7 +142,9 @@ def show_to_sponsor(guest: Guest, item: QueueItem) -> QueueItem:
     place = f"/lists/{quote(item.proposal.id, safe='')}" if item.proposal else "/send"
     link = ACTING_PATH.format(guest=guest.id) + (f"/trades/{item.trade.id}" if item.trade else place)
     key = build_item_key("guest", guest.id, item.dismissible or item.key)
+    party = {"counterparty": guest.name, "counterparty_lei": guest.id}
     update = {
+        "guest_trade": item.trade.model_copy(update=party) if item.trade and item.proposal else None,
         "key": key,
         "group": key,
         "title": words("guests_item", name=guest.name, title=item.title),

@@ -118,10 +118,7 @@ class WorkQueueReader:
         items |= {one.key: one for one in self._settlement.list_items(builder, failing, rejected)}
         items |= {one.key: one for one in self._unsettled.list_items(builder)}
         items |= {one.key: one for one in self._uploads.list_items(builder)}
-        further = [one for list_items in ITEM_SOURCES for one in list_items(builder)]
-        further += self._list_guest_items(view, index, at, seconds_max)
-        dismissed = filter_dismissed(view.connection, institution, (one.dismissible or "" for one in further))
-        items |= {one.key: one for one in further if one.dismissible not in dismissed}
+        _add_further_items(builder, items, self._list_guest_items(view, index, at, seconds_max))
         books = add_book_items(builder, index, items, failing)
         if with_waiting:
             items = _with_waits(builder, items, breaks, failing)
@@ -150,6 +147,19 @@ class WorkQueueReader:
                 view, index, at, seconds_max
             )
             yield from (show_to_sponsor(guest, one) for one in queue.items if one.cause in SPONSORS_CAUSES)
+
+
+def _add_further_items(
+    builder: QueueItemBuilder, items: dict[str, QueueItem], of_guests: Iterable[QueueItem]
+) -> None:
+    """Add the other sources' items. A guest whose answer awaits approval need not be chased."""
+    further = [*(one for list_items in ITEM_SOURCES for one in list_items(builder)), *of_guests]
+    keys = (one.dismissible or "" for one in further)
+    dismissed = filter_dismissed(builder.view.connection, builder.institution, keys)
+    items |= {one.key: one for one in further if one.dismissible not in dismissed}
+    for trade in (one.guest_trade.id for one in further if one.guest_trade):
+        if trade in items and items[trade].cause is QueueCause.OVERDUE:
+            del items[trade]
 
 
 def _with_waits(

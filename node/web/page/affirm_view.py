@@ -99,8 +99,8 @@ class OtherRow(NamedTuple):
 
 
 def views(sources: PageData, asking: ActionClient) -> tuple[PageView, ...]:
-    """Return the view of the table."""
-    return (PageView(PATH, Permission.ACT, partial(_show, sources, asking)),)
+    """Return the view of the table. A user who may not act sees only what awaits approval."""
+    return (PageView(PATH, Permission.INSTITUTION, partial(_show, sources, asking)),)
 
 
 def awaits_answer(item: QueueItem) -> bool:
@@ -111,18 +111,18 @@ def awaits_answer(item: QueueItem) -> bool:
 async def _show(
     sources: PageData, asking: ActionClient, _: HttpRequest, reader: Viewer
 ) -> ViewResult | HttpResponse:
-    if reader.rights.hears is not None:
-        return see_other("/")
     table = await build_affirm_table(sources, asking, reader)
-    return table if table.values["rows"] or table.values["others"] or reader.is_sponsor else see_other("/")
+    is_done = reader.person.may(Permission.ACT) and not (table.values["rows"] or table.values["others"])
+    return see_other("/") if is_done and not reader.is_sponsor else table
 
 
 async def build_affirm_table(
     sources: PageData, asking: ActionClient, reader: Viewer, only: Collection[str] = ()
 ) -> ViewResult:
     """Build the table with its previews. only: the ids of the selected trades; empty for all."""
-    queue = await load_queue(sources, reader)
+    queue = await load_queue(sources, reader, is_fresh=True)
     waiting = [one for one in queue.items if awaits_answer(one) and (not only or one.key in only)]
+    waiting = waiting if reader.person.may(Permission.ACT) else []
     items = sorted(waiting, key=lambda one: (not one.to_affirm, one.day, one.reference))[:ROWS_MAX]
     found = await sources.ask(
         lambda store, index: list(_review(store, index, reader, items)), reader.language

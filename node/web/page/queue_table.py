@@ -36,6 +36,7 @@ from node.web.page.views import Viewer
 from node.web.users.user import User
 
 PAGE_ITEMS: Final = 100
+_INDEX_SECONDS: Final = 2.0
 _NUMBERS: Final = (*FIGURES, "funds_quantity", "settlement_amount")
 _BULK_ACTIONS: Final = {
     QueueCause.UNSENT: "accept dispute",
@@ -138,17 +139,24 @@ class QueueTable:
     choices: dict[str, list[tuple[str, str, int]]]
 
 
-async def load_queue(sources: PageData, viewer: Viewer) -> WorkQueue:
-    """Load the whole queue of a user's institution; colleagues with the same language share one query."""
+async def load_queue(sources: PageData, viewer: Viewer, *, is_fresh: bool = False) -> WorkQueue:
+    """Load the whole queue of a user's institution; colleagues with the same language share one query.
+
+    In a burst, that query leaves new trades to the next refresh. is_fresh: for a view that has none.
+    """
     institution = viewer.rights.institution
 
     def question(store: StoreReader, index: TradeIndex) -> WorkQueue:
+        if is_fresh:
+            index.catch_up(store, _INDEX_SECONDS)
         with lock:
             return reader.read(store, index, sources.now(), with_waiting=True)
 
     reader, lock = _READERS.setdefault(sources, {}).setdefault(
         (institution, viewer.language), (WorkQueueReader(institution), Lock())
     )
+    if is_fresh:
+        return await sources.ask(question, viewer.language)
     return await sources.query_cached(("queue", institution), question, viewer.language, with_news=True)
 
 
@@ -229,7 +237,8 @@ def _sort_key(item: QueueItem, column: str, say: Translator) -> tuple[Any, ...]:
             return (item.deadline,)
 
 
-def _can_approve(person: User, item: QueueItem) -> bool:
+def may_approve(person: User, item: QueueItem) -> bool:
+    """Return whether an item is a colleague's proposal that a user may answer."""
     proposal = item.proposal
     return (
         proposal is not None
@@ -241,11 +250,11 @@ def _can_approve(person: User, item: QueueItem) -> bool:
 def _is_mine(person: User, item: QueueItem) -> bool:
     """Return whether an item is assigned to a user, or awaits an approval that the user can give."""
     is_assigned = item.assignee_firm is None and item.assignee == person.full_name
-    return is_assigned or _can_approve(person, item)
+    return is_assigned or may_approve(person, item)
 
 
 def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str, *, is_waiting: bool) -> QueueRow:
-    can_approve, actions = _can_approve(person, item), list[str]()
+    can_approve, actions = may_approve(person, item), list[str]()
     if item.proposal is not None:
         actions += ["approve"] if can_approve and item.trade else []
     elif person.may(Permission.ACT):

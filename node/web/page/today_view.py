@@ -27,7 +27,7 @@ from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.page.affirm_view import awaits_answer
 from node.web.page.approvals_view import LapseNotice, list_lapse_notices
 from node.web.page.compare_view import build_books_values
-from node.web.page.queue_table import TodayQuery, build_table, load_queue
+from node.web.page.queue_table import TodayQuery, build_table, load_queue, may_approve
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.third_party_view import show_third_party_home
@@ -82,6 +82,11 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
         "to_affirm": sum(awaits_answer(one) for one in queue.items if one.to_affirm or reader.guest),
         "awaited_guests": _count_awaited_guests(queue),
+        "guest_approvals": Counter(
+            (one.guest_trade.counterparty_lei, one.guest_trade.counterparty)
+            for one in queue.items
+            if one.guest_trade and may_approve(reader.person, one)
+        ),
         **build_books_values(sources, reader, queue),
         "at": at,
         "zone": sources.time_zone,

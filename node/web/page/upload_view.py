@@ -27,7 +27,7 @@ from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.uploads.changes import Outcome
 from node.web.uploads.pasted_rows import parse_pasted_rows
-from node.web.uploads.prefilled_rows import build_prefilled_rows
+from node.web.uploads.prefilled_rows import answer_own_columns, build_prefilled_rows
 from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
 from node.web.uploads.storage import discard_sent, load_answers, load_upload, save_answers, save_upload
@@ -94,7 +94,16 @@ async def _receive(sources: PageData, call: HttpRequest, reader: Viewer, form: F
     upload = Upload(found.file or "", found.content) if found else parse_pasted_rows(form.get("lines", ""))
     if upload is None:
         return see_other(f"{PATH}?empty=1")
-    return see_other(f"{PATH}/{save_upload(sources.settings.data_folder, reader.rights.institution, upload)}")
+    folder, institution = sources.settings.data_folder, reader.rights.institution
+    name, say = save_upload(folder, institution, upload), get_translator(reader.language)
+
+    def answer(store: StoreReader, _: TradeIndex) -> None:
+        if preview := _preview(store, institution, name):
+            save_answers(folder, institution, name, answer_own_columns(preview.form, say))
+
+    if form.get("prefilled"):
+        await sources.ask(answer)
+    return see_other(f"{PATH}/{name}")
 
 
 def _preview(store: StoreReader, institution: str, name: str, more: Form | None = None) -> Preview | None:

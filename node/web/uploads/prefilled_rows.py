@@ -13,6 +13,8 @@ from canonical.trade import Allocation, FundFigures
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.tables import meanings
 from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.layout import TAX_ADDED
+from node.pipeline.tables.questions import Questionnaire, Scope
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.bulk import find_own_trade
 from node.web.trade_actions.party_state import load_party_state
@@ -56,6 +58,19 @@ def build_prefilled_rows(
     parts = parts or [*chain(*map(list_parts, stated))]
     rows = [shared | _describe_part(one) for one in parts] or [shared]
     return [one | {meanings.PRICE: ""} for one in rows] if state.is_bond else rows
+
+
+def answer_own_columns(form: Questionnaire, say: Callable[[str], str]) -> dict[str, str]:
+    """Answer what prefilled rows settle: their headings' meanings, and that tax is stated apart.
+
+    A heading that the user has changed or added is still asked about.
+    """
+    by_heading = {say(meanings.label_of(one)): one for one in meanings.MEANINGS}
+    columns = [one for one in form.open if one.scope is Scope.COLUMN]
+    if any(one.subject not in by_heading for one in columns):
+        return {}
+    taxes = {one.key: TAX_ADDED for one in form.open if (one.topic, one.proposed) == ("tax", TAX_ADDED)}
+    return {one.key: by_heading[one.subject] for one in columns} | taxes
 
 
 def _describe_part(part: Allocation | FundFigures) -> _Row:

@@ -26,6 +26,7 @@ from node.consortium.setup.settings import GuestSettings
 from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page.guest_mail import GuestMail
+from node.web.page.sources import PageData
 
 SETTINGS, SENDER, ADDRESS = "/settings/guests", "trades@sp1.example", "ops@hinoki.example"
 STAFF = {BROKER: ("tanaka", "sato", "ito"), INVESTOR: ("mori", "kato")}
@@ -39,6 +40,7 @@ class Provider:
     page: Page
     mail: GuestMail
     letters: list[bytes]
+    sources: PageData
 
     def guest(self, name: str = NAME) -> Guest:
         """Return an admitted guest."""
@@ -97,7 +99,9 @@ async def provider(tmp_path_factory):
     node.today = scene.sp2.today = business_date(node.network)
     async with running(scene), sources_of(node) as (sources, changes):
         people = (person(name, firm, "act", "approve") for firm, names in STAFF.items() for name in names)
-        sessions = let_in(node.folder, *people, person("reader", BROKER))
+        sessions = let_in(
+            node.folder, *people, person("reader", BROKER), person("checker", BROKER, "approve")
+        )
         others = (
             new_guest(
                 name=name, lei=None, bic=f"{name[:4].upper()}JPJT", addresses=(f"ops@{name.lower()}.example",)
@@ -116,7 +120,8 @@ async def provider(tmp_path_factory):
             sources.settings = node.settings.model_copy(update=settings)
             mail = GuestMail(sources, sessions)
             async with served_page(node.folder, sources, changes, asking_of(node.desk), mail) as page:
-                found, sending = Provider(scene, page, mail, letters), asyncio.create_task(mail.send_links())
+                found = Provider(scene, page, mail, letters, sources)
+                sending = asyncio.create_task(mail.send_links())
                 await found.settle()
                 yield found
                 sending.cancel()

@@ -2,16 +2,17 @@
 
 import re
 from dataclasses import replace
+from datetime import timedelta
 from html import unescape
 
 import pytest
 from chromium import barriers, browser  # noqa: F401 - a fixture
-from guest_provider import Provider, provider  # noqa: F401 - a fixture
+from guest_provider import Provider, first_form, provider  # noqa: F401 - a fixture
 from guest_scene import add_guests, new_guest
 from instructed_custodians import told
 from messages import fix, report
 from network_setup import BROKER
-from page_forms import fill_review, pressed, previewed
+from page_forms import fill_review, pressed
 from playwright.async_api import expect
 
 from adapters.clock import epoch_seconds
@@ -147,6 +148,15 @@ async def test_an_answer_covers_no_trade_that_was_not_shown(provider):
     assert count_instructions(provider, "HAGI") == 2  # U3's funds; the others are held
 
 
+async def test_the_table_lists_the_trades_that_today_defers_in_a_burst(provider):
+    user = await provider.visit((await add_guest(provider, "KIRI"))[1])
+    await user.get("/trades")  # writes the index
+    for number in range(6):
+        await provider.scene.sp1.arrives("broker", report(f"K{number}", investor="KIRIJPJT"))
+    await provider.settle()
+    assert (await user.get("/affirm")).text.count('name="chosen"') == 6
+
+
 async def test_withheld_figures_are_neither_offered_nor_filled_in(provider):
     await provider.report("W1")
     user = await provider.visit("mori")
@@ -167,20 +177,28 @@ async def test_only_the_figures_that_were_shown_are_affirmed(provider):
     assert "56,965,691" in (await user.get("/affirm")).text
 
 
-async def test_a_sponsor_affirms_in_bulk_with_a_reason_and_a_colleague(provider):
+async def test_a_sponsor_affirms_in_bulk_with_a_reason_and_a_colleague(provider, monkeypatch):
+    tomorrow = provider.sources.now() + timedelta(days=1)
+    monkeypatch.setattr(provider.sources, "now", lambda: tomorrow)
     update, _ = await add_guest(provider, "KAYA", "S1", "S2", order="MANUAL")
     clerk, lead, path = (
         await provider.visit("tanaka"),
-        await provider.visit("sato"),
+        await provider.visit("checker"),
         f"/guests/{update.guest.id}",
     )
     assert f'"{path}/affirm"' in (await clerk.get("/")).text
+    today, link = f"/?counterparty={update.guest.id}", f'"{path}/affirm"'
+    assert "The guest has still not affirmed" in (text := (await lead.get(today)).text)
+    assert link not in text
+    assert fill_review((await lead.get(f"{path}/affirm")).text) == {}
     form = fill_review(shown := (await clerk.get(f"{path}/affirm")).text)
     assert shown.count("Instructions to be sent: 2") == 2
     assert "write a reason" in (await clerk.post(f"{path}/bulk/send", **form)).text
     assert "proposed=2" in (await clerk.post(f"{path}/bulk/send", **form, reason="Abe by mail")).to
     await provider.settle()
     assert count_instructions(provider, "KAYA") == 0
+    text = (await lead.get(today)).text
+    assert (link in text, "has still not" in text) == (True, False)
     trades = re.findall(r'name="trade" value="([^"]+)"', (await lead.get(f"{path}/affirm")).text)
     chosen = {f"trade-{one}": one for one in trades}
     assert fill_review((await clerk.post(f"{path}/bulk", action="approve", **chosen)).text) == {}
@@ -209,8 +227,11 @@ async def test_other_figures_and_funds_start_from_the_brokers(provider):
         await user.get(f"/language/{language}")
         assert "JP3" not in (await (await provider.visit("mori")).get(link)).text
         [lines] = re.findall("<textarea.*?>(.*)</textarea>", (await user.get(link)).text, re.DOTALL)
-        upload = (await user.post("/send", lines=unescape(lines).replace(*edit))).to
-        assert (await pressed(user, await previewed(user, upload))).endswith("done")
+        path, form = first_form((await user.get(link)).text, "lines")
+        renamed = (await user.post(path, **form, lines="My " + unescape(lines))).to
+        assert 'id="answers"' in (await user.get(renamed)).text
+        upload = (await user.post(path, **form, lines=unescape(lines).replace(*edit))).to
+        assert (await pressed(user, (await user.get(upload)).text)).endswith("done")
         await provider.settle()
     assert "+6,910" in (await user.get("/")).text
     assert "not confirmed all funds" in (await user.get("/?tab=them")).text
