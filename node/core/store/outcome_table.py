@@ -378,3 +378,22 @@ def count_allocations(connection: sqlite3.Connection, positions: Iterable[int]) 
     query = """SELECT position, SUM(outcome ->> '$.funds_total') FROM main.outcome
         WHERE position IN (SELECT value FROM json_each(?)) AND kind = 'result' GROUP BY position"""
     return dict(fetch_all(connection, declare(query, "outcome"), json.dumps(list(positions))))
+
+
+def is_rejected_at(connection: sqlite3.Connection, position: int) -> bool:
+    """Return whether matching has rejected the submission at a position."""
+    query = "SELECT 1 FROM outcome WHERE position = ? AND kind = 'rejection'"
+    return bool(fetch_all(connection, declare(query, "outcome", position=1), position))
+
+
+def list_cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
+    """List the trades that the submission at a position has cancelled."""
+    query = "SELECT DISTINCT trade FROM outcome WHERE position = ? AND status IN ('CANC', 'CANA')"
+    return [trade for (trade,) in fetch_all(connection, declare(query, "outcome", position=1), position)]
+
+
+def list_dates_and_isins(connection: sqlite3.Connection, trade: str, party: str) -> list[tuple[str, str]]:
+    """List each trade date and ISIN that a party's trade has had."""
+    query = """SELECT DISTINCT outcome ->> '$.terms.trade_date', outcome ->> '$.terms.instrument.isin'
+        FROM outcome WHERE trade = ?1 AND ?2 IN (outcome ->> '$.broker', outcome ->> '$.investor')"""
+    return fetch_all(connection, declare(query, "outcome", text=1), trade, party)

@@ -18,8 +18,7 @@ from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from canonical.trade import Terms
 from node.consortium.network_state.market_rules import clock_for_security, find_trade_rules, read_for_currency
-from node.core.store.statements import declare
-from node.core.store.store import fetch_all
+from node.core.store.outcome_table import list_dates_and_isins
 from node.pipeline.settlement.decisions import is_uncancelled
 from node.pipeline.settlement.fund_status import is_live_or_settled
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
@@ -33,8 +32,6 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index_entry import LedgerTimeCache
 
 _ZERO: Final = Decimal(0)
-_TERMS: Final = """SELECT DISTINCT outcome ->> '$.terms.trade_date', outcome ->> '$.terms.instrument.isin'
-    FROM outcome WHERE trade = ?1 AND ?2 IN (outcome ->> '$.broker', outcome ->> '$.investor')"""
 
 
 class ComparedMarks(BaseModel):
@@ -51,7 +48,7 @@ def iter_changed_trades(
     now = StoreSnapshot(store)
     positions = {*now.positions_after(since.known["last"][0]), *now.settled_since(since.unsettled)}
     for trade in {*now.trades_at(positions), *now.instructed_since(since.known)}:
-        for day, isin in fetch_all(store, declare(_TERMS, "outcome", text=1), trade, lei):
+        for day, isin in list_dates_and_isins(store, trade, lei):
             yield trade, date.fromisoformat(day), isin
 
 

@@ -16,8 +16,6 @@ from canonical.message import Cancellation, Role
 from canonical.problems import Problem
 from canonical.result import Result
 from node.core.store import decrypted_table, outcome_table
-from node.core.store.statements import declare
-from node.core.store.store import fetch_all
 from node.pipeline.history.message_state import CANCELS, REPLACES, find_senders
 
 VERSIONS_MAX: Final = 20  # earlier versions of a changed message whose references are read
@@ -86,8 +84,7 @@ def read_accepted_change(
     connection: sqlite3.Connection, sender: str, position: int, message: Mapping[str, Any]
 ) -> AcceptedChange | None:
     """Describe a change by its JSON and by the messages that it changes; None if it has changed nothing."""
-    query = "SELECT 1 FROM outcome WHERE position = ? AND kind = 'rejection'"
-    if fetch_all(connection, declare(query, "outcome", position=1), position):
+    if outcome_table.is_rejected_at(connection, position):
         return None
     numbers = {message["reference"], *(link["value"] for link in message.get("links", ()))}
     named = message.get("cancels") or message.get("replaces")
@@ -110,9 +107,8 @@ def read_accepted_change(
 
 def _list_cancelled_references(connection: sqlite3.Connection, sender: str, position: int) -> set[str]:
     """List a firm's references of the agreed trades that its consent at a position has cancelled."""
-    query = "SELECT DISTINCT trade FROM outcome WHERE position = ? AND status IN ('CANC', 'CANA')"
     found = set[str]()
-    for (trade,) in fetch_all(connection, declare(query, "outcome", position=1), position):
+    for trade in outcome_table.list_cancelled_at(connection, position):
         for result in map(
             Result.model_validate_json, outcome_table.agreed_texts_before(connection, trade, position)
         ):
