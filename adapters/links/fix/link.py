@@ -16,7 +16,7 @@ for each change. A child with no sessions left exits.
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 import structlog
@@ -79,7 +79,10 @@ class FixLink:
         """
         self._state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._state_dir.chmod(0o700)
-        async with self._front, asyncio.TaskGroup() as tasks:
+        async with AsyncExitStack() as stack:
+            async with self._changing:  # a reload at this moment would bind the same ports
+                await stack.enter_async_context(self._front)
+            tasks = await stack.enter_async_context(asyncio.TaskGroup())
 
             def begin(sessions: Mapping[str, FixSession]) -> None:
                 child = EngineChild(

@@ -19,7 +19,7 @@ from adapters.links.fix.envelope import wrap_message
 from adapters.links.fix.field_scanner import has_valid_checksum
 from adapters.links.fix.proxy import SILENT_CONNECTIONS_MAX, FixProxy
 from adapters.links.fix.rejected_logons import KEPT_MAX
-from adapters.links.fix.settings import FixSession
+from adapters.links.fix.settings import FixLinkSettings, FixSession
 
 MESSAGE_BYTES_MAX = 100_000
 
@@ -355,3 +355,13 @@ async def test_before_a_real_engine(tmp_path: Path) -> None:
             await client.close()
         await second.close()
     assert files_with(b"horse", tmp_path) == [secret]
+
+
+async def test_a_reload_while_the_link_starts_does_not_bind_its_port_twice(tmp_path: Path):
+    own = session("BROKER", "acceptor", free_port())
+    clients = {"BROKER": FixLinkSettings(**own.model_dump(exclude={"client"}))}
+    async with running([own], tmp_path, Inbox()) as link:
+        await asyncio.sleep(0)  # the link has begun to bind
+        assert await link.prepare(clients) == []
+        await link.change(clients)
+        await until(lambda: link.child_pid)
