@@ -81,6 +81,8 @@ class OutcomeReporter:
                     assert isinstance(outcome, Result), "it is final"
                     self._copy_to_third_parties(connection, to.lei, outcome)
                     self._instructing.instruct_result(connection, to.lei, outcome)
+                elif is_final and isinstance(outcome, Result):
+                    self._instructing.note_manual_funds(connection, to.lei, outcome)
 
     def retry(
         self, connection: sqlite3.Connection, item: WorkItem, secret: DaySecret, stored: AnyOutcome, now: str

@@ -24,6 +24,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import EntryKind, RecordingEntry
 from node.core.store import instruction_table, outcome_table
 from node.core.store.archive_table import count_entries
+from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_failed
 from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.core.store.store import read_setting
@@ -43,6 +44,7 @@ from node.pipeline.settlement.facts import FactLoader, TradeFacts, is_following
 from node.pipeline.settlement.final_results import (
     find_merged_result,
     find_other_id,
+    is_agreed,
     last_final_result,
 )
 from node.pipeline.settlement.holds import (
@@ -111,6 +113,20 @@ class SettlementInstructor:
     def instruct_result(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
         """Issue the instructions that a final result requires for one party to the trade."""
         self.advance(connection, lei, result.trade)
+
+    def note_manual_funds(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
+        """Record the funds that a firm instructed by other means while another node served it.
+
+        No granted instruction stands for them, so their duplicates would otherwise not be held here.
+        """
+        sp = self._deliveries.sp
+        may_serve = lei in self._register.served_by(sp) or self._register.moves.has_left(lei, sp)
+        if may_serve and is_agreed(result) and (span := load_instructing_range(connection, lei)):
+            try:
+                self._facts.load_trade(connection, lei, result, span, None)  # which records them
+            except Exception as error:  # noqa: BLE001 - not set aside, because a retry would instruct
+                subject = f"reading the earlier trade {result.trade}"
+                raise_error_alarm(connection, subject, "A duplicate of it may not be held", error)
 
     def apply_decision(self, connection: sqlite3.Connection, action: UserAction) -> None:
         """Act on a user's decision about a trade's instructions, now that the ledger has it."""

@@ -18,6 +18,7 @@ from adapters.clock import epoch_microseconds
 from node.consortium.setup.cards import SetupError
 from node.core.keys.keyring import KeyRing
 from node.operations.governance.custodian_notes import (
+    build_handover,
     build_instructing_switch,
     build_phone_cancellation,
     instruction_grants,
@@ -120,6 +121,25 @@ async def test_an_sp_that_comes_later_knows_what_custodians_know(scene: Scene):
         await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
         assert found(r":20C::PREV//(\S+)", await custodians.told("sp2")) == [first, second]
         assert scene.sp3.rows(INSTRUCTED) == scene.sp2.rows(INSTRUCTED)
+
+
+async def test_a_node_that_comes_later_knows_the_funds_instructed_by_other_means(scene: Scene):
+    scene.sp3.keys, query = keys_of("sp3", (INVESTOR,)), "SELECT * FROM manual_fund ORDER BY account"
+    async with running(scene):
+        await with_custodian(scene.sp2)
+        await agreed(scene, "B-1")
+        await says(scene, begins=False)
+        await agreed(scene, "B-2")
+        await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1))
+        with closing(scene.sp2.reading()) as connection:
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            history = build_handover(view, KeyRing(keys_of("sp2")), INVESTOR, "sp3")
+        await say(scene, scene.sp2, *history)
+        await scene.settled()
+        assert len(scene.sp3.rows(query)) == 2
+        assert scene.sp3.rows(query) == scene.sp2.rows(query)
+        assert scene.sp3.rows(INSTRUCTED) == scene.sp2.rows(INSTRUCTED)
+        assert not any("internal error" in one for one in scene.sp3.alarms())
 
 
 async def test_an_institution_ends_instructing_and_begins_again(scene: Scene):
