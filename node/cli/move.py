@@ -135,6 +135,7 @@ def _ask_for_delegation(folder: Path, sp: str, lei: str) -> None:
         f"firm submit move.json {folder}",
     ):
         typer.echo(f"  yakujo {command}", err=True)
+    print_prose("Take a backup after the first one, because no earlier backup has the new keys.", stderr=True)
     raise typer.Exit(FOUND)
 
 

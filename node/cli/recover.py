@@ -14,18 +14,20 @@ from node.cli.prose import print_prose
 from node.cli.restore import fetch_ledger, print_possible_loss, print_store_report
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.node_folder import NODE_FILE
-from node.consortium.setup.settings import EmbeddedLedger, SettingsError, load_without_clients
+from node.consortium.setup.settings import EmbeddedLedger, NodeSettings, SettingsError, load_without_clients
 from node.core.base.exit_codes import FOUND
 from node.core.base.logs import LogLevel, configure_logging
 from node.daemon.catch_up import check_can_catch_up
 from node.daemon.recovery import NodeRecovery
 from node.daemon.stream_search import StreamSearch
 from node.operations.backup.restore import discard_restored, is_unfinished, restore_node_folder
+from node.operations.firm_move.outdated_backup import list_missing_firms
 from node.operations.proofs.check import join_names
 from node.operations.recovery.generation import nodes_at, read_generation
 from node.operations.recovery.restore import StoreRestoreReport
 from node.pipeline.settlement.quarantine import is_quarantined
-from node.reporting.inspection.possible_loss import narrow_possible_loss
+from node.reporting.inspection.possible_loss import exclude_from_loss, narrow_possible_loss
+from node.reporting.inspection.store_reader import load_current_state
 
 Backups = Annotated[
     Path | None, typer.Option(metavar="DIRECTORY", help="The backups, if the node's folder is lost.")
@@ -70,18 +72,37 @@ def recover(
         restored = _fetch(recovery, found, restored)
     elif not _start_stream(recovery, found, statement, name):
         raise typer.Exit(FOUND)
+    lacks_firms = _review_moves(settings, name)
     if (loss := narrow_possible_loss(settings)) is not None:
         print_possible_loss(settings, loss)
     elif is_quarantined(settings.data_folder):  # which replaces the record of a possible loss
         print_prose("Messages may be lost, also those with a receipt. All clients must resend theirs.")
-    elif restored is not None and restored.possible_loss is not None:
+    elif restored is not None and restored.possible_loss is not None and not lacks_firms:
         print_prose("The ledger has all that the links had acknowledged. Clients need not resend or reset.")
     print_prose("Next, start the node, and take a backup:")
     print(f"  yakujo run {name}")
     if is_quarantined(settings.data_folder):
         print_prose(f"It runs in quarantine: `yakujo node quarantine {name}` lists what people must confirm.")
     is_partial = restored is not None and restored.salvaged is not None and not restored.salvaged.is_whole
-    raise typer.Exit(FOUND if is_partial or is_quarantined(settings.data_folder) else 0)
+    raise typer.Exit(FOUND if is_partial or lacks_firms or is_quarantined(settings.data_folder) else 0)
+
+
+def _review_moves(settings: NodeSettings, name: str) -> bool:
+    """Report the firms that have moved since the backup; return whether the node lacks one's files."""
+    state = load_current_state(settings)
+    gone = [one for one in settings.clients if state.moves.has_left(one.institution, settings.sp)]
+    exclude_from_loss(settings.data_folder, {one.name for one in gone})
+    for lei in sorted({one.institution for one in gone}.difference(state.served_by(settings.sp))):
+        print_prose(f"{state.now.by_lei[lei].name} has left this node. Once it runs, put the files aside:")
+        print(f"  yakujo firm move {lei} {name}")
+    for line in (missing := list(list_missing_firms(settings, state))):
+        print_prose(line)
+    if missing:
+        print_prose(
+            f"If there is a later backup, move {name} away and recover from that one. Otherwise the node "
+            "serves only its other firms: see docs/reference/moving-a-firm.md."
+        )
+    return bool(missing)
 
 
 def _restore_folder(folder: Path, backups: Path | None, key: Path | None, passphrase: Path | None) -> None:

@@ -1,9 +1,11 @@
 """The tasks with which a running node follows firms' moves, and takes part in them."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final
 
+from node.core.store.internal_errors import keep_running
 from node.daemon.move_context import MoveContext
 from node.daemon.move_source import respond
 from node.daemon.move_target import MoveTarget
@@ -25,16 +27,24 @@ class MoveService:
 
     async def run(self) -> None:
         """Respond to other nodes, and open and close links as the ledger says, until cancelled."""
-        node, seen = self._node, None
+        serve = partial(self._node.channel.serve, partial(respond, self._node))
         async with self._group:
-            self._group.create_task(node.channel.serve(partial(respond, node)), name="move requests")
-            await node.caught_up.wait()  # a replay passes through moves that have long ended
-            while True:
-                self._applied.clear()
-                if (last := node.state.moves.last) is not seen:
-                    seen = last
-                    await node.reloader.follow_moves()
-                await self._applied.wait()
+            self._group.create_task(self._keep_running("move requests", serve), name="move requests")
+            await self._keep_running("moves", self._follow)
+
+    async def _keep_running(self, name: str, task: Callable[[], Awaitable[None]]) -> None:
+        """Restart a task after any error but the store's: the node's other firms must not stop."""
+        await keep_running(self._node.settings.data_folder, name, task, fatal=())
+
+    async def _follow(self) -> None:
+        node, seen = self._node, None
+        await node.caught_up.wait()  # a replay passes through moves that have long ended
+        while True:
+            self._applied.clear()
+            if (last := node.state.moves.last) is not seen:
+                seen = last
+                await node.reloader.follow_moves()
+            await self._applied.wait()
 
     async def advance(self, word: str, lei: str, run: int) -> OperatorResult:
         """Start or await a part of a move; the result is empty while it goes on. run: the command's id."""

@@ -66,7 +66,12 @@ def _faults(
     served = register.served_by(sp)
     for client in settings.clients:
         if client.institution not in served:
-            text = CodedText("alarm_not_delegated", client=client.name, lei=client.institution, sp=sp)
+            code = (
+                "alarm_moved_away"
+                if register.moves.has_left(client.institution, sp)
+                else "alarm_not_delegated"
+            )
+            text = CodedText(code, client=client.name, lei=client.institution, sp=sp)
             yield f"client/{client.name}", text
     for move in filter(None, map(register.moves.find_open, sorted(served))):
         if sp in (move.source, move.target) and move.step is not MoveStep.PREPARE:

@@ -126,10 +126,16 @@ class SettingsReloader:
     async def _switch(self, wanted: Clients, leaving: set[str]) -> None:
         serving, paused = self._serving, self._list_paused(wanted)
         gone = [name for name, one in serving.clients.items() if self._has_left(one.settings)]
-        closing = (leaving | paused).intersection(serving.clients) - serving.paused
+        before = set(serving.paused)
+        closing = (leaving | paused).intersection(serving.clients) - before
         serving.paused.clear()
         serving.paused.update(paused)
-        await serving.commit_change(wanted, closing, self._on_switch)
+        try:
+            await serving.commit_change(wanted, closing, self._on_switch)
+        except Exception:  # the next attempt must not take these links for closed, or for open
+            serving.paused.clear()
+            serving.paused.update(before)
+            raise
         if gone:  # the firm's other node has these deliveries
             await serving.store.write(partial(moved_rows.replace_queue, clients=gone, rows=[]))
 

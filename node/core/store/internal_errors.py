@@ -34,6 +34,8 @@ POLL_SECONDS = 1.0
 RESTART_SECONDS = 5.0
 _FOLDER: Final = "errors"
 _QUERY_MISTAKES: Final = (sqlite3.IntegrityError, sqlite3.ProgrammingError, sqlite3.DataError)
+_NOT_BUGS: Final = (YakujoError, OSError)
+_ErrorTypes = tuple[type[Exception], ...]
 
 log = structlog.get_logger(__name__)
 
@@ -119,13 +121,18 @@ async def collect_reports(data_folder: Path, store: Store) -> None:
         await asyncio.sleep(POLL_SECONDS)
 
 
-async def keep_running(data_folder: Path, name: str, task: Callable[[], Awaitable[None]]) -> None:
-    """Run a background task that trades do not depend on, and restart it after a bug."""
+async def keep_running(
+    data_folder: Path, name: str, task: Callable[[], Awaitable[None]], *, fatal: _ErrorTypes = _NOT_BUGS
+) -> None:
+    """Run a background task that trades do not depend on, and restart it after a bug.
+
+    fatal: the errors that are raised instead, as those of the store always are.
+    """
     while True:
         try:
             return await task()
         except Exception as raised:  # noqa: BLE001 - an alarm is raised
-            error = _first_bug(raised)
+            error = _first_bug(raised, fatal)
             consequence = (
                 f"Trade processing continues, and the task is restarted every {RESTART_SECONDS:g} seconds"
             )
@@ -140,13 +147,13 @@ def describe_error(error: Exception) -> str:
     return f"{type(error).__name__} at {error_location(error)}"
 
 
-def _first_bug(error: Exception) -> Exception:
-    """Return the first bug in an exception or group. Re-raise store, Yakujo and OS errors."""
+def _first_bug(error: Exception, fatal: _ErrorTypes = _NOT_BUGS) -> Exception:
+    """Return the first bug in an exception or group. Re-raise store errors and the `fatal` ones."""
     if isinstance(error, ExceptionGroup):
-        bugs = [_first_bug(one) for one in error.exceptions]
+        bugs = [_first_bug(one, fatal) for one in error.exceptions]
         return bugs[0]
     raise_if_fatal(error)
-    if isinstance(error, YakujoError | OSError):
+    if isinstance(error, fatal):
         raise error
     return error
 

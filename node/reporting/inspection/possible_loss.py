@@ -5,7 +5,7 @@ nothing lists those that a lost host had merely accepted, so the operator must a
 """
 
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import closing
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -73,6 +73,16 @@ def narrow_possible_loss(settings: NodeSettings) -> PossibleLoss | None:
         return _write(settings.data_folder, loss.model_copy(update={"clients": clients, "page": False}))
     (settings.data_folder / LOSS_FILE).unlink()
     return None
+
+
+def exclude_from_loss(data_folder: Path, names: Collection[str]) -> None:
+    """Remove from the record the clients whose messages another node has taken over."""
+    if not names or (loss := read_possible_loss(data_folder)) is None:
+        return
+    if (clients := tuple(name for name in loss.clients if name not in names)) or loss.page:
+        _write(data_folder, loss.model_copy(update={"clients": clients}))
+    else:
+        (data_folder / LOSS_FILE).unlink()
 
 
 def add_last_block(settings: NodeSettings, loss: PossibleLoss) -> PossibleLoss:

@@ -1,21 +1,29 @@
 """Who may take the steps of a move, and what the new node's files become."""
 
+import asyncio
 import tomllib
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from added_nodes import admit_node
 from governance_acts import delegate, revoke
-from network_setup import INVESTOR, RIVAL, network
+from network_setup import INVESTOR, RIVAL, keys_of, network
 from scene import DAY
+from waits import until
 
 from node.consortium.network.act_moves import MoveFirm, MoveStep
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.settings import load_settings
+from node.core.store import internal_errors
+from node.daemon.move_service import MoveService
+from node.daemon.own_membership import find_membership_problems
 from node.operations.backup.settings_copy import read_settings_files
 from node.operations.firm_move.channel import MoveError, list_siblings
 from node.operations.firm_move.firm_settings import FirmSettings, SettingsImport, read_rules
+from node.operations.firm_move.outdated_backup import list_missing_firms
+from node.pipeline.publishing.block_builder import BlockKey
 
 NODE = """sp = "sp2" # the operator's comment
 ledger = { kind = "external", servers = ["-"], user = "-", password_file = "unused" }
@@ -94,6 +102,36 @@ def test_the_old_node_serves_again_after_a_cancellation_or_a_revocation(state: N
     take(state, "prepare pause")
     state.apply("sp1", revoke(INVESTOR, "sp2-b", 3), 2, DAY)
     assert list_open(state) == ["sp2"]
+
+
+def test_files_from_before_a_move_are_reported_at_both_nodes(state: NetworkState, tmp_path: Path):
+    for name in ("clients", "keys"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "node.toml").write_text(NODE % INVESTOR)
+    new = load_settings(tmp_path / "node.toml").model_copy(update={"sp": "sp2-b"})
+    take(state, "prepare pause")
+    assert not list(list_missing_firms(new, state))
+    take(state, "switch finish")
+    [line] = list_missing_firms(new, state)
+    assert line.endswith("from sp2, but this node lacks its keys and client files.")
+
+    (tmp_path / "clients/own.toml").write_text(CLIENT % ("own", INVESTOR))
+    (tmp_path / f"keys/{INVESTOR}.key").touch()
+    old, keys = load_settings(tmp_path / "node.toml"), keys_of("sp2")
+    assert not list(list_missing_firms(old.model_copy(update={"sp": "sp2-b"}), state))
+    problems = find_membership_problems(old, state, keys, BlockKey("sp2", state, [keys.signing]))
+    assert f"yakujo firm move {INVESTOR}" in problems["client/own"]
+
+
+async def test_an_error_in_following_a_move_is_reported_and_retried(tmp_path: Path, monkeypatch):
+    monkeypatch.setattr(internal_errors, "RESTART_SECONDS", 0)
+    node = AsyncMock(settings=Mock(data_folder=tmp_path))
+    node.reloader.follow_moves.side_effect = [OSError("address already in use"), None]
+    task = asyncio.create_task(MoveService(node, asyncio.Event()).run())
+    await until(lambda: task.done() or node.reloader.follow_moves.await_count == 2)
+    assert task.cancel(), "it still runs"
+    await asyncio.wait({task})
+    assert len(list((tmp_path / "errors").iterdir())) == 1
 
 
 def test_rules_are_added_and_another_firms_mapping_is_never_overwritten(tmp_path: Path):
