@@ -202,8 +202,10 @@ class HttpServer(Reconfigurable):
                 self._listening.port,
                 ssl=self._tls,
                 ssl_handshake_timeout=HANDSHAKE_SECONDS if self._tls else None,
+                start_serving=False,  # otherwise a cancellation during this call leaves the port bound
             )
             try:
+                await server.start_serving()
                 await self._record.run()
             finally:
                 server.close()

@@ -228,5 +228,7 @@ async def test_a_person_can_say_what_a_silent_custodian_does_not(scene: Scene):
         await say(scene, scene.sp2, *heard)
         anew = await custodians.told("sp2")
         assert found(r":19A::SETT//(\S+)", anew) == ["JPY56972603,"]
-        assert "Hanako Tanaka" in scene.sp2.rows(ANSWERED)[0][-1]
+        assert (
+            "Hanako Tanaka" in scene.sp2.rows("SELECT answer FROM custodian_answer ORDER BY position")[0][0]
+        )
         await until(lambda: not scene.sp2.alarms())
