@@ -7,8 +7,7 @@ left before the old one had ended, the fund could pay twice.
 
 Only an instruction that is changing counts, so two equal orders never wait for each other. With another
 counterparty the side must be the same too: a broker's purchase for one client and its sale for another are
-the two halves of a cross. With the same counterparty, only two stated and different orders prove that a trade
-in another security is unrelated: a missing order number proves nothing.
+the two halves of a cross.
 """
 
 import sqlite3
@@ -69,12 +68,8 @@ class RebookingFinder:
         new = self._new
         if old.counterparty != new.counterparty.lei and old.movement != new.movement:
             return False
-        if old.security == (new.terms.instrument.isin or new.terms.instrument.japan_code):
-            return True
-        ours, theirs = set(orders.split()), set(old.row.orders.split())
-        if {one[0] for one in ours} & {one[0] for one in theirs}:  # both state the same kind of number
-            return not ours.isdisjoint(theirs)
-        return old.counterparty == new.counterparty.lei
+        is_same_order = not set(orders.split()).isdisjoint(old.row.orders.split())
+        return is_same_order or old.security == (new.terms.instrument.isin or new.terms.instrument.japan_code)
 
 
 def _list_figures(trade: AgreedTrade | None) -> set[tuple[Decimal, str]]:

@@ -90,13 +90,14 @@ async def test_a_rebooking_waits_until_the_old_instruction_is_cancelled(tmp_path
         await until(lambda: count_new(scene) > 1)
 
 
-@pytest.mark.parametrize("order", ["", "O1"])
-async def test_a_missing_order_does_not_prove_another_security_unrelated(tmp_path, order):
+async def test_the_blotter_finds_a_rebooking_that_shares_neither_security_nor_order(tmp_path):
+    head = "Trade Date,Broker,Side,Currency,ISIN,Fund,Quantity,Price"
+    books = f"{head}\n2026-11-20,{BROKER},Buy,JPY,{SONY},A,1000,1000\n"
     async with running(scene := build_scene(tmp_path, "AB")):
-        await play(scene, [*booked("A", order), *CANCELLED, *booked("B", "", isin=SONY)])
-        assert count_new(scene) == 1
-        await answer_cancellations(scene, "CAND")
-        await until(lambda: count_new(scene) == 2)
+        await play(scene, [*booked("A", ""), *CANCELLED, *booked("B", "", isin=SONY)])
+    with seen(scene.sp1) as view:
+        [difference] = compare_file(view, INVESTOR, books.encode()).differences
+    assert (difference.isin, difference.kind) == ("JP3633400001", "uncancelled")
 
 
 async def test_a_blotter_adds_the_outdated_price_to_the_item_that_waits_for_the_custodian(tmp_path):
