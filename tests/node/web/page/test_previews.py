@@ -125,13 +125,15 @@ async def test_the_approver_of_a_fund_sees_the_waiting_messages_and_their_instru
     assert "Instructions to be sent: 2 · 85,458,901 yen" in text
     assert "KW-ESG: receive 20,000 JP3633400001 against 56,972,601 yen" in text
     assert "account SAFE-77" in text
-    assert not any(theirs in text for theirs in ("B1", "deliver", "B-100"))
+    assert not any(theirs in text for theirs in ("B1", "deliver"))
+    assert "B-100" in text, "the other end of the firm's own instruction"
     await firm.scene.settled()
     assert (instructed(firm), len(firm.node.rows("SELECT 1 FROM waiting_message"))) == (b"", 2)
 
     await firm.approver.post(path, **form, approves="Y")
     await until(lambda: b"SAFE//SAFE-77" in instructed(firm))
     assert b"SETT//JPY56972601," in instructed(firm)
+    assert b"SAFE//B-100" in instructed(firm)
 
 
 async def test_the_approver_of_an_ssi_sees_the_held_instructions_that_it_sends(firm):
