@@ -159,10 +159,12 @@ async def test_a_fail_that_the_other_side_causes_enters_the_queue_after_the_sett
     reader = WorkQueueReader(INVESTOR)
     with viewed(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
         index.catch_up(view, 60)
-        due, [late] = (
+        due, overdue = (
             reader.read(view, index, datetime(2026, 11, day, tzinfo=UTC)).items for day in (25, 26)
         )
     assert not due
+    late, silent = sorted(overdue, key=lambda one: one.group.startswith("settlement-unsettled"))
+    assert silent.group.startswith("settlement-unsettled"), "the custodian has said nothing of the other fund"
     assert (late.cause, late.overdue, late.dismissible) == ("settlement", True, late.key)
     assert late.step.en == "Ask the counterparty when it will settle."
 
