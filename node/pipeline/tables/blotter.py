@@ -13,6 +13,7 @@ from canonical.amounts import total
 from canonical.identifiers import FundAccount
 from canonical.message import Role
 from node.pipeline.tables import meanings
+from node.pipeline.tables.blotter_gaps import ROW_TRUNCATED, check_pages, find_truncated_row
 from node.pipeline.tables.blotter_history import select_standing
 from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
@@ -34,7 +35,7 @@ from node.pipeline.tables.selection import select_rows
 from node.pipeline.tables.sheets import locate_line
 from node.pipeline.tables.terms import ALL_FUNDS, OFF_NETWORK, FileTerms
 from node.pipeline.tables.totals import check_totals
-from node.pipeline.tables.units import OF_BLOCK
+from node.pipeline.tables.units import OF_BLOCK, PERCENT
 from node.pipeline.tables.unread import CANCEL, ask_about_comments
 
 _REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
@@ -74,13 +75,16 @@ def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
         else:
             read.append(reader.read(source, selection.actions.get(source.line, "")))
     read = join_block_rows(layout, read, selection.skipped)
+    if truncated := find_truncated_row(layout, (*read, *outside), file):
+        truncated.errors.append(Finding(ROW_TRUNCATED, truncated.line))
     for row in read:
         row.errors += () if row.errors else _check_row(layout, row)
     standing = select_standing(layout, [one for one in read if not one.errors])
     funds = _FundCodes(layout)
     rows = {one.line: list(_build_rows(layout, one, funds)) for one in standing}
     ask_about_comments(layout, upgrade_xls(file))
-    errors = [*layout.check_notes(), *selection.findings, *(one for row in read for one in row.errors)]
+    errors = [*layout.check_notes(), *check_pages(layout.table), *selection.findings]
+    errors += (one for row in (*read, *outside) for one in row.errors)
     errors += () if layout.form.open else check_totals(layout, selection, _as_drafts((*read, *outside)))
     # The cancellation of an earlier day's trade does not make the file a list of that whole day.
     booked = [one for one in read if one.values[ACTION] != CANCEL and not one.errors]
@@ -104,6 +108,7 @@ def _read_outside(layout: Layout, source: GridRow) -> Row:
     values = {
         SIDE: meanings.OPPOSITE[side] if side and layout.reverses_side else side,
         TRADE_DATE: layout.read_date(_get_text(layout, source, TRADE_DATE)),
+        CURRENCY: _get_text(layout, source, CURRENCY).upper(),
         REFERENCE: _get_text(layout, source, REFERENCE),
     }
     return Row(source, values)
@@ -165,6 +170,7 @@ def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow
             amounts=amounts if len(filled) == 1 else {},
             reference=values.get(REFERENCE) or values.get(meanings.ALLOCATION_ID, ""),
             line=locate_line("", row.line)[1] or 0,
+            is_quoted_in_percent=row.price_unit == PERCENT,
         )
 
 

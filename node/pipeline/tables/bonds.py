@@ -15,6 +15,7 @@ from node.pipeline.tables.meanings import (
     ACCRUED,
     AMOUNTS,
     BLOCK_QUANTITY,
+    CHARGES,
     DAYS_ACCRUED,
     FACTOR,
     GROSS,
@@ -49,7 +50,17 @@ def ask_price_unit(layout: Layout, values: Mapping[str, Any], cell: GridCell) ->
     may_be_pence = values.get(CURRENCY) in QUOTED_IN_MINOR_UNITS and not values.get(ACCRUED)
     proposed = str(PERCENT) if is_in_32nds or (is_shown and not may_be_pence) else ""
     question = Question("price_unit", layout.known.describe_security(isin), _UNITS, proposed=proposed)
+    may_infer = layout.contract.is_blotter and not proposed and not layout.form.known_answer(question)
+    if may_infer and _is_gross_amount(product, values):  # a blotter is only compared, and instructs nothing
+        return Decimal(1)
     return Decimal(layout.form.ask(question) or 1)
+
+
+def _is_gross_amount(product: Decimal, values: Mapping[str, Any]) -> bool:
+    """Tell whether quantity x price is a row's gross amount, or its net before charges, but for rounding."""
+    charges = 0 if GROSS in values else sum(abs(values.get(one, 0)) for one in CHARGES)
+    stated = abs(values.get(GROSS, values.get(NET, 0)))
+    return bool(stated and abs(abs(stated - product) - charges) < min(Decimal(1), product * PERCENT))
 
 
 def bond_terms(layout: Layout, terms: Mapping[str, Any], price_unit: Decimal) -> Tree | None:

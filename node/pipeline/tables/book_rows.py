@@ -26,3 +26,4 @@ class BookRow(NamedTuple):
     amounts: dict[str, Decimal]
     reference: str
     line: int = 0
+    is_quoted_in_percent: bool = False  # in the file; `price` is always for one unit

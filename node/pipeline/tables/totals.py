@@ -1,5 +1,6 @@
 """Checks the totals and counts that an upload states against its rows."""
 
+import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
@@ -7,8 +8,11 @@ from itertools import accumulate
 
 from adapters.formats.delimited.cell_values import COMMA, POINT, read_number, read_number_text
 from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.non_trade_rows import parse_row_count
 from adapters.formats.delimited.table import RowKind
 from canonical.amounts import total
+from canonical.currencies import MINOR_UNITS
+from node.pipeline.tables.column_guess import CURRENCY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -20,10 +24,40 @@ from node.pipeline.tables.summary import UploadedTrade, summarise
 from node.pipeline.tables.units import OF_GROSS, PER_SHARE, PER_TRADE
 
 _ZERO = Decimal(0)
+_COUNT_MAX = 999_999  # a longer number in a trailer is a date
 
 
 def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
     """Yield a finding for each total that is the sum of no usual range of rows, and for a wrong count."""
+    wrong = list(_check_total_rows(layout, selection, drafts))
+    if wrong and layout.contract.is_blotter:
+        wrong = _recheck_by_currency(layout, selection, drafts, wrong)
+    yield from wrong
+    yield from _check_counts(layout, selection, drafts)
+    yield from _check_stated_totals(layout, drafts)
+
+
+def _recheck_by_currency(
+    layout: Layout, selection: Selection, drafts: Sequence[Draft], wrong: list[Finding]
+) -> list[Finding]:
+    """Check each refused total that names a currency against only the rows in that currency."""
+    currencies = {row.line: row.values.get(CURRENCY, "") for draft in drafts for row in draft.rows}
+    named = {
+        note.line: MINOR_UNITS.keys() & re.findall("[A-Z]+", note.text)
+        for note in read_notes(selection.totals)
+    }
+    for currency in sorted(MINOR_UNITS.keys() & currencies.values()):
+        part = Selection(
+            trades=[row for row in selection.trades if currencies.get(row.line) == currency],
+            totals=[row for row in selection.totals if named[row.line] == {currency}],
+        )
+        refused = {one.line for one in wrong} & {row.line for row in part.totals}
+        wrong = [one for one in wrong if one.line not in refused]
+        wrong += (one for one in _check_total_rows(layout, part, drafts) if one.line in refused)
+    return wrong
+
+
+def _check_total_rows(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
     rows = sorted((*selection.trades, *selection.skipped), key=lambda row: row.line)
     lines = [row.line for row in rows]
     sides = {
@@ -62,8 +96,6 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
                 start, stop = (ends[previous - 1], end) if previous and end < len(rows) else ranges[0]
                 values = {"stated": stated.value, "sum": sums[0][stop] - sums[0][start]}
                 yield Finding("total_differs", row.line, index, values)
-    yield from _check_counts(layout, selection, drafts)
-    yield from _check_stated_totals(layout, drafts)
 
 
 def _running_sums(
@@ -131,5 +163,9 @@ def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft])
         is_by_side = any(word in note.text.casefold() for word in ("買", "売", "buy", "sell"))
         parts = {one.count(side) for one in (sides, by_row) for side in ("buy", "sell") if is_by_side}
         parts.add(sum(sheet_of(row.line) == sheet_of(note.line) for row in selection.trades))
-        if note.count is not None and note.count not in counts | parts:
-            yield Finding("count_differs", note.line, None, {"stated": note.count, "rows": rows})
+        count = note.count
+        if count is None and layout.contract.is_blotter and note.line > table.trade_rows[-1].line:
+            count = parse_row_count(note.text.split("\t"))
+            count = None if count and count > _COUNT_MAX else count
+        if count is not None and count not in counts | parts:
+            yield Finding("count_differs", note.line, None, {"stated": count, "rows": rows})

@@ -11,6 +11,7 @@ from node.core.store.archive_table import count_entries
 from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.tables.blotter import BlotterTable
+from node.pipeline.tables.blotter_gaps import PAGE_MISSING, ROW_TRUNCATED
 from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
 from node.pipeline.tables.findings import Finding
@@ -140,7 +141,7 @@ def build_blotter(
 
 def _iter_doubtful(layout: Layout, read: BlotterTable) -> Iterator[str]:
     """Yield the security of each unread row that may end another. An amendment may change the security."""
-    if layout.table.truncated_lines:
+    if layout.table.truncated_lines or any(one.code in (PAGE_MISSING, ROW_TRUNCATED) for one in read.errors):
         yield _ANY_SECURITY
     asked = layout.form.unanswered if isinstance(layout.form, StandingAnswers) else {}
     for row in read.read:

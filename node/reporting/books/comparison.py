@@ -142,6 +142,8 @@ def _compare_prices(
     rounding = min(Decimal(1).scaleb(-max(decimals, _PRICE_DECIMALS_MIN)), traded * PRICE_ROUNDING_MAX)
     gap = abs(booked - traded)
     if gap >= rounding and gap * quantity > tolerance:
+        if all(one.is_quoted_in_percent for one in rows):
+            booked, traded = booked * 100, traded * 100
         yield FundMismatch(
             Kind.PRICE, "price", plain(Decimal(f"{booked:.8f}")), plain(Decimal(f"{traded:.8f}"))
         )

@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import closing
+from decimal import Decimal
 
 import pytest
 import pytest_asyncio
@@ -11,7 +12,9 @@ from network_setup import BROKER, INVESTOR
 from scene import running
 
 from node.pipeline.clients.blotter_folder import BlotterFolder
+from node.reporting.books.comparison import TradedShare, compare_block
 from node.reporting.books.results import load_result
+from node.reporting.breaks.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -112,6 +115,58 @@ BOOKED, REVERSED = "F1,100,2000,200220", "F1,-100,2000,-200220"
 )
 async def test_a_negative_row_reverses_an_equal_row_or_proves_no_surplus(view, rows, answer, expected):
     assert outcome(view, write(*NET, *rows), minus=answer) == expected
+
+
+@pytest.mark.parametrize(
+    ("end", "expected"),
+    [
+        ("200220\nPage 1 of 2\n", "incomplete"),
+        ("200220\n1/2ページ\n", "incomplete"),
+        ("200220\nPage 1 of 1\n", "agrees"),
+        ("200220\nTRAILER,3\n", "incomplete"),
+        ("200220\nTRAILER,2\n", "agrees"),
+        ("200220\nTRAILER,20261120\n", "agrees"),
+        ("", "incomplete"),
+        ("20022", "incomplete"),
+        ("200220.", "incomplete"),
+        ("20022\n", "amount"),
+        ("200120", "amount"),
+        ("200220", "agrees"),
+    ],
+)
+async def test_the_end_of_a_file_shows_that_a_part_is_lost(view, end, expected):
+    file = write(*NET, "F1,100,2000,").rstrip() + end.encode()
+    assert outcome(view, file, title_text="irrelevant", note="skip") == expected
+
+
+MIXED = f"""{HEAD},Principal,Commission,Accrued Interest,Net Amount
+2026-11-20,BRKAJPJT,Buy,USD,US91282CJZ59,F1,1000000,98.515625,985156.25,0,15652.17,1000808.42
+{TERMS},{TOYOTA},F1,3000,2845,8535000,8535,0,8543535
+2026-11-20,BRKAJPJT,Buy,USD,US0378331005,F2,500,187.61,93805.00,10.25,0,"""
+TOTALS = "93815.25\nTotal USD,,,USD,,,{},,,,,1094623.67\nTotal JPY,,,,,,{},,,,,8543535\n"
+
+
+@pytest.mark.parametrize(
+    ("end", "unread"),
+    [
+        ("93815.25", []),
+        ("93815.2", [4]),
+        (TOTALS.format(1000500, 3000), []),
+        (TOTALS.format(1000500, 3100), [6]),
+        (TOTALS.format(3000, 1000500), [5, 6]),
+    ],
+)
+async def test_shares_beside_a_bond_need_no_answer_and_totals_may_be_by_currency(view, end, unread):
+    blotter = read_blotter(view, INVESTOR, (MIXED + end).encode())
+    assert sorted(one.line for one in blotter.summary.unread) == unread
+    assert [one.price for one in blotter.rows[:2]] == [Decimal("0.98515625"), 2845]
+
+
+async def test_a_bonds_price_difference_is_in_percent(view):
+    bond = read_blotter(view, INVESTOR, f"{MIXED}93815.25".encode()).rows[0]._replace(amounts={})
+    agreed = TradedShare(bond._replace(price=Decimal("0.98")), "T1", TradeLineState.AGREED)
+    found = compare_block([bond], [agreed], is_complete=True)["F1"]
+    assert (found.in_books, found.in_trades) == ("98.515625", "98")
 
 
 async def test_a_japanese_list_of_blocks_agrees_and_the_broker_at_the_same_provider_sees_nothing(view):
