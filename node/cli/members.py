@@ -50,7 +50,7 @@ def print_membership(found: Membership, console: Console) -> None:
         [(one.sp, one.key, " ".join(one.acts_for) or "-") for one in found.members],
     )
     if added := [(one.sp, one.owner, one.key, " ".join(one.acts_for) or "-") for one in found.added_nodes]:
-        _print_table(console, ("added node", "of", "signs with", "acts for"), added)
+        _print_table(console, ("added node", "of", "signs with", "acts for"), [*added])
     _print_table(
         console,
         ("firm", "identity", "next statement", "providers", "name"),

@@ -12,6 +12,7 @@ from typing import Any, Final
 import tomli_w
 from pydantic import BaseModel
 
+from adapters.durable_files import replace_durably
 from adapters.toml_text import parse_toml
 from node.consortium.setup.page_settings import ApprovalSettings
 from node.consortium.setup.settings import NodeSettings, load_client_settings
@@ -74,7 +75,10 @@ def list_firm_files(settings: NodeSettings, lei: str) -> tuple[list[Path], list[
 
 def put_aside(files: Iterable[Path]) -> list[Path]:
     """Rename files so that the node does not load them, and return their new paths."""
-    return [file.replace(file.with_suffix(ASIDE)) for file in files if file.exists()]
+    renamed = {file: file.with_suffix(ASIDE) for file in files if file.exists()}
+    for file, path in renamed.items():
+        replace_durably(file, path)
+    return list(renamed.values())
 
 
 class SettingsImport:

@@ -176,6 +176,8 @@ class Case:
 
 @pytest.fixture
 def case(scene, firms):
+    for node in (scene.sp1, scene.sp2):  # all tests have the same figures, which would count as rebookings
+        node.change("UPDATE instruction SET price = 'of an earlier test'")
     return Case(scene, firms)
 
 
