@@ -35,6 +35,7 @@ from node.web.api.trades import load_trade_with_outcome
 from node.web.api.work_queue import WorkQueueReader
 
 TRADE_DAY, SETTLEMENT_DAY = (datetime(2026, 11, day, 3, tzinfo=UTC) for day in (20, 25))
+EXCESS = "Beyond the agreed terms, you have paid or may still pay"
 CUT_OFF = datetime(2026, 11, 24, 14, 59, 59, tzinfo=UTC)  # the end of the day before, in Tokyo
 NET_OF_F1 = 56_972_601
 
@@ -212,7 +213,7 @@ async def test_postponed_trade_is_due_by_its_old_instructions_and_is_owed_once(s
     assert [one["Net received"] for one in old_day] == ["0", "0"]
     assert "+85,458,901" in text
     assert "you pay 85,458,903 yen net" in new_day
-    assert "No agreed or open trade is due in JPY on 25 Nov 2026. A further 85,458,901 yen" in new_day
+    assert f"No agreed or open trade is due in JPY on 25 Nov 2026. {EXCESS} 85,458,901 yen" in new_day
     assert "All of it is agreed" not in new_day
 
 
@@ -228,7 +229,7 @@ async def test_reallocated_trade_is_owed_once_and_names_one_cause(scene: Scene):
     assert why.reason.en.endswith(queue.waiting[0].title.en)
     async with viewing(scene.sp2) as page:
         text = await page.text("/cash?day=2026-11-25")
-    assert f"you pay 85,458,903 yen net. A further {NET_OF_F1 - 28_486_300:,} yen" in text
+    assert f"you pay 85,458,903 yen net. {EXCESS} {NET_OF_F1 - 28_486_300:,} yen" in text
 
 
 async def test_denied_cancellation_keeps_its_deadline_until_it_settles_as_agreed(scene: Scene):
