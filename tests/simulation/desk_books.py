@@ -39,7 +39,7 @@ def judge_books(
         assert not status.blotters[0].unread, status.blotters[0].unread[0]
         items = defaultdict(list)
         for item in host.list_queue(firm):
-            if tag := re.search(TAG, item.model_dump_json()):
+            if tag := re.search(TAG, item.books.isin if item.books else item.model_dump_json()):
                 items[tag[0]].append(item)
         for tag, talk in talks.items():
             surplus, missing = talk.checker.compare_with_books(firm)
