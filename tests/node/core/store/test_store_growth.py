@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from busy_provider import answer, build_provider, list_instructions, side
+from inline_workers import judged_by
 from network_setup import INVESTOR
 from page_browser import Browser, served_page
 from page_forms import asking_of
@@ -18,6 +19,8 @@ from page_views import sources_of
 from scene import Scene, running
 
 from node.core.store.connections import StoreConnection
+from node.pipeline.match_workers.recording_connection import RecordingConnection
+from node.pipeline.replica import lookahead
 
 SMALL, LARGE = 3, 57  # trades
 SLACK = 2 * (LARGE - SMALL)  # a scan takes at least three steps for each row
@@ -80,6 +83,7 @@ def count_steps() -> Iterator[Counter[str]]:
         for kind in (StoreConnection, IndexConnection):
             patch.setattr(kind, "execute", partialmethod(run_once, kind.execute))
             patch.setattr(kind, "executemany", partialmethod(run_many, kind.executemany))
+        patch.setattr(RecordingConnection, "execute", partialmethod(run_once, RecordingConnection.execute))
         yield most
 
 
@@ -110,9 +114,14 @@ async def count_lives(scene: Scene, browser: Browser, days: Iterable[int]) -> li
     return counts
 
 
-async def test_no_statement_grows_with_the_store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+@pytest.mark.parametrize("workers", [0, 1])
+async def test_no_statement_grows_with_the_store(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int
+):
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+    (provider := build_provider(tmp_path)).sp1.make_workers = judged_by(workers)
     monkeypatch.setattr(sqlite3, "connect", partial(sqlite3.connect, factory=IndexConnection))
-    async with running(build_provider(tmp_path)) as scene, sources_of(node := scene.sp1) as sources:
+    async with running(provider) as scene, sources_of(node := scene.sp1) as sources:
         let_in(node.folder, person("tanaka", INVESTOR, "act"))
         async with served_page(node.folder, *sources, asking_of(node.desk)) as page:
             await (browser := page.browser()).sign_in(page.sign_ins, "tanaka")
