@@ -162,7 +162,7 @@ class QueueItem(OutputModel):
 
 
 class Backlog(OutputModel):
-    """What the provider has received for a firm, and is still processing. A file counts once until begun.
+    """A firm's received messages that the provider is still processing. A file counts once until begun.
 
     messages: the firm's own. answers: its custodians' and trust banks'. oldest: when the first was received.
     """
