@@ -62,12 +62,13 @@ def downgrade(data_folder: Path) -> Path:
         with closing(read_store(store)) as reading:  # also checks that it is intact and current
             if reading.execute(_TAKEOVER_ENABLED).fetchone():
                 raise StoreError(
-                    "the members have enabled takeover, which no earlier release supports:"
+                    "the members have enabled takeover, which releases before 0.4.0 do not support:"
                     " stay on this release"
                 )
             if reading.execute(_RELATIONSHIP_ENDED).fetchone():
                 raise StoreError(
-                    "a firm has ended a relationship, which no earlier release supports: stay on this release"
+                    "a firm has ended a relationship, which releases before 0.5.0 do not support:"
+                    " stay on this release"
                 )
             if reading.execute(_NODE_ADDED).fetchone():
                 raise StoreError("a member has added a node, which needs this release: stay on it")
@@ -82,7 +83,9 @@ def downgrade(data_folder: Path) -> Path:
                     "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
                 )
             if read_guests_revision(reading) >= 0:
-                raise StoreError("a firm has guests, which no earlier release serves: stay on this release")
+                raise StoreError(
+                    "a firm has guests, which releases before 0.6.0 do not serve: stay on this release"
+                )
             if reading.execute(_FUNDS_MANAGED).fetchone():
                 raise StoreError(
                     "a client manages funds on the page: an earlier release would lack their SSIs,"
