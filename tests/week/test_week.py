@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
+import april
 import november
 import pytest
 from fix_standard import assert_valid
@@ -41,7 +42,28 @@ NOVEMBER = Case(
         "a J is replaced after the bust of one of its combined orders": "orders busted .*asked to cancel",
     },
 )
-CASES = [pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00"))]
+APRIL = Case(
+    april.build,
+    options={
+        "ludgrove": (
+            "--column=allocation_id=Contract Ref",
+            "--column=reference=Bargain Ref",
+            "--column=action=Status",
+            "--column=account=Designation",
+            "--column=side=Client B/S",
+            "--column=ignored=Comm %",
+            "--column=net=Net Total",
+            "--answer=amount_unit:Net Total=1",
+        ),
+        "tsuzumi": ("--column=allocation_id=約定番号", "--column=reference=一括発注番号"),
+        "saltmeadow": ("--answer=action_code:COR=amend",),
+    },
+    known_causes={},
+)
+CASES = [
+    pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00")),
+    pytest.param(APRIL, id="april", marks=pytest.mark.starts_at("2027-04-26T07:00")),
+]
 
 
 @pytest.mark.timeout(900)

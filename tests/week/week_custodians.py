@@ -14,6 +14,7 @@ from week_setup import name_custodian
 from week_traffic import Settlement, Ssi, Trade, Week
 
 SETTLES_AT = time(14)
+DTC_DIGITS = 8  # an instruction has participant 0983 as 00000983
 
 
 class MarketMessage(MtMessage):
@@ -98,7 +99,8 @@ class Expected(NamedTuple):
     def list_differences(self, found: Instruction) -> list[str]:
         """Compare an instruction. It may name the other agent by number, and omit the other account."""
         terms = found.message.terms
-        if terms.their_agent == self.their_participant:
+        number = self.their_participant
+        if terms.their_agent == (number.zfill(DTC_DIGITS) if terms.place.startswith("DTCY") else number):
             terms = terms._replace(their_agent=self.terms.their_agent)
         currency, amount = terms.amount[:3], terms.amount[3:]
         return terms._replace(

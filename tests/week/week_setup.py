@@ -96,16 +96,8 @@ class Setup:
 
     def _describe(self, firm: Firm) -> list[str]:
         """Write a firm's sample and lists, and return the options that name them."""
-        options = [
-            "--institution",
-            firm.lei,
-            "--name",
-            firm.name,
-            "--role",
-            ROLES[firm.role],
-            "--bic",
-            firm.bic,
-        ]
+        options = ["--institution", firm.lei, "--name", firm.name, "--role", ROLES[firm.role]]
+        options += ["--bic", firm.bic] if firm.bic else []
         options += ["--sample", write_sample(self.week, firm), "--prepared-by", "Ken Sato"]
         options += [
             "--ssis",
