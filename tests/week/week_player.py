@@ -131,6 +131,7 @@ class WeekPlayer:
         for trade in due:
             if trade.sound and (guest := self.guests.get(frozenset((trade.manager, trade.broker)))):
                 await self._affirm(guest, trade)
+                await self._converse()
         await self.provider.run_periodic_tasks()
         await self._converse()
         self.queued.clear()
