@@ -163,6 +163,15 @@ class ReleaseCheck:
             agreeing.confirm_by_calculation if role is Role.BROKER else agreeing.auto_affirm
         ):
             yield [*self._compare_inputs(part, role), *self._compare_calculated(part, role)]
+        elif not stated and role is Role.BROKER and agreeing.confirm_by_acceptance:
+            yield from ([*self._compare_accepted(part, one)] for one in self._evidence.list_accepted(account))
+
+    def _compare_accepted(self, part: AgreedPart, claim: Claim) -> Iterator[Deviation]:
+        """Compare a part with the broker's notice, and with the amounts in an allocation that it accepted."""
+        yield from self._compare_stated_terms(part, Role.BROKER)
+        yield from compare_claim(Claim(part.terms, part.figures), claim, Role.BROKER, self._rules)
+        if not self._rules.is_signed:
+            yield _unstated("net", part.figures.net.amount)._replace(code="unsigned")
 
     def _compare_conversion(self, part: AgreedPart, claim: Claim) -> Iterator[Deviation]:
         """Yield a converted amount that a side has neither stated nor, by signed rules, left to the other."""

@@ -102,6 +102,17 @@ class Evidence:
             if any(one in in_force or self._names_fund(one, key, account) for one in responses):
                 yield from claims
 
+    def list_accepted(self, account: FundAccount) -> list[Claim]:
+        """List the investor's amounts of a fund in the allocations that the broker has accepted."""
+        claims, stated = self._claims.get(account.code, {}), self._in_force(Role.INVESTOR, account)
+        keys = (
+            (Role.INVESTOR, Kind.INVESTOR_CALCULATION, reference)
+            for one in self._in_force(Role.BROKER, account).values()
+            if isinstance(one, AllocationResponse) and one.agreed
+            for reference in dict.fromkeys((one.answers, whole_reference(one.answers)[0]))
+        )
+        return [one for key in keys if key in stated for one in claims.get(key, ())]
+
     def _names_fund(self, response: _Response, answered: _Key, account: FundAccount) -> bool:
         if isinstance(response, Affirmation) and response.account is not None:
             return response.account.code == account.code

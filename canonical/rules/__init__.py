@@ -75,7 +75,11 @@ class Agreeing(Clause):
     unless a trade's matching model leaves it out.
     own_figures_first: each side sees the other's commission, tax, fees and net amount only after stating its
     own, from matching/4 on. False is stored as absent: earlier releases do not know the field.
+    confirm_by_acceptance: the broker's acceptance of an allocation confirms the investor's amounts in it,
+    from matching/7 on. False is stored as absent.
     """
+
+    SINCE_MATCHING_7: ClassVar[tuple[str, ...]] = ("confirm_by_acceptance",)
 
     way: Way = Way.CENTRAL_MATCHING
     auto_affirm: bool = False
@@ -83,17 +87,21 @@ class Agreeing(Clause):
     resolve: Resolution = Resolution.TELL
     trust_bank_affirms: bool | None = None
     own_figures_first: Annotated[bool | None, AfterValidator(true_or_absent)] = None
+    confirm_by_acceptance: Annotated[bool | None, AfterValidator(true_or_absent)] = None
 
     @property
     def speaks_first(self) -> bool:
         """Whether both sides calculate, and each must state its amounts before it sees the other's."""
-        calculates = not (self.auto_affirm or self.confirm_by_calculation)
+        calculates = not (self.auto_affirm or self.confirm_by_calculation or self.confirm_by_acceptance)
         return bool(self.own_figures_first) and self.way is Way.CENTRAL_MATCHING and calculates
 
     @model_validator(mode="after")
     def _has_figures_to_affirm(self) -> "Agreeing":
         if self.trust_bank_affirms and self.confirm_by_calculation:
             text: LiteralString = "trust_bank_affirms and confirm_by_calculation conflict: remove one of them"
+            raise violation(Rule.NOT_ALLOWED, text)
+        if self.confirm_by_acceptance and (self.trust_bank_affirms or self.confirm_by_calculation):
+            text = "confirm_by_acceptance excludes confirm_by_calculation and trust_bank_affirms: choose one"
             raise violation(Rule.NOT_ALLOWED, text)
         return self
 

@@ -421,6 +421,26 @@ def test_confirmations_may_cross_a_reallocation(first, has_report):
     check_through(desks, (new, "10"))
 
 
+@pytest.mark.parametrize("allocated", ["11", "12"])
+def test_a_preliminary_allocation_may_follow_a_corrected_report(allocated):
+    desks = Desks()
+    desks.fill()
+    desks.allocate(amounts=False)
+    desks.confirm()
+    desks.affirm("KF1", "KF2")
+    desks.correct("a", 1000, "11")
+    status = desks.allocate(price=allocated, name="J2", amounts=False, replaces="J")
+    if allocated == "12":
+        assert (status, desks.agreed) == ("rejected", nets(BOTH, "10"))
+        return
+    assert (status, desks.agreed) == ("MISM", [])
+    for fund in BOTH:
+        desks.send(BROKER, "cancellation", f"X{fund}", cancels=f"K{fund}")
+    desks.confirm(price="11", cites="J2", name="L")
+    desks.affirm("LF1", "LF2")
+    check_through(desks, (BOTH, "11"))
+
+
 def plan_block(desks: Desks, draw: Random, name: str):
     """Return a sound block's funds and price, and its messages as steps in their order."""
     orders = [f"{name}{one}" for one in "abc"[: draw.choice((1, 1, 2, 3))]]

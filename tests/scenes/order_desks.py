@@ -80,6 +80,11 @@ class Desks:
         kinds = "instruction calculation" if amounts else "instruction"
         return self.send(INVESTOR, kinds, name, links, **_state(funds, price), **words)
 
+    def accept(self, name="J", *, agreed=True):
+        """Accept or reject a J (P)."""
+        words = {"answers": name, "agreed": agreed} | ({} if agreed else {"remarks": "commission"})
+        return self.send(BROKER, "allocation_response", f"P{name}{agreed}", **words)
+
     def withdraw(self, name="J"):
         """Cancel a J."""
         return self.send(INVESTOR, "cancellation", f"X{name}", cancels=name)

@@ -80,6 +80,9 @@ def describe_rules(rules: Rules) -> Iterator[RuleLine]:
         "agreeing.confirm_by_calculation",
         confirmed if agreeing.confirm_by_calculation else "the broker confirms",
     )
+    if agreeing.confirm_by_acceptance:
+        accepted = "the broker's acceptance of an allocation confirms the asset manager's amounts in it"
+        yield "agreeing.confirm_by_acceptance", accepted
     yield "agreeing.resolve", RESOLUTIONS[agreeing.resolve]
     affirming = (
         "the asset manager's trust bank affirms every fund, too, unless the matching model has two sides"

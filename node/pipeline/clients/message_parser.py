@@ -197,10 +197,11 @@ class MessageParser:
         """Return the LEIs of an institution's counterparties."""
         return self._directory.partners(own.lei)
 
-    def has_calculation(self, message: Message) -> bool:
-        """Return whether the rules for a message's trade can supply its figures."""
+    def may_confirm_by_rules(self, message: Message) -> bool:
+        """Return whether the rules for a message's trade let the broker agree it without stating funds."""
         rules = select_trade_rules(self._directory, message.model_dump(exclude_none=True)).rules
-        return bool(rules.agreeing.confirm_by_calculation or (rules.commission and rules.commission.tariffs))
+        agreeing, has_tariffs = rules.agreeing, rules.commission and rules.commission.tariffs
+        return bool(agreeing.confirm_by_calculation or agreeing.confirm_by_acceptance or has_tariffs)
 
     def items(self, client: Client, digest: str, raw: bytes) -> list[Item]:
         """Parse `raw` into submissions, replies and unresolved messages, in order. digest: its SHA-256."""

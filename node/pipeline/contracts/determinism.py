@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "bef05689ca4784c91ff23bb58a053f811a1c6c715859aa15c93575e48c596c77"
+JUDGED = "eff6d4e875aa1ea57e14335eea3df52373416771647204e51d5a2f3aaba4b01d"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

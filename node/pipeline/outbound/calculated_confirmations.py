@@ -1,13 +1,15 @@
 """Send a broker the confirmations of an agreed trade for which it has only reported the execution.
 
 They have the agreed record's figures, and follow its revisions as a trust bank's do. A broker that confirmed
-any fund before the first agreement keeps its own books of that trade, and would book these a second time.
+any fund before the first agreement, or accepted the asset manager's amounts, keeps its own books of that
+trade, and would book these a second time.
 """
 
 import sqlite3
 from collections.abc import Iterator
 from typing import Final
 
+from canonical.agreed.record import Basis
 from canonical.message import Kind, Role
 from canonical.result import Result, TradeStatus
 from node.core.store import outcome_table
@@ -44,8 +46,16 @@ def _has_confirmed_first(connection: sqlite3.Connection, result: Result) -> bool
         return True  # the usual trade, whose history need not be read
     for one in outcome_table.released_results(connection, result.trade):
         if _cites_confirmation(one) or is_agreed_by_both(one):
-            return _cites_confirmation(one)
+            return _cites_confirmation(one) or _is_confirmed_by_acceptance(one)
     return False
+
+
+def _is_confirmed_by_acceptance(result: Result) -> bool:
+    """Return whether both sides have equal amounts, in a result that cites no confirmation."""
+    return result.agreed is not None and all(
+        one.basis is Basis.EQUAL and any(each.kind is Kind.ALLOCATION_RESPONSE for each in one.sources)
+        for one in result.agreed.parts
+    )
 
 
 def _cites_confirmation(result: Result) -> bool:

@@ -38,6 +38,7 @@ SETTINGS: Final[Mapping[str, type[StrEnum] | None]] = {
     "consumption_tax.exempt_funds": None,
     "agreeing.confirm_by_calculation": Switch,
     "agreeing.auto_affirm": Switch,
+    "agreeing.confirm_by_acceptance": Switch,
 }
 """The rules that the editor offers beside the tariffs, each with its choices; None for a list of funds."""
 
@@ -135,6 +136,8 @@ def apply_draft(draft: TariffDraft, base: Rules, parser: TariffParser) -> Rules 
     """Return the rules with the draft's tariffs and settings, and all else unchanged; None after problems."""
     tariffs = parser.parse(draft.tariffs)
     rules = replace_tariffs(base, _DEFAULT_COMMISSION.tariffs)
+    for key in (one for one in draft.settings if SETTINGS[one] is Switch):
+        rules = _apply_setting(rules, key, Switch.OFF)  # or an old switch could conflict with a new one
     for key, text in draft.settings.items():
         build = partial(_apply_setting, rules, key, text)
         if parser.check_value(key, text, None, build):

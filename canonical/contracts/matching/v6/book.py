@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from canonical.amounts import plain
 from canonical.contracts.matching.v6.admission import AdmittedMessage, Register, reject
-from canonical.contracts.matching.v6.executions import is_rounding
+from canonical.contracts.matching.v6.executions import is_rounding, list_reports
 from canonical.contracts.matching.v6.features import FIRST_VERSION, Feature
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.links import contradict, list_shared_kinds
@@ -39,6 +39,7 @@ from canonical.contracts.matching.v6.storage import (
     messages_key,
     price_keys,
     report_key,
+    reports_key,
     revision_key,
     rules_key,
     security_key,
@@ -58,6 +59,7 @@ class _Keys(NamedTuple):
 
     near: list[str]
     by_price: list[str]
+    reported: list[str]
 
 
 class Book:
@@ -293,7 +295,10 @@ class Book:
     def _get_keys(self, side: TradeSide) -> _Keys:
         if side.id not in self._keys:
             by_price = price_keys(self.relationship, side.terms, side.block["price"]) if side.block else []
-            self._keys[side.id] = _Keys(self.build_keys(side.links, side.terms, side.block), by_price)
+            is_reported = side.block is not None and len(list_reports(side.headers)) == len(side.headers)
+            reported = [reports_key(self.relationship, side.terms)] if is_reported else []
+            near = self.build_keys(side.links, side.terms, side.block)
+            self._keys[side.id] = _Keys(near, by_price, reported)
         return self._keys[side.id]
 
     def look_up(self, keys: Iterable[str], limit: int | None = None) -> list[Card]:
@@ -353,10 +358,14 @@ class Book:
                 if (cards := self._index.at(key)) and len(self._affected) < NEAR_MAX:
                     self._affected.update(cards)
                 self._relist(key, name, is_listed=key in new.near)
-            for key in dict.fromkeys(old.by_price + new.by_price):
-                # A network that has voted its way back enters no side, but still removes them.
-                if key not in new.by_price or self.has(Feature.SLICES_BY_PRICE):
-                    self._relist(key, name, is_listed=key in new.by_price)
+            for feature, before, after in (
+                (Feature.SLICES_BY_PRICE, old.by_price, new.by_price),
+                (Feature.UNNAMED_ORDERS, old.reported, new.reported),
+            ):
+                for key in dict.fromkeys(before + after):
+                    # A network that has voted its way back enters no side, but still removes them.
+                    if key not in after or self.has(feature):
+                        self._relist(key, name, is_listed=key in after)
         self._restated.clear()
 
     def _relist(self, key: str, name: str, *, is_listed: bool) -> None:

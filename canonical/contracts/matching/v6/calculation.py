@@ -22,7 +22,6 @@ from canonical.contracts.matching.v6.figures import (
     format_line,
     parse_settlement_amount,
 )
-from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.parts import Part, Parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.side import TradeSide
@@ -201,16 +200,8 @@ def build_calculated_parts(calculation: Calculation, side: TradeSide) -> Parts:
 
 
 def is_left_to_calculation(trade: Trade) -> bool:
-    """Return whether the calculation confirms the funds that the broker has not.
-
-    Before the match, a broker that confirms one fund must confirm all. A withdrawn fund stays unconfirmed.
-    """
-    broker, side = trade.broker, trade.broker.side
-    if not trade.rules.agreeing.confirm_by_calculation or side is None or broker.block is None:
-        return False
-    return not broker.parts or not (
-        broker.is_complete or side.phase is Phase.OPEN or side.has_withdrawn_funds()
-    )
+    """Return whether the calculation confirms the funds that the broker has not."""
+    return trade.rules.agreeing.confirm_by_calculation and trade.leaves_funds_unconfirmed()
 
 
 def iter_unconfirmable(trade: Trade, calculation: Calculation) -> Iterator[Problem]:

@@ -8,6 +8,7 @@ from typing import Final, TypeVar
 from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.calculation.calculation import Calculation
+from canonical.contracts.matching.v6.acceptance import derive_accepted_parts
 from canonical.contracts.matching.v6.calculation import (
     build_calculated_parts,
     calculate_trade,
@@ -96,7 +97,7 @@ def is_unanswered(sides: Sequence[TradeSide]) -> bool:
 
 
 class _Comparer:
-    """One comparison. broker: its own position, or the calculation's if that confirms for it."""
+    """One comparison. broker: its position, with the parts that the calculation or an acceptance gives."""
 
     def __init__(self, trade: Trade) -> None:
         self.trade, self.rules = trade, trade.rules
@@ -110,6 +111,9 @@ class _Comparer:
         may_hold = any(one.rests_on_calculation for one in (compare.block, compare.fund, compare.total))
         if may_hold or agreeing.auto_affirm or agreeing.confirm_by_calculation:
             self._calculate()
+        if accepted := derive_accepted_parts(trade):
+            parts = accepted | self.broker.parts
+            self.broker = replace(self.broker, parts=parts, quantity=self.investor.quantity)
         # Equal lines match without a closer look, unless a value is required or may stand in another message.
         self.trusts_equal_lines = not (
             compare.with_settlement.fund.asks_for_figures
@@ -143,7 +147,8 @@ class _Comparer:
         funds = (*map(self._compare_pair, pairs), *map(_compare_stepped_out, trade.stepped_out))
         block = self._compare_blocks(funds)
         found = Comparison(self._derive_status(block, funds), block, funds, problems=self.problems)
-        if self.broker is not trade.broker and not trade.broker.parts:
+        is_derived = self.broker is not trade.broker and not trade.broker.parts
+        if is_derived and self.rules.agreeing.confirm_by_calculation:
             found.calculation = self.calculation
         if found.status is TradeStatus.MATCH_AGREED:
             self._agree(found, pairs)

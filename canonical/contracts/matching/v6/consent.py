@@ -6,6 +6,7 @@ from datetime import date
 from decimal import Decimal
 
 from canonical.amounts import Price
+from canonical.contracts.matching.v6.acceptance import is_left_to_acceptance
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
@@ -57,7 +58,8 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     block = theirs.side.block
     if change.by is Role.BROKER:
         block = read_booked_block(book, theirs.side, follow_amendment(trade, change, consent))
-    if (own := ours.side) is None or (is_calculated and change.by is Role.BROKER):
+    is_partial = change.by is Role.BROKER and (is_calculated or is_left_to_acceptance(trade))
+    if (own := ours.side) is None or is_partial:
         _affirm_lines(book, own, theirs.side, consent)
         return
     if consent_by_calculation(read_trade(book, trade.context, own), own, is_adoption=is_adoption(change)):

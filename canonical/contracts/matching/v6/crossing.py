@@ -4,6 +4,7 @@ from decimal import Decimal
 
 from canonical.contracts.matching.v6.admission import StatementMessage
 from canonical.contracts.matching.v6.comparison import compare_trade
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.single_funds import sends_singly
 from canonical.contracts.matching.v6.statement import collect_accounts
@@ -19,12 +20,15 @@ def list_contradictions(trade: Trade, pending: Change, change: Change) -> list[s
     Nor does the running total of a broker that corrects its funds one by one.
     """
     named, has_block, broker = collect_accounts(change.messages), states_block(change), trade.sides[0]
+    breaks = compare_trade(trade).breaks
     if has_block and states_block(pending) and not collect_accounts(pending.messages):
         before = next((one.block for one in reversed(broker.stored.statements) if one.block), None)
         days = {one.terms.settlement_date for one in broker.headers}
         if before != broker.block or len(days) > 1 or not is_same_deal(broker.stored.terms, broker.terms):
             named = set[str]()
-    breaks, has_block = compare_trade(trade).breaks, has_block and not _is_running_total(trade, change)
+            if trade.book.has(Feature.CROSSING_PRICE):  # nor does their average, which is `expected`
+                breaks = {(fund, one) for fund, one in breaks if one.expected is None}
+    has_block = has_block and not _is_running_total(trade, change)
     fields = {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
     return sorted(fields if named or trade.investor.is_overallocated else fields - {"funds_quantity"})
 

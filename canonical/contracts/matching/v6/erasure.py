@@ -19,6 +19,7 @@ from canonical.contracts.matching.v6.storage import (
     mentions_key,
     price_keys,
     report_key,
+    reports_key,
     requests_key,
     revision_key,
     rules_key,
@@ -69,21 +70,21 @@ def extend_erasure(earlier: Erase) -> Erase:
     def erase(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
         keys = (key(name) for name in names for key in (history_key, revision_key, requests_key, rules_key))
         own = {key: None for key in keys if view(key) is not None}
-        return earlier(view, names) | own | _unlist_prices(Working(view), names)
+        return earlier(view, names) | own | _unlist_sides(Working(view), names)
 
     return erase
 
 
 def extend_matching(earlier: Apply) -> Apply:
-    """Let a version before 6 take the sides that it changes out of the index by price, after a vote back.
+    """Let a version before 6 take the sides that it changes out of the later indexes, after a vote back.
 
-    It cannot keep that index current, and an entry that outlived its side would never be erased.
+    It cannot keep them current, and an entry that outlived its side would never be erased.
     """
 
     def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
         decision, prefix = earlier(view, entry, rules, contract), side_key("")
         changed = (key.removeprefix(prefix) for key in decision.changes if key.startswith(prefix))
-        unlisted = _unlist_prices(Working(view), tuple(one for one in changed if "/" not in one))
+        unlisted = _unlist_sides(Working(view), tuple(one for one in changed if "/" not in one))
         return Decision(decision.changes | unlisted, decision.outcomes) if unlisted else decision
 
     return apply
@@ -98,13 +99,14 @@ def update_price_index(view: View, changes: Mapping[str, Canonical | None]) -> d
     return {**changes, **state.changes}
 
 
-def _unlist_prices(state: Working, names: tuple[str, ...]) -> dict[str, Canonical | None]:
-    """Return the changes that take some sides out of the index by price."""
+def _unlist_sides(state: Working, names: tuple[str, ...]) -> dict[str, Canonical | None]:
+    """Return the changes that take some sides out of the index by price, and that of execution reports."""
     index = SideIndex(state)
     for side in filter(None, (state.get(side_key(name), StoredSide) for name in names)):
         last = next((one for one in reversed(side.statements) if one.block), None)
         relationship = f"{side.broker}/{side.investor}"
-        for key in price_keys(relationship, last.terms, last.block["price"]) if last and last.block else ():
+        by_price = price_keys(relationship, last.terms, last.block["price"]) if last and last.block else []
+        for key in (*by_price, reports_key(relationship, side.terms)):
             if side.id in index.at(key):
                 index.strike(key, side.id)
     index.write()

@@ -24,6 +24,9 @@ class Feature(Enum):
     CROSSING_REALLOCATION = auto()
     PART_TARIFFS = auto()
     STAYS_CALCULATED = auto()
+    ACCEPTED_AMOUNTS = auto()
+    UNNAMED_ORDERS = auto()
+    CROSSING_PRICE = auto()
 
 
 FIRST_VERSION: Final = {
@@ -54,6 +57,12 @@ FIRST_VERSION: Final = {
     Feature.PART_TARIFFS: 7,
     # A party that has left its amounts to the calculation still does so after a recalculation.
     Feature.STAYS_CALCULATED: 7,
+    # Under `confirm_by_acceptance`, the broker's acceptance of an allocation confirms the amounts in it.
+    Feature.ACCEPTED_AMOUNTS: 7,
+    # All open execution reports of a deal are one block, if they equal an allocation that names no order.
+    Feature.UNNAMED_ORDERS: 7,
+    # An allocation may follow the broker's corrected block while the confirmations have the old price.
+    Feature.CROSSING_PRICE: 7,
 }
 """The first version with each feature."""
 

@@ -25,8 +25,10 @@ from canonical.contracts.matching.v6.storage import (
     Header,
     Standing,
     Values,
+    economics_keys,
     group_links,
     link_key,
+    reports_key,
 )
 from canonical.identifiers import ORDERS_MAX, LinkKind
 from canonical.message import Role
@@ -40,6 +42,7 @@ def merge_by_order(book: Book) -> None:
             _separate_reports(book, side)
     for feature, step in (
         (Feature.COMBINED_ORDERS, _combine_reports),
+        (Feature.UNNAMED_ORDERS, _combine_unnamed_reports),
         (Feature.COMBINED_ORDERS, _set_report_aside),
         (Feature.SPLIT_ORDER, _merge_allocations),
         (Feature.SPLIT_ORDER, _merge_late_allocations),
@@ -56,6 +59,8 @@ def _separate_reports(book: Book, side: TradeSide) -> None:
         return
     other = book.find(side.counterpart)
     named = set(filter_orders(other.links)) if other else set[str]()
+    if other and not named and book.has(Feature.UNNAMED_ORDERS):
+        return  # they are paired by their total, and separate when that differs
     leaving = [one for one in side.statements if named.isdisjoint(one.stated.links)]
     if leaving:
         for statement in leaving[1:] if len(leaving) == len(side.statements) else leaving:
@@ -75,12 +80,49 @@ def _combine_reports(book: Book, side: TradeSide) -> None:
     for trade, kind in product(trades, ORDER_LINKS):
         if book.find(trade.id) and (sides := _find_reported(book, trade, kind)):
             investor = book.find_by_role(trade, Role.INVESTOR)
-            sides[0].content.is_combined = True
-            for one in sides[1:]:
-                book.unpair(one)
-                absorb_side(book, sides[0], one)
+            _join_reports(book, sides)
             _add_earlier_numbers(book, sides[0], investor)
             pair_sides(book)
+
+
+def _combine_unnamed_reports(book: Book, side: TradeSide) -> None:
+    """Combine all unpaired reports of a deal, if they equal one unpaired block that names no order.
+
+    An asset manager's file seldom has order numbers. Quantity and average must both fit, and no selection of
+    the reports is tried, since several could add up by chance.
+    """
+    if side.role is Role.INVESTOR and filter_orders(side.links):
+        return
+    alone = _list_alone(book, [reports_key(book.relationship, side.terms)], Role.BROKER)
+    if not 1 < len(alone) <= ORDERS_MAX:
+        return
+    sides = [one for one in map(book.get, alone) if is_only_reported(one)]
+    reports = [each.stated for one in sides for each in one.statements]
+    if len(sides) <= 1 or not settle_alike(*reports):
+        return
+    executed = sum_reports(reports)
+    keys = economics_keys(book.relationship, side.terms, executed["quantity"])
+    blocks = [
+        one
+        for one in map(book.get, _list_alone(book, keys, Role.INVESTOR))
+        if one.block and not one.was_agreed and book.fits_average(sides[0].terms, executed, one.block)
+    ]
+    if len(blocks) == 1 and blocks[0].names.keys() == {LinkKind.INVESTOR_BLOCK}:
+        _join_reports(book, sides)
+        pair_sides(book)
+
+
+def _list_alone(book: Book, keys: Iterable[str], role: Role) -> list[str]:
+    """List the ids of a party's sides under some index keys that have neither counterpart nor candidates."""
+    return [one.half for one in book.look_up(keys) if (one.role, one.standing) == (role, Standing.ALONE)]
+
+
+def _join_reports(book: Book, sides: Sequence[TradeSide]) -> None:
+    """Move the reports of some sides to the first, whose block is then their total."""
+    sides[0].content.is_combined = True
+    for one in sides[1:]:
+        book.unpair(one)
+        absorb_side(book, sides[0], one)
 
 
 def _find_reported(book: Book, side: TradeSide, kind: LinkKind) -> list[TradeSide]:

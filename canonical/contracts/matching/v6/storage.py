@@ -91,6 +91,11 @@ def price_keys(relationship: str, terms: Terms, price: str) -> list[str]:
     return [economics_keys(relationship, terms, f"@{one}")[0] for one in dict.fromkeys(rounded)]
 
 
+def reports_key(relationship: str, terms: Terms) -> str:
+    """Return the key of the index of a deal's sides that have nothing but execution reports."""
+    return economics_keys(relationship, terms, "reports")[0]
+
+
 def update_open_list(
     state: Working, old: StoredSide | None, new: StoredSide | None, now: datetime | None
 ) -> None:

@@ -19,6 +19,7 @@ from canonical.contracts.matching.v6.figures import (
     get_net_currency,
     parse_conditions,
 )
+from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.parts import (
     Part,
     PartPair,
@@ -117,6 +118,19 @@ class Trade:
     def states(self, name: str) -> bool:
         """Return whether any line or notice of either side has a value."""
         return name in self._names or name in self.notice_details
+
+    def leaves_funds_unconfirmed(self) -> bool:
+        """Return whether the broker has a block, and funds that the rules may confirm for it.
+
+        Before the match, a broker that confirms one fund must confirm all. A withdrawn fund stays
+        unconfirmed.
+        """
+        broker, side = self.broker, self.broker.side
+        if side is None or broker.block is None:
+            return False
+        return not broker.parts or not (
+            broker.is_complete or side.phase is Phase.OPEN or side.has_withdrawn_funds()
+        )
 
     def _step_out(self) -> list[PartPair]:
         """Set aside the parts that the investor marks, unless the broker confirms them as its own."""

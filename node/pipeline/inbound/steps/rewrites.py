@@ -153,7 +153,7 @@ def _apply_ssis(sent: RewriteContext, said: Submission) -> RewriteResult:
     if is_guest_id(said.sender):  # its sponsor reads the SSI itself; a copy would outlive a change of it
         return said
     first, *others = said.messages
-    if isinstance(first, ExecutionNotice) and not others and sent.parser.has_calculation(first):
+    if isinstance(first, ExecutionNotice) and not others and sent.parser.may_confirm_by_rules(first):
         return add_ssi_to_notice(sent.connection, said, first, sent.parser.directory.securities)
     return apply_ssis(sent.connection, said, sent.client.institution.role, sent.parser.directory.securities)
 

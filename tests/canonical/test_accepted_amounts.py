@@ -1,0 +1,224 @@
+"""A broker that sends only execution reports confirms by accepting the asset manager's amounts."""
+
+from dataclasses import replace
+from itertools import permutations
+
+import pytest
+from order_desks import BOTH, Desks, nets
+from pydantic import ValidationError
+from release_checks import iter_agreements
+from trades import BROKER, INVESTOR
+
+from canonical.release.evidence import Evidence
+from canonical.rules import Rules
+from canonical.rules.versioned import list_matching7_settings
+
+ACCEPTING = {"agreeing": {"confirm_by_acceptance": True}}
+F1, F2 = {"F1": 600}, {"F2": 400}
+MOVED = {"F1": 300, "F3": 700}
+
+
+@pytest.fixture
+def desks():
+    return Desks(**ACCEPTING)
+
+
+@pytest.fixture
+def agreed(desks):
+    desks.fill()
+    desks.allocate()
+    assert desks.accept() == "MAGR"
+    return desks
+
+
+@pytest.mark.parametrize("order", ["8JP", "J8P", "JP8"])
+def test_the_last_of_report_allocation_and_acceptance_agrees_the_trade(desks, order):
+    steps = {
+        "8": lambda: desks.fill(price="10.123456", venue="BATS"),
+        "J": lambda: desks.allocate(price="10.1235", venue="XNYS"),
+        "P": desks.accept,
+    }
+    for one in order:
+        assert desks.agreed == []
+        steps[one]()
+    assert (desks.agreed, desks.still_open) == (nets(BOTH, "10.1235"), [])
+
+
+@pytest.mark.parametrize(("version", "rules"), [("matching/7", {}), ("matching/6", ACCEPTING)])
+def test_an_acceptance_confirms_nothing_without_the_rule_or_its_version(version, rules):
+    desks = Desks(version, **rules)
+    desks.fill()
+    desks.allocate()
+    assert desks.accept() == "PEND"
+
+
+@pytest.mark.parametrize(
+    "words", [{"price": "10.01"}, {"quantity": 900}, {"quantity": 1100}, {"side": "sell"}]
+)
+def test_the_report_still_binds_the_broker(desks, words):
+    desks.fill(**words)
+    desks.allocate()
+    desks.accept()
+    assert desks.agreed == []
+
+
+@pytest.mark.parametrize("reference", ["J", "C"])
+def test_amounts_that_come_in_another_message_are_not_accepted(desks, reference):
+    desks.fill()
+    desks.allocate(amounts=False)
+    assert desks.accept() == "PEND"
+    figures = {"quantity": "1000", "price": "10", "funds": ["F1 600", "F2 400"]}
+    assert desks.send(INVESTOR, "calculation", reference, [("investor_block", "J")], **figures) == "PEND"
+
+
+def test_an_acceptance_ends_with_its_allocation_or_a_rejection(desks):
+    desks.allocate()
+    desks.accept()
+    desks.allocate(MOVED, name="L", replaces="J")
+    assert desks.fill() == "PEND"
+    desks.bust()
+    desks.accept("L")
+    desks.accept("L", agreed=False)
+    assert desks.fill(name="b") == "MISM"
+
+
+def test_each_allocation_of_an_order_needs_its_acceptance(desks):
+    desks.fill()
+    desks.allocate(F1)
+    desks.accept()
+    assert desks.allocate(F2, name="L") == "PEND"
+    desks.accept("L")
+    assert desks.agreed == nets(BOTH, "10")
+
+
+def test_a_broker_that_confirms_one_fund_must_confirm_all(desks):
+    desks.fill()
+    desks.allocate()
+    desks.confirm(F1)
+    assert desks.accept() == "PEND"
+
+
+def test_a_late_message_changes_nothing_alone(agreed):
+    assert agreed.accept(agreed=False) == "rejected"
+    lines = {"block": False, "price": "10", "funds": ["F1 600 commission=9 tax=0"]}
+    assert agreed.send(BROKER, "confirmation", "X", [("investor_block", "J")], **lines) == "rejected"
+    assert agreed.confirm(F1) == "MAGR"
+    assert agreed.send(BROKER, "confirmation", "Y", replaces="KF1", **lines) == "CREQ"
+    assert agreed.agreed == nets(BOTH, "10")
+    agreed.affirm("Y")
+    assert agreed.agreed == [("F1", 6009), ("F2", 4004)]
+
+
+def test_a_reallocation_needs_its_acceptance_and_a_bust_still_reaches_it(agreed):
+    assert agreed.allocate(MOVED, name="L", replaces="J") == "CREQ"
+    assert agreed.agreed == nets(BOTH, "10")
+    agreed.accept("L")
+    assert agreed.agreed == nets(MOVED, "10")
+    assert agreed.bust() == "CREQ"
+    assert agreed.withdraw("L") == "CANA"
+
+
+@pytest.mark.parametrize("order", ["GJP", "JGP", "JPG", "GYJP"])
+def test_a_corrected_price_is_agreed_once_its_allocation_is_accepted(agreed, order):
+    steps = {
+        "G": lambda: agreed.correct("a", 1000, "11"),
+        "Y": lambda: agreed.send(INVESTOR, "change_response", "Y", answers="Ga", agreed=True),
+        "J": lambda: agreed.allocate(price="11", name="L", replaces="J"),
+        "P": lambda: agreed.accept("L"),
+    }
+    for number, one in enumerate(order):
+        status = steps[one]()
+        assert (agreed.agreed == nets(BOTH, "11")) == (number >= order.index("P"))
+    assert (status, agreed.rejections) == ("MAGR", [])
+
+
+def test_a_new_allocation_after_an_agreed_cancellation_needs_a_new_block(agreed):
+    agreed.withdraw()
+    agreed.allocate(MOVED, name="L")
+    assert agreed.accept("XJ") == "CANA"
+    agreed.accept("L")
+    assert (agreed.agreed, agreed.still_open) == ([], ["L"])
+
+
+def test_the_release_check_needs_the_acceptance_and_the_signed_rule(agreed):
+    *earlier, last = agreed.accepted
+    result = agreed.results[-1]
+    [found] = iter_agreements(agreed.replica, [*earlier], last, (result,))
+    changes = (
+        {"evidence": Evidence(result, earlier)},
+        {"rules": replace(found.rules, rules=Rules())},
+        {"rules": replace(found.rules, is_signed=False)},
+    )
+    assert [replace(found, **one).check()["F1"].code for one in changes] == [
+        "unstated",
+        "unstated",
+        "unsigned",
+    ]
+
+
+def test_the_rule_needs_version_7_and_excludes_other_confirmers():
+    assert list_matching7_settings(Rules.model_validate(ACCEPTING)) == ("agreeing.confirm_by_acceptance",)
+    for other in ("confirm_by_calculation", "trust_bank_affirms"):
+        with pytest.raises(ValidationError, match="choose one"):
+            Rules.model_validate({"agreeing": ACCEPTING["agreeing"] | {other: True}})
+
+
+@pytest.mark.parametrize("order", [one for one in permutations("abJP") if one.index("J") < one.index("P")])
+def test_a_block_without_order_numbers_takes_all_reports_and_their_bust(desks, order):
+    steps = {
+        "a": lambda: desks.fill("a", 700),
+        "b": lambda: desks.fill("b", 300, "11.0001"),
+        "J": lambda: desks.allocate(BOTH, "10.3", ""),
+        "P": desks.accept,
+    }
+    for one in order:
+        steps[one]()
+    assert (desks.agreed, desks.still_open) == (nets(BOTH, "10.3"), [])
+    assert desks.bust("b") == "CREQ"
+    assert desks.withdraw() == "CANA"
+
+
+@pytest.mark.parametrize(
+    ("fills", "orders"),
+    [
+        ({"a": (700, "10"), "b": (300, "11.01")}, ""),
+        ({"a": (700, "10"), "b": (300, "11"), "c": (100, "10.3")}, ""),
+        ({"a": (700, "10"), "b": (300, "11")}, "c"),
+    ],
+    ids=["another average", "a selection", "another order"],
+)
+def test_other_reports_are_not_combined(desks, fills, orders):
+    desks.allocate(BOTH, "10.3", orders)
+    desks.accept()
+    for name, figures in reversed(fills.items()):
+        desks.fill(name, *figures)
+    assert (desks.agreed, len(desks.still_open)) == ([], len(fills) + 1)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda desks: desks.correct("a", 700, "10.5"),
+        lambda desks: desks.correct("b", 200, "11"),
+        lambda desks: desks.bust("a"),
+        lambda desks: desks.bust("b"),
+    ],
+)
+def test_a_changed_report_stops_a_block_without_order_numbers(desks, change):
+    desks.fill("a", 700)
+    desks.fill("b", 300, "11")
+    assert desks.allocate(BOTH, "10.3", "") == "PEND"
+    change(desks)
+    desks.accept()
+    assert desks.agreed == []
+
+
+def test_reports_combine_once_the_others_are_paired_and_separate_with_their_allocation(desks):
+    for name, figures in {"a": (700, "10"), "b": (300, "11"), "c": (600, "12")}.items():
+        desks.fill(name, *figures)
+    desks.allocate(BOTH, "10.3", "")
+    desks.allocate(F1, "12", "", "L")
+    desks.accept("L")
+    assert desks.still_open == ["Ea", "J"]
+    desks.withdraw()
+    assert desks.still_open == ["Ea", "Eb"]
