@@ -181,11 +181,11 @@ async def test_a_reload_brings_a_new_host_key_into_use(client: Client):
 
 
 async def test_a_port_that_is_taken_is_reported_and_tried_again(
-    client: Client, monkeypatch: pytest.MonkeyPatch
+    client: Client, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr("adapters.links.sftp_server.link.LISTEN_AGAIN_SECONDS", 0.01)
     node = RecordingNode()
-    link = build_sftp_server_link(settings_of(client), Path(), node)
+    link = build_sftp_server_link(settings_of(client), tmp_path / "state", node)
     with socket.create_server(("127.0.0.1", client.port)) as occupant:
         async with running(link, node.receive):
             await until(lambda: "Address already in use" in str(link.faults()))
@@ -194,8 +194,8 @@ async def test_a_port_that_is_taken_is_reported_and_tried_again(
             await client.say("ONE")
 
 
-async def test_check_shows_the_host_key_or_what_is_wrong_with_it(client: Client):
-    link = build_sftp_server_link(settings_of(client), Path(), RecordingNode())
+async def test_check_shows_the_host_key_or_what_is_wrong_with_it(client: Client, tmp_path: Path):
+    link = build_sftp_server_link(settings_of(client), tmp_path / "state", RecordingNode())
     [good] = await link.check_peer("fund")
     client.host_key_file.chmod(0o644)
     [bad] = await link.check_peer("fund")
