@@ -501,9 +501,12 @@ class Agreeing(TypedDict):
     unless a trade's matching model leaves it out.
     own_figures_first: each side sees the other's commission, tax, fees and net amount only after stating its
     own, from matching/4 on. False is stored as absent: earlier releases do not know the field.
+    confirm_by_acceptance: the broker's acceptance of an allocation confirms the investor's amounts in it,
+    from matching/7 on. False is stored as absent.
     """
 
     auto_affirm: bool
+    confirm_by_acceptance: NotRequired[bool]
     confirm_by_calculation: bool
     own_figures_first: NotRequired[bool]
     resolve: Resolution

@@ -15,11 +15,13 @@ class Case(NamedTuple):
     """A week, and its known faults. One that no longer occurs fails the test, so remove it with its fix.
 
     options: what the provider adds to a firm's `client add` after a question or an obstacle in its output.
+    rules: what a broker signs with its counterparties before the week, as the dry run advises.
     known_causes: a pattern for each cause of a touch.
     """
 
     build: Callable[[], Week]
     options: Mapping[str, Sequence[str]]
+    rules: Mapping[str, str]
     known_causes: Mapping[str, str]
 
 
@@ -38,6 +40,7 @@ NOVEMBER = Case(
             "--answer=action_code:A=amend",  # the contract declares it: elsewhere, A adds a trade
         ),
     },
+    rules={},
     known_causes={
         "a J is replaced after the bust of one of its combined orders": "orders busted .*asked to cancel",
     },
@@ -58,6 +61,7 @@ APRIL = Case(
         "tsuzumi": ("--column=allocation_id=約定番号", "--column=reference=一括発注番号"),
         "saltmeadow": ("--answer=action_code:COR=amend",),
     },
+    rules={"kirishima": "rules.agreeing.confirm_by_acceptance = true"},
     known_causes={},
 )
 CASES = [
@@ -70,7 +74,7 @@ CASES = [
 @pytest.mark.parametrize("case", CASES)
 async def test_only_known_causes_keep_a_sound_trade_from_going_straight_through(case, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    outcome = await play_week(case.build(), case.options)
+    outcome = await play_week(case.build(), case.options, case.rules)
     print(f"\n{outcome.format(case.known_causes)}")
     assert outcome.wrong == []
     assert outcome.list_unnoticed_breaks() == []

@@ -37,8 +37,8 @@ PATIENCE = timedelta(minutes=20)  # from a trade's last message of a day until p
 GUESTS_STEPS = (Act.AFFIRM, Act.CONFIRM, Act.CONSENT, Act.CANCEL)
 
 
-async def play_week(week: Week, options: Mapping[str, Sequence[str]]) -> Outcome:
-    """Set a provider up in the current folder, and play the week. options: see `Setup`."""
+async def play_week(week: Week, options: Mapping[str, Sequence[str]], rules: Mapping[str, str]) -> Outcome:
+    """Set a provider up in the current folder, and play the week. options, rules: see `Setup`."""
     virtual_time.begin()
     setup = Setup(week, options)
     custodians = {name_custodian(firm.code): firm.lei for firm in setup.members}
@@ -46,6 +46,8 @@ async def play_week(week: Week, options: Mapping[str, Sequence[str]]) -> Outcome
         await setup.found_network()
         async with run_provider(Path.cwd() / HOME) as provider:
             await setup.add_clients()
+            for broker, text in rules.items():
+                await setup.sign_rules(setup.firms[broker], text)
             guests = {
                 frozenset((guest.code, sponsor)): await setup.add_guest(provider, guest, setup.firms[sponsor])
                 for guest in setup.guests

@@ -65,6 +65,21 @@ class Setup:
         command = ("client", "activate", HOME, *signed, *(name_custodian(firm.code) for firm in self.members))
         await self._type(*command)
 
+    async def sign_rules(self, broker: Firm, rules: str) -> None:
+        """Have a broker sign some rules with each member that it trades with. rules: as TOML."""
+        for manager in (one for one in self.members if one.code in broker.counterparties):
+            name = f"{broker.code}-{manager.code}"
+            parties = f'broker = "{broker.lei}"\ninvestor = "{manager.lei}"'
+            text = f"{parties}\nversion = 2\nfrom_trade_date = {self.week.days[0]}\n{rules}"
+            Path(f"{name}.toml").write_text(text, encoding="utf-8")  # noqa: ASYNC240 - a few bytes
+            proposal = ("propose", "rules", f"{broker.code}-identity", f"{name}.toml", "--network", HOME)
+            await self._type(*proposal, "--output", f"{name}.json")
+            document = f"--document={name}.document.json"
+            printed = await self._type("firm", "submit", f"{name}.json", HOME, document)
+            approval = ("network", "approve", re.search(r"approve (\w+)", printed)[1], HOME)
+            await self._type(*approval, f"--identity={manager.code}-identity", f"--output={name}-too.json")
+            await self._type("firm", "submit", f"{name}-too.json", HOME)
+
     async def add_guest(self, provider: Provider, guest: Firm, sponsor: Firm) -> Guest:
         """Have one of the sponsor's people propose a guest, and another approve it, as on the page."""
         request = {
@@ -89,10 +104,11 @@ class Setup:
         await until(lambda: all(one.admitted for one in load().guests))
         return next(one.guest for one in load().guests if one.guest.lei == guest.lei)
 
-    async def _type(self, *arguments: str | Path) -> None:
-        """Run a command, which must succeed."""
+    async def _type(self, *arguments: str | Path) -> str:
+        """Run a command, which must succeed, and return its output."""
         done = await run_command(*arguments)
         assert not done.returncode, f"yakujo {' '.join(map(str, arguments))}\n{done.stdout}{done.stderr}"
+        return done.stdout
 
     def _describe(self, firm: Firm) -> list[str]:
         """Write a firm's sample and lists, and return the options that name them."""
