@@ -24,7 +24,10 @@ REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
         "DTRD": ("the counterparty's instruction has another trade date", "相手方の指図と約定日が違います"),
         "DDEA": ("the counterparty's instruction has another price", "相手方の指図と単価が違います"),
         "NCRR": ("the counterparty's instruction has another currency", "相手方の指図と通貨が違います"),
-        "PLCE": ("the counterparty's instruction has another place of trade", "相手方の指図と市場が違います"),
+        "PLCE": (
+            "the place of trade is missing, invalid or differs",
+            "取引場所が未記入、無効または不一致です",
+        ),
         "DEPT": (
             "the counterparty's instruction has another place of settlement",
             "相手方の指図と決済機関が違います",

@@ -1,6 +1,6 @@
-"""A guest's settlement details as its sponsor instructs them.
+"""A guest's settlement details as its sponsor instructs them, and the details that a trade still lacks.
 
-They come from the SSI that the sponsor has approved, so usually no message states them.
+A guest's come from the SSI that the sponsor has approved, so usually no message states them.
 """
 
 import sqlite3
@@ -35,12 +35,28 @@ def list_failing_differences(
 ) -> Iterator[tuple[str | None, Difference]]:
     """Yield a result's differing or missing settlement details, each with its fund's code.
 
-    Matching sees only messages, so a guest's detail that it reports as missing may be in the instruction.
+    Matching sees only messages, so a detail that it reports as missing may be in the instruction.
     """
-    yield from ((None, one) for one in result.block.differences if can_fail_settlement(one))
+    of_block = filter(can_fail_settlement, result.block.differences)
+    yield from ((None, one) for one in of_block if _needs_correction(connection, result, one))
     found = [(fund, one) for fund in result.funds for one in fund.differences if can_fail_settlement(one)]
     sides = load_guest_sides(connection, result) if found else {}
     for fund, one in found:
         supplied = flatten_settlement(sides.get(account_key(fund.account)))
         if one.broker or one.investor or one.field not in supplied:
             yield fund.account.code, one
+
+
+def _needs_correction(connection: sqlite3.Connection, result: Result, one: Difference) -> bool:
+    """Return whether the firms should correct a detail of the block.
+
+    Matching admits only purchases and sales, so the type of transaction is known, and instructions say TRAD.
+    The place of trade is never assumed. But depositories do not match on it, and stating it later replaces no
+    live instruction. So once there is an instruction, the custodian's answer says whether anybody must act.
+    """
+    if one.broker or one.investor:
+        return True
+    if one.field == "venue":
+        firms = (result.broker, result.investor)
+        return not any(load_instructions(connection, lei, result.trade) for lei in firms)
+    return one.field != "transaction_type"

@@ -1,0 +1,64 @@
+"""A market requires the place of trade and the type of transaction, and neither firm states them."""
+
+from datetime import date
+
+from api_routes import call_operation
+from detail_markets import market
+from instructed_custodians import status, told
+from instructing_node import SERVED, build_scene, send
+from network_setup import OPEN_FIGURES, client, founded
+from scene import running
+from trades import MORNING
+
+from adapters.clock import epoch_microseconds
+from node.consortium.network_state.ledger_time import to_microseconds
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.permissions import get_access_rights
+
+TRADE = {"links": {"common": "T"}, "funds": ["F1 30000"]}
+
+
+def in_market(folder):
+    scene = build_scene(folder, ())
+    calendar = {"name": "JPX", "first": date(2026, 1, 1), "last": date(2027, 12, 31)}
+    plan = {"markets": [market("venue", "transaction_type").model_dump()], "calendars": [calendar]}
+    scene.sp1.network = founded(SERVED, plan=plan | {"replicas": 1}, agreeing=OPEN_FIGURES)
+    offset = to_microseconds(MORNING) - epoch_microseconds()
+    scene.sp1.clock = lambda: epoch_microseconds() + offset  # the trade is yet to settle
+    return scene
+
+
+async def agree(scene) -> None:
+    await send(scene, "broker", TRADE | {"notice": "N"}, TRADE | {"confirmation": "N"})
+    await send(scene, "manager", TRADE | {"instruction": "J"}, TRADE | {"calculation": "J"})
+    await scene.settled()
+
+
+async def list_problems(node, name: str) -> list[str]:
+    rights = get_access_rights(build_client(client(name), node.network, None))
+    return [one["title"]["en"] for one in (await call_operation(node, "get_today", rights, ""))["settlement"]]
+
+
+async def test_an_instructed_trade_needs_nobody_until_a_custodian_rejects_it(tmp_path):
+    async with running(in_market(tmp_path)) as scene:
+        await agree(scene)
+        node = scene.sp1
+        for custodian in ("broker", "manager"):
+            assert told(node, custodian, r":94B:\S+|:22F::SETR\S+") == [":22F::SETR//TRAD"]
+        assert await list_problems(node, "broker") == await list_problems(node, "fix") == []
+        [reference] = told(node, "broker", r"SEME//(\S+)")
+        rejection = "IPRC//REJT\r\n:16R:REAS\r\n:24B::REJT//PLCE\r\n:16S:REAS"
+        await node.arrives("broker", status(reference, rejection))
+        await scene.settled()
+        [problem] = await list_problems(node, "broker")
+        assert problem.startswith("Your custodian rejects the instruction")
+        assert "place of trade" in problem
+
+
+async def test_the_place_of_trade_is_asked_for_where_no_custodian_can_answer(tmp_path):
+    scene = in_market(tmp_path)
+    scene.sp1.clients = (client("broker"), client("fix"))
+    async with running(scene):
+        await agree(scene)
+        problems = await list_problems(scene.sp1, "broker")
+        assert problems == ["The place of trade is missing: this market requires it."]
