@@ -49,6 +49,7 @@ from node.consortium.network_state.guests import GuestDirectory
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
+from node.pipeline.clients.header_bics import check_bics
 from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
 from node.pipeline.history.own_references import with_own_references
 from node.pipeline.terms.as_stated import with_stated_values
@@ -105,9 +106,6 @@ class Client:
     def _load(self, provider_bic: str | None) -> None:
         """Load the client's mappings. Raises SettingsError, MappingError."""
         settings = self.settings
-        if self.format.names_bics and not (provider_bic and self.institution.bic):
-            text = "headers need provider_bic in node.toml, and the firm's BIC in the network"
-            raise SettingsError(f"client {settings.name}, format {self.format.kind}: {text}")
         self._folder = mappings_folder(settings)
         if not self._folder.is_dir():
             there = sorted(each.name for each in shared_folder("mappings").iterdir() if each.is_dir())
@@ -122,6 +120,7 @@ class Client:
         self._told = [*self.instructions, *self.copies.values(), *results]
         self._codecs: dict[str, Format] = {}
         self._check_answers()
+        check_bics(settings, self._mappings, provider_bic, self.institution.bic)
         self._beside = {
             "name": self.institution.name,
             "bic": self.institution.bic,
