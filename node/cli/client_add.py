@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -37,6 +38,7 @@ from node.onboarding.new_client.drafts import (
     draft_fix_client,
     is_fix_log,
 )
+from node.onboarding.new_client.market_remarks import list_market_remarks
 from node.onboarding.new_client.sample_check import find_draft_problems
 from node.onboarding.new_client.table_mapping import render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample
@@ -183,7 +185,8 @@ class _Addition:
                 options,
             )
         print_contract(self.files.name, survey)
-        for remark in list_blotter_remarks(survey.file) if options.is_blotter else list_remarks(survey):
+        remarks = chain(list_remarks(survey), list_market_remarks(survey, plan.list_ssis(self.firm.lei)))
+        for remark in list_blotter_remarks(survey.file) if options.is_blotter else remarks:
             print_prose(f"Check: {escape_controls(remark)}")
         mappings = draft.mappings | {INBOUND_FILE: render_table_mapping(survey)}
         self.files.save(draft := NewClient(draft.settings, mappings, sample=draft.sample))
