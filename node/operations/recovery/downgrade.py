@@ -60,37 +60,7 @@ def downgrade(data_folder: Path) -> Path:
     with lock_data_folder(data_folder), WriteLock(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         with closing(read_store(store)) as reading:  # also checks that it is intact and current
-            if reading.execute(_TAKEOVER_ENABLED).fetchone():
-                raise StoreError(
-                    "the members have enabled takeover, which releases before 0.4.0 do not support:"
-                    " stay on this release"
-                )
-            if reading.execute(_RELATIONSHIP_ENDED).fetchone():
-                raise StoreError(
-                    "a firm has ended a relationship, which releases before 0.5.0 do not support:"
-                    " stay on this release"
-                )
-            if reading.execute(_NODE_ADDED).fetchone():
-                raise StoreError("a member has added a node, which needs this release: stay on it")
-            if reading.execute(_RULES_BACKDATED).fetchone():
-                raise StoreError(
-                    "a firm has signed backdated rules, which an earlier release would reject:"
-                    " stay on this release"
-                )
-            if list_institutions(reading):
-                raise StoreError(
-                    "messages wait for unknown codes, and an earlier release would lose them: run the node "
-                    "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
-                )
-            if read_guests_revision(reading) >= 0:
-                raise StoreError(
-                    "a firm has guests, which releases before 0.6.0 do not serve: stay on this release"
-                )
-            if reading.execute(_FUNDS_MANAGED).fetchone():
-                raise StoreError(
-                    "a client manages funds on the page: an earlier release would lack their SSIs,"
-                    " so stay on this release"
-                )
+            _check_supported(reading)
         new.unlink(missing_ok=True)
         try:
             _write(new, store)
@@ -104,6 +74,38 @@ def downgrade(data_folder: Path) -> Path:
         new.replace(store)
         sync_folder(data_folder)
         return aside
+
+
+def _check_supported(reading: sqlite3.Connection) -> None:
+    """Raise StoreError if the store has anything that some earlier release would lose or reject."""
+    if reading.execute(_TAKEOVER_ENABLED).fetchone():
+        raise StoreError(
+            "the members have enabled takeover, which releases before 0.4.0 do not support:"
+            " stay on this release"
+        )
+    if reading.execute(_RELATIONSHIP_ENDED).fetchone():
+        raise StoreError(
+            "a firm has ended a relationship, which releases before 0.5.0 do not support:"
+            " stay on this release"
+        )
+    if reading.execute(_NODE_ADDED).fetchone():
+        raise StoreError("a member has added a node, which needs this release: stay on it")
+    if reading.execute(_RULES_BACKDATED).fetchone():
+        raise StoreError(
+            "a firm has signed backdated rules, which an earlier release would reject: stay on this release"
+        )
+    if list_institutions(reading):
+        raise StoreError(
+            "messages wait for unknown codes, and an earlier release would lose them: run the node "
+            "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
+        )
+    if read_guests_revision(reading) >= 0:
+        raise StoreError("a firm has guests, which releases before 0.6.0 do not serve: stay on this release")
+    if reading.execute(_FUNDS_MANAGED).fetchone():
+        raise StoreError(
+            "a client manages funds on the page: an earlier release would lack their SSIs,"
+            " so stay on this release"
+        )
 
 
 def _write(new: Path, store: Path) -> None:
