@@ -59,10 +59,18 @@ APRIL = Case(
             "--answer=amount_unit:Net Total=1",
         ),
         "tsuzumi": ("--column=allocation_id=約定番号", "--column=reference=一括発注番号"),
-        "saltmeadow": ("--answer=action_code:COR=amend",),
+        "saltmeadow": ("--answer=action_code:COR=amend", "--answer=tax:(JP, JPY)=none"),
     },
     rules={"kirishima": "rules.agreeing.confirm_by_acceptance = true"},
-    known_causes={},
+    known_causes={
+        "a Tokyo manager sends its US trades the next morning": r"\| tsuzumi .*\(unsent\): Harlan",
+        "the manager cancels and rebooks, while the broker amends its row": (
+            r"\| ludgrove .*has asked to cancel this trade"
+        ),
+        "the manager cancels and rebooks, while the broker corrects its fill": (
+            r"fill price corrected \| kirishima .*\(unsent\)"
+        ),
+    },
 )
 CASES = [
     pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00")),
