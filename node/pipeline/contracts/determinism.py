@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "eff6d4e875aa1ea57e14335eea3df52373416771647204e51d5a2f3aaba4b01d"
+JUDGED = "49ae34e0346050c90c3fa85fa21ea3e766361f598e9e3f4e4b5607f163a80744"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

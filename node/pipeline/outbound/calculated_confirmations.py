@@ -9,12 +9,13 @@ import sqlite3
 from collections.abc import Iterator
 from typing import Final
 
-from canonical.agreed.record import Basis
+from canonical.agreed.record import AgreedTrade, Basis
 from canonical.message import Kind, Role
 from canonical.result import Result, TradeStatus
 from node.core.store import outcome_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope
+from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.outbound.confirmation_copies import ThirdPartyCopy, build_confirmation_copies, load_plan
 from node.pipeline.outbound.third_party import filter_for_third_party, is_agreed_by_both
 
@@ -46,15 +47,15 @@ def _has_confirmed_first(connection: sqlite3.Connection, result: Result) -> bool
         return True  # the usual trade, whose history need not be read
     for one in outcome_table.released_results(connection, result.trade):
         if _cites_confirmation(one) or is_agreed_by_both(one):
-            return _cites_confirmation(one) or _is_confirmed_by_acceptance(one)
+            return _cites_confirmation(one) or _is_confirmed_by_acceptance(load_agreed(connection, one))
     return False
 
 
-def _is_confirmed_by_acceptance(result: Result) -> bool:
-    """Return whether both sides have equal amounts, in a result that cites no confirmation."""
-    return result.agreed is not None and all(
+def _is_confirmed_by_acceptance(record: AgreedTrade | None) -> bool:
+    """Return whether a first agreement without confirmations has the amounts that the broker accepted."""
+    return record is not None and all(
         one.basis is Basis.EQUAL and any(each.kind is Kind.ALLOCATION_RESPONSE for each in one.sources)
-        for one in result.agreed.parts
+        for one in record.parts
     )
 
 

@@ -23,7 +23,10 @@ def list_unreported(
     """List the cancellations to copy of the request at a ledger position. clients: all of one party's."""
     cancellations = [one for one in messages if isinstance(one, Cancellation)]
     outcomes = outcome_table.results_at(connection, position) if cancellations and clients else ()
-    for result in (one for one in outcomes if isinstance(one, Result) and one.change is not None):
+    # A request to cancel may also reject the party's own amendment. That answer does not mention the request.
+    for result in (
+        one for one in outcomes if isinstance(one, Result) and one.change and not one.change.refused
+    ):
         direct = answers(result, clients[0].institution.role)
         every = (each for one in direct for each in (one, *readdress_to_replaced(connection, one)))
         if any(_is_written(connection, clients, one) for one in every):

@@ -103,6 +103,22 @@ async def test_a_broker_that_confirms_gets_no_second_confirmation(tmp_path: Path
         assert (instructed(scene), booked(scene)) == (AT_10_BP, [])
 
 
+async def test_a_broker_that_accepts_the_amounts_gets_none_but_learns_of_a_cancellation(tmp_path: Path):
+    """The request to cancel also rejects the broker's correction, which a Q reports."""
+    free = {"手数料": "0", "消費税": "0", "受渡金額": "56910000|28455000"}
+    async with running(calculating(tmp_path, agreeing={"confirm_by_acceptance": True})) as scene:
+        await send(scene, "broker", execution())
+        await send(scene, "investor", allocation(free))
+        assert instructed(scene) == []
+        await send(scene, "broker", tagged("35=P 70=A1 87=0 75=20261120"))
+        assert (instructed(scene), booked(scene)) == ([56_910_000, 28_455_000], [])
+        await send(scene, "broker", execution("17=E2 19=E1 150=G 6=2846"))
+        await send(scene, "investor", change("A2", "取消", "A1"))
+        assert sum("|70=A2|71=2|" in one for one in delivered(scene, "broker")) == 1
+        await send(scene, "broker", tagged("35=P 70=A2 87=0 75=20261120"))
+        assert "".join(delivered(scene, "custodian")).count(":23G:CANC") == 2
+
+
 async def test_the_brokers_own_amendment_ends_the_calculated_confirmations(tmp_path: Path):
     async with running(calculating(tmp_path)) as scene:
         await send(scene, "broker", execution())
