@@ -62,6 +62,8 @@ class PlannedNode:
         self.firms = {one.lei: one for one in (self.firm, *self.counterparties)}
         self.absent = sorted(self.firms.keys() - known.keys())
         self.remote = self.firms.keys() - {*served, *(one.firm.lei for one in self.requests)}
+        partners = {one for pair in pairs if not self.firms.keys().isdisjoint(pair) for one in pair}
+        self._partners = {lei: one for lei, one in known.items() if lei in partners}
         self.is_sponsor = lei in settings.guests.sponsors
         self._network = self._build_network()
         self.unusable: list[str] = []
@@ -129,10 +131,14 @@ class PlannedNode:
         return [proposal for one in self.requests if one.firm.lei == lei for proposal in one.proposals]
 
     def _build_network(self) -> Network:
-        """Build a network in which this provider acts for both sides. A dry run uses no keys."""
+        """Build a network in which this provider acts for both sides. A dry run uses no keys.
+
+        Third firms have no relationship in it, by which the run recognises the trades with them.
+        """
         here = {"delegations": (Delegation(sp=self.settings.sp, encryption_key="", signing_key=""),)}
         network = include_private_funds(self.current, self.firm.lei if self.firm.identity_key else "")
-        firms = network.by_lei | {lei: one.model_copy(update=here) for lei, one in self.firms.items()}
+        served = {lei: one.model_copy(update=here) for lei, one in self.firms.items()}
+        firms = network.by_lei | self._partners | served
         return copy_network(
             network,
             institutions=tuple(firms.values()),

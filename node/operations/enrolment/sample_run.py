@@ -216,7 +216,9 @@ def _without_new_guest(role: Role, problems: tuple[Problem, ...]) -> tuple[Probl
 
 def _is_of_third_firm(plan: PlannedNode, sender: str, problems: Sequence[Problem]) -> bool:
     return sender != plan.firm.lei and any(
-        one.rule is Rule.UNKNOWN_PARTY and plan.may_be_third_firm(sender, one.value) for one in problems
+        (one.rule is Rule.NOT_ALLOWED and one.path == Role.BROKER.value)  # the two have no relationship here
+        or (one.rule is Rule.UNKNOWN_PARTY and plan.may_be_third_firm(sender, one.value))
+        for one in problems
     )
 
 

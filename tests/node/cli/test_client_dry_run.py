@@ -1,0 +1,74 @@
+"""The dry run of `yakujo client add` reports what the running node will do with the samples."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from manual_shell import CONF
+from running_node import yakujo
+
+pytestmark = pytest.mark.heavy
+
+BROKER, MANAGER, THIRD = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55", "549300BG2K7M9VQ3F105"
+ADMITTED = "YAKUJOTRIALFUNDS0017"
+TERMS = "54=1|48=JP3633400001|22=4|167=CS|15=JPY|75=20261120|64=20261125"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    shutil.copytree(CONF / "samples" / "first", tmp_path, dirs_exist_ok=True)
+    monkeypatch.chdir(tmp_path)
+    assert yakujo("init", "sp1").returncode == 0
+
+
+def add(name: str, bodies: tuple[str, ...], *options: str) -> str:
+    """Draft a FIX client whose log has these messages, each given from its MsgType on."""
+    heads = (one.replace("|", f"|49={name}|56=YAKUJO|34={at}|", 1) for at, one in enumerate(bodies, start=1))
+    Path("own.log").write_text("".join(f"8=FIX.4.4|9=1|35={one}|10=000|\n" for one in heads))
+    done = yakujo("client", "add", name, "sp1", "--sample=own.log", *options)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return " ".join(done.stdout.split())
+
+
+def add_broker(*bodies: str, third: str = "") -> str:
+    firm = (f"--institution={BROKER}", "--name=Minato", "--role=broker", "--bic=MNTOJPJT")
+    others = (f"--counterparty=NEW={MANAGER}", *([f"--counterparty=THIRD={third}"] if third else []))
+    return add("minato", bodies, *firm, *others, "--ssis=broker-ssis.csv", "--prepared-by=Ken Sato")
+
+
+def add_manager(*bodies: str, name: str = "new", lei: str = MANAGER, bic: str = "NEWFJPJT") -> str:
+    firm = (f"--institution={lei}", f"--name={name} funds", "--role=investor", f"--bic={bic}")
+    lists = ("--funds=funds.csv", "--ssis=manager-ssis.csv", "--prepared-by=Ken Sato")
+    return add(name, bodies, *firm, *lists, f"--counterparty={BROKER}")
+
+
+def list_orders(orders: str) -> str:
+    return f"73={len(orders)}" + "".join(f"|11=C{one}|37={one}" for one in orders)
+
+
+def fill(order: str, quantity: int = 200, price: str = "2800", client: str = "NEW") -> str:
+    figures = f"38={quantity}|14={quantity}|151=0|6={price}|453=1|448={client}|447=D|452=3"
+    return f"8|37={order}|11=C{order}|17=E{order}|150=F|39=2|{figures}|{TERMS}"
+
+
+def confirm(orders: str, fund: str, client: str = "NEW") -> str:
+    figures = f"79={fund}|80=100|6=2800|381=280000|118=280000|453=1|448={client}|447=D|452=13"
+    return f"AK|664=C{orders}{fund}|666=0|773=2|665=4|{list_orders(orders)}|{figures}|{TERMS}"
+
+
+def allocate(orders: str, *, has_amounts: bool = True) -> str:
+    kind, net = (1, "|154=280000") if has_amounts else (2, "")
+    block = f"53=200|6=2800|453=1|448=MNTOJPJT|447=B|452=1|78=2|79=F1|80=100{net}|79=F2|80=100{net}"
+    return f"J|70=J{orders}|71=0|626={kind}|{list_orders(orders)}|{TERMS}|{block}"
+
+
+CONFIRMED = (fill("A"), confirm("A", "F1"), confirm("A", "F2"))
+
+
+@pytest.mark.parametrize("third", [THIRD, ADMITTED])
+def test_fix_messages_to_a_drafted_or_admitted_third_firm_are_no_obstacle(third: str):
+    theirs = (fill("B", client="THIRD"), confirm("B", "PRIVATE", "THIRD"))
+    add_broker(*CONFIRMED, *theirs, confirm("C", "F9"), third=third)
+    add_manager(allocate("B"), name="third", lei=THIRD, bic="THRDJPJT")
+    [obstacle] = add_manager(allocate("A")).split("Obstacle:")[1:]
+    assert "rejected at 79 F9: not a fund account" in obstacle
