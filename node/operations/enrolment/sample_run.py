@@ -1,14 +1,14 @@
 """Run the drafted clients' samples through to a settlement instruction, and list what is in the way."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import Final
 
 from adapters.errors import YakujoError
 from canonical.identifiers import Party
-from canonical.message import Confirmation, ExecutionNotice, Role
+from canonical.message import Confirmation, ExecutionNotice, Kind, Role
 from canonical.problems import Problem, Rule
 from canonical.result import BlockState, FundState, Result, TradeStatus, parting
 from canonical.settlement.participants import find_custodian, is_bic
@@ -18,14 +18,20 @@ from node.onboarding.fix_tools.log_analysis import list_sent_messages
 from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.drafts import draft_custodian, is_fix_log
 from node.operations.enrolment.planned_node import PlannedNode
-from node.operations.enrolment.stand_in import TradeMessage, build_missing_messages, group_open_trades
+from node.operations.enrolment.stand_in import (
+    TradeMessage,
+    build_missing_messages,
+    group_open_trades,
+    list_current_results,
+)
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.fund_status import describe_finding, list_settlement_statuses
 from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.reporting.breaks.relationship_items import list_missing_signatures
 
 _BROKEN: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
+_BLOCKS: Final = (Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION)
 _ACKS: Final = ("P", "AT", "AR")  # in a FIX log, they answer messages that the run has not sent
 _EXAMPLES_MAX: Final = 5
 _CODE_LETTERS_MIN: Final = 4  # of a code that is taken for the beginning of a firm's name
@@ -76,17 +82,7 @@ def _run_samples(plan: PlannedNode, only: str) -> SampleReport:
             if only in ("", client.name) or client.institution != plan.firm.lei:
                 _send_sample(plan, run, client)
         report.obstacles += _list_rejections(plan, run)
-        broken = [one for one in run.results.values() if one.status in _BROKEN]
-        report.obstacles += map(_describe_break, broken)
-        trades = group_open_trades(run.submissions, run.results.values())
-        report.obstacles += _list_unpaired(trades)
-        trades = [one for one in trades if not only or plan.firm.role in map(_get_sender, one)]
-        report.notes += dict.fromkeys(_complete_trades(plan, run, trades))
-        unfinished = (one for one in run.results.values() if one.status in (*_BROKEN, TradeStatus.PENDING))
-        report.notes += islice(
-            (_describe_break(one) for one in unfinished if one not in broken), _EXAMPLES_MAX
-        )
-        report.obstacles += _list_holds(plan, run)
+        _finish_trades(plan, run, report, only)
         report.notes += (
             f"another provider has the SSIs of {plan.firms[lei].name}, so they are missing in this run"
             for lei in sorted(plan.remote - {*plan.absent})
@@ -94,6 +90,22 @@ def _run_samples(plan: PlannedNode, only: str) -> SampleReport:
         report.agreed = sum(one.status is TradeStatus.MATCH_AGREED for one in run.results.values())
         report.instructions = [one for lei in plan.firms for one in run.list_written(lei)]
     return report
+
+
+def _finish_trades(plan: PlannedNode, run: DryRun, report: SampleReport, only: str) -> None:
+    """Report the samples' breaks, make up what the other trades lack, and report the holds."""
+    broken = [one for one in list_current_results(run).values() if one.status in _BROKEN]
+    report.obstacles += map(_describe_break, broken)
+    trades, real = group_open_trades(run), {one.source for one in run.submissions}
+    for unpaired in _group_unpaired(trades):
+        report.obstacles.append(_describe_unpaired(unpaired))
+        trades = [one for one in trades if one not in unpaired]  # else one trade might be agreed twice
+    trades = [one for one in trades if not only or plan.firm.role in map(_get_sender, one)]
+    report.notes += dict.fromkeys(_complete_trades(plan, run, trades))
+    results = list_current_results(run).values()
+    unfinished = (one for one in results if one.status in (*_BROKEN, TradeStatus.PENDING))
+    report.notes += islice((_describe_break(one) for one in unfinished if one not in broken), _EXAMPLES_MAX)
+    report.obstacles += _list_holds(plan, run, real)
 
 
 def infer_counterparty_codes(plan: PlannedNode, name: str, named: Sequence[str]) -> dict[str, str]:
@@ -222,18 +234,23 @@ def _is_of_third_firm(plan: PlannedNode, sender: str, problems: Sequence[Problem
     )
 
 
-def _list_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> Iterator[str]:
-    """Report a security and day for which each side's sample has a trade that finds no counterpart."""
-    lone = defaultdict[tuple[object, ...], dict[Role, str]](dict)
-    for first, *rest in trades:
-        if len(sides := {_get_sender(one) for one in (first, *rest)}) == 1:
+def _group_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> list[list[Sequence[TradeMessage]]]:
+    """Group the trades without a counterpart by security and day, where both sides' samples have some."""
+    lone = defaultdict[tuple[object, ...], list[Sequence[TradeMessage]]](list)
+    for stated in trades:
+        if len({*map(_get_sender, stated)}) == 1:
+            first = stated[0]
             key = (first.broker.lei, first.investor.lei, first.terms.instrument.isin, first.terms.trade_date)
-            lone[key][sides.pop()] = first.reference
-    for references in (one.values() for one in lone.values() if len(one) > 1):
-        yield (
-            f"the trades {' and '.join(references)} are not paired: if they are one trade, compare their "
-            "sides, order numbers and block references with `yakujo map try`"
-        )
+            lone[key].append(stated)
+    return [group for group in lone.values() if len({_get_sender(one[0]) for one in group}) > 1]
+
+
+def _describe_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> str:
+    references = {_get_sender(one[0]): one[0].reference for one in trades}
+    return (
+        f"the trades {' and '.join(references.values())} are not paired: if they are one trade, compare "
+        "their sides, order numbers and block references with `yakujo map try`"
+    )
 
 
 def _get_sender(message: TradeMessage) -> Role:
@@ -266,12 +283,14 @@ def _describe_break(result: Result) -> str:
     return f"the trade {trade} is not agreed: {cause}. Compare the samples with `yakujo map try`"
 
 
-def _list_holds(plan: PlannedNode, run: DryRun) -> Iterator[str]:
+def _list_holds(plan: PlannedNode, run: DryRun, real: Collection[str]) -> Iterator[str]:
+    """Describe why instructions are held. real: the sources of the messages that are not made up."""
     is_held = False
     for lei, firm in plan.firms.items():
         funds = defaultdict[str, list[str]](list)
+        unfounded = tuple(_list_made_up_duplicates(run, lei, real))
         for one in run.describe(lei).instructions:
-            for english, _ in one.reasons:
+            for english in (text for text, _ in one.reasons if not text.startswith(unfounded)):
                 funds[english].append(one.fund)
                 is_held = True
         yield from (
@@ -282,6 +301,17 @@ def _list_holds(plan: PlannedNode, run: DryRun) -> Iterator[str]:
     for lei, firm in plan.firms.items():
         if is_held and lei not in plan.remote and not plan.list_ssis(lei):
             yield f"{firm.name} has no SSIs: give --ssis to a new firm, or import them on the page"
+
+
+def _list_made_up_duplicates(run: DryRun, lei: str, real: Collection[str]) -> Iterator[str]:
+    """Word the duplicate holds of trades with a made-up block: the real one may tell the trades apart."""
+    for trade, result in run.results.items():
+        if any(one.kind in _BLOCKS and one.raw not in real for one in result.block.sources):
+            holds = (one.hold for one in list_settlement_statuses(run.connection, lei, trade) if one.hold)
+            for finding in (one for hold in holds for one in hold.list_findings()):
+                if finding.text_code == "release_possible_duplicate":
+                    (english, _), _ = describe_finding(finding)
+                    yield english
 
 
 def _describe_disputes(run: DryRun, lei: str, name: str) -> Iterator[str]:

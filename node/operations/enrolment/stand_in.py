@@ -1,6 +1,6 @@
 """Make up the messages that a sample trade lacks, so that a dry run can agree and instruct it."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Any
 
@@ -16,40 +16,37 @@ from canonical.message import (
     Role,
 )
 from canonical.result import Result, TradeStatus
-from canonical.submission import Submission
 from canonical.trade import Allocation, BlockFigures, FundFigures
+from node.pipeline.history.sides import iter_open_sides, list_messages_in_force
+from node.pipeline.preview.dry_run import DryRun
+from node.pipeline.trade_view.trade_ids import find_trade_start, resolve_trade_id
 
 TradeMessage = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
 
 
-def group_open_trades(
-    submissions: Sequence[Submission], results: Iterable[Result]
-) -> list[list[TradeMessage]]:
-    """Group the current messages of each trade that is pending, or has no counterpart and so no result."""
-    every = (one for submission in submissions for one in submission.messages)
-    ended = {name for one in every for name in (one.replaces, getattr(one, "cancels", None))}
-    paired = {
-        one.raw: result
-        for result in results
-        for sources in (result.block.sources, *(fund.sources for fund in result.funds))
-        for one in sources
-    }
-    trades, unpaired = dict[str, list[TradeMessage]](), dict[object, list[str]]()
-    for submission in submissions:
-        own = [
-            one for one in submission.messages if isinstance(one, TradeMessage) and one.reference not in ended
-        ]
-        result = paired.get(submission.source)
-        if own and result is None:
-            first, terms = own[0], own[0].terms
-            key = (submission.sender, first.broker, first.investor, terms.instrument.isin, terms.side)
-            alike = unpaired.setdefault((*key, terms.trade_date), [])
-            if (name := _find_block(first, {one: trades[one] for one in alike})) is None:
-                alike.append(name := submission.source)
-            trades.setdefault(name, []).extend(own)
-        elif own and result and result.status in (TradeStatus.UNMATCHED, TradeStatus.PENDING):
-            trades.setdefault(result.trade, []).extend(own)
-    return list(trades.values())
+def list_current_results(run: DryRun) -> dict[str, Result]:
+    """Return each trade's last result, without the trades that the matching has merged into others."""
+    starts = ((find_trade_start(run.connection, name), one) for name, one in run.results.items())
+    return {one.trade: one for start, one in starts if start and start[1] == one.trade}
+
+
+def group_open_trades(run: DryRun) -> list[list[TradeMessage]]:
+    """Group the messages in force of each trade that is pending or has no counterpart, the paired first."""
+    paired, lone = dict[str, list[TradeMessage]](), dict[object, dict[str, list[TradeMessage]]]()
+    for side in sorted(iter_open_sides(run.connection), key=lambda one: one.opened):
+        name = resolve_trade_id(run.connection, side.id)
+        in_force = list_messages_in_force(run.connection, side)
+        own = [one for _, messages in in_force for one in messages if isinstance(one, TradeMessage)]
+        result = run.results.get(name)
+        if not own or (result and result.status not in (TradeStatus.UNMATCHED, TradeStatus.PENDING)):
+            continue
+        if side.other:
+            paired.setdefault(name, []).extend(own)
+        else:
+            deal = (side.terms.instrument.isin, side.terms.side, side.terms.trade_date)
+            alike = lone.setdefault((side.role, side.broker, side.investor, *deal), {})
+            alike.setdefault(_find_block(own[0], alike) or name, []).extend(own)
+    return [*paired.values(), *(one for alike in lone.values() for one in alike.values())]
 
 
 def _find_block(message: TradeMessage, trades: Mapping[str, Sequence[TradeMessage]]) -> str | None:
@@ -77,7 +74,7 @@ def build_missing_messages(
     blocks = [one for one in stated if isinstance(one, ExecutionNotice | AllocationInstruction)]
     priced = [one for one in stated if isinstance(one, Confirmation | InvestorCalculation)]
     both = [*blocks, *priced]
-    first = both[0]
+    first = _find_booking(both)
     figures = [each for one in priced if one.kind is priced[0].kind for each in one.funds]
     block = first.block or BlockFigures(
         quantity=total(one.quantity for one in figures), price=figures[0].price
@@ -102,8 +99,10 @@ def build_missing_messages(
         build_head(AllocationInstruction, InvestorCalculation),
     )
     allocations = tuple(Allocation(account=one.account, quantity=one.quantity) for one in funds)
+    is_restated = all(one.block.quantity == block.quantity and one.block.price == block.price for one in blocks)
+    confirmed = broker if is_restated else broker | {"block": None}  # another block would open a second trade
     sides: dict[Role, tuple[TradeMessage, ...]] = {
-        Role.BROKER: (ExecutionNotice(**broker), Confirmation(**broker, funds=funds)),
+        Role.BROKER: (ExecutionNotice(**broker), Confirmation(**confirmed, funds=funds)),
         Role.INVESTOR: (
             AllocationInstruction(**investor, allocations=allocations),
             InvestorCalculation(**investor, funds=funds),
@@ -112,6 +111,17 @@ def build_missing_messages(
     kinds = {one.kind for one in both}
     missing = {role: tuple(one for one in side if one.kind not in kinds) for role, side in sides.items()}
     return {role: messages for role, messages in missing.items() if messages}
+
+
+def _find_booking(stated: Sequence[TradeMessage]) -> TradeMessage:
+    """Return the message that says how a trade is booked. Of several reports, each states only one order."""
+    notices = [one for one in stated if isinstance(one, ExecutionNotice)]
+    allocations = [one for one in stated if isinstance(one, AllocationInstruction)]
+    if len(allocations) == 1:
+        return allocations[0]
+    if len(notices) == 1:
+        return notices[0]
+    return next((one for one in stated if isinstance(one, Confirmation | InvestorCalculation)), stated[0])
 
 
 def _price(share: Allocation, block: BlockFigures) -> FundFigures:

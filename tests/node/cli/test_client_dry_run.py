@@ -72,3 +72,48 @@ def test_fix_messages_to_a_drafted_or_admitted_third_firm_are_no_obstacle(third:
     add_manager(allocate("B"), name="third", lei=THIRD, bic="THRDJPJT")
     [obstacle] = add_manager(allocate("A")).split("Obstacle:")[1:]
     assert "rejected at 79 F9: not a fund account" in obstacle
+
+
+@pytest.mark.parametrize("name", ["early", "new"])  # the samples are sent in the order of their names
+def test_a_preliminary_allocation_with_several_confirmations_is_agreed(name: str):
+    add_broker(*CONFIRMED)
+    shown = add_manager(allocate("A", has_amounts=False), name=name)
+    assert "trades agreed: 1; instructions: 2." in shown
+    assert "is not agreed" not in shown
+
+
+@pytest.mark.parametrize("name", ["early", "new"])
+@pytest.mark.parametrize("price", ["2801", "2801.00002"])
+def test_combined_orders_get_one_made_up_confirmation(name: str, price: str):
+    add_broker(fill("A", 100, "2799"), fill("B", 100, price))
+    shown = add_manager(allocate("AB"), name=name)
+    assert "trades agreed: 1; instructions: 2." in shown
+    assert "is not agreed" not in shown
+
+
+def test_combined_orders_get_one_made_up_allocation():
+    add_manager(allocate("Z").replace("75=20261120", "75=20261119"))
+    reports = (fill("A", 100, "2799"), fill("B", 100, "2801"))
+    shown = add_broker(*reports, confirm("AB", "F1"), confirm("AB", "F2"))
+    assert "trades agreed: 1; instructions: 2." in shown
+    assert "Obstacle" not in shown
+
+
+def test_nothing_is_made_up_for_trades_that_may_be_one():
+    add_broker(*CONFIRMED)
+    shown = add_manager(allocate("B"))
+    assert "the trades EA and JB are not paired" in shown
+    assert "trades agreed: 0" in shown
+
+
+@pytest.mark.parametrize("is_made_up", [True, False])
+def test_only_the_samples_own_possible_duplicates_are_obstacles(is_made_up: bool):
+    allocations = [allocate(one).replace(f"|{list_orders(one)}", "") for one in "AB"]
+    theirs = (one.replace("448=MNTOJPJT|447=B|452=1", "448=NEWFJPJT|447=B|452=9") for one in allocations)
+    reports = [
+        one.replace("J|", f"AS|755=R{at}|", 1).replace("626=1", "794=3|87=3") for at, one in enumerate(theirs)
+    ]
+    add_broker(*reports[: 1 if is_made_up else 2])
+    shown = add_manager(*allocations)
+    assert "trades agreed: 2; instructions: 2." in shown
+    assert ("possible duplicate" in shown) is not is_made_up
