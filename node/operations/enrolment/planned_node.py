@@ -1,6 +1,6 @@
 """The network and the clients that a node will have once its drafts are signed and active."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import date
 from pathlib import Path
@@ -10,6 +10,7 @@ from adapters.clock import current_time
 from adapters.errors import YakujoError
 from canonical.identifiers import FundAccount
 from canonical.message import Role
+from canonical.rules import Rules
 from canonical.settlement.participants import is_among
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network.network_file import Delegation, Institution, Network, Relationship, copy_network
@@ -17,8 +18,10 @@ from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ClientSettings, NodeSettings, load_client_settings
 from node.core.store.store import STORE_FILE
+from node.onboarding.fix_tools.log_analysis import list_sent_messages
 from node.onboarding.mapping_tools.trial import MappingTrial
-from node.onboarding.new_client.client_files import DRAFTS_FOLDER, REQUEST_SUFFIX
+from node.onboarding.new_client.client_files import DRAFTS_FOLDER, REQUEST_SUFFIX, ClientFiles
+from node.onboarding.new_client.drafts import is_fix_log
 from node.onboarding.new_client.table_mapping import try_table
 from node.operations.enrolment.request import read_request
 from node.pipeline.clients.canonical_client import build_client
@@ -68,6 +71,21 @@ class PlannedNode:
         self._network = self._build_network()
         self.unusable: list[str] = []
         self.drafts = list(self._load_drafts())
+
+    def read_sample(self, client: ClientSettings, wants: Callable[[str], bool] = lambda _: True) -> list[bytes]:
+        """Return a draft's sample file, or the messages that the client has sent in its FIX log.
+
+        wants: selects by MsgType, which is empty for a file.
+        """
+        if not (sample := ClientFiles(self.folder, client.name).sample).exists():
+            return []
+        if is_fix_log(sample):
+            return [one.recorded.raw for one in list_sent_messages(sample, client)[1] if wants(one.type)]
+        return [sample.read_bytes()] if wants("") else []
+
+    def list_rules(self, lei: str) -> list[Rules]:
+        """List today's rules of a firm's relationships in this plan."""
+        return [one.rules for one in self._network.relationships if lei in (one.broker, one.investor)]
 
     def list_ssis(self, lei: str) -> list[StandingDetail]:
         """List a firm's approved and requested SSIs."""

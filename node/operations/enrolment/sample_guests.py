@@ -11,7 +11,7 @@ from canonical.problems import Problem
 from node.consortium.network.guest import format_codes, format_stated_party
 from node.consortium.setup.settings import ClientSettings
 from node.operations.enrolment.planned_node import PlannedNode
-from node.operations.enrolment.sample_run import read_sample
+from node.operations.enrolment.sample_run import read_statements
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import MessageParser
@@ -52,7 +52,7 @@ def list_guest_rows(plan: PlannedNode, settings: ClientSettings) -> list[_Row]:
     with plan.run([]) as run:
         index = run.parser.directory.for_firm(sponsor)
         client = build_client(settings, index.network, plan.settings.provider_bic)
-        stated = [one for raw in read_sample(plan, settings) for one in _read(run.parser, client, raw)]
+        stated = [one for raw in read_statements(plan, settings) for one in _read(run.parser, client, raw)]
         for party, accounts, _ in stated:
             funds = accounts if plan.firm.role is Role.BROKER else ()
             firm = index.institution(party) if party else None

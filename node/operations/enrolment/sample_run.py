@@ -18,6 +18,7 @@ from node.onboarding.fix_tools.log_analysis import list_sent_messages
 from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.drafts import draft_custodian, is_fix_log
 from node.operations.enrolment.planned_node import PlannedNode
+from node.operations.enrolment.sample_gaps import describe_gaps
 from node.operations.enrolment.stand_in import (
     TradeMessage,
     build_missing_messages,
@@ -33,6 +34,7 @@ from node.reporting.breaks.relationship_items import list_missing_signatures
 _BROKEN: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
 _BLOCKS: Final = (Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION)
 _ACKS: Final = ("P", "AT", "AR")  # in a FIX log, they answer messages that the run has not sent
+_AFFIRMATION: Final = "AU"
 _EXAMPLES_MAX: Final = 5
 _CODE_LETTERS_MIN: Final = 4  # of a code that is taken for the beginning of a firm's name
 _GUESTS: Final = (
@@ -78,16 +80,18 @@ def _run_samples(plan: PlannedNode, only: str) -> SampleReport:
     active = [one for one in plan.settings.clients if one.instructions and one.institution in plan.firms]
     clients = [*active, *plan.drafts]
     with plan.run([*clients, *_assume_custodians(plan, clients, report)]) as run:
-        for client in (one for one in plan.drafts if one.blotter is None):
-            if only in ("", client.name) or client.institution != plan.firm.lei:
-                _send_sample(plan, run, client)
+        drafts = (one for one in plan.drafts if one.blotter is None)
+        senders = [one for one in drafts if only in ("", one.name) or one.institution != plan.firm.lei]
+        for client in senders:
+            _send_sample(plan, run, client)
         report.obstacles += _list_rejections(plan, run)
+        for client in senders:
+            _send_affirmations(plan, run, client)
         _finish_trades(plan, run, report, only)
         report.notes += (
             f"another provider has the SSIs of {plan.firms[lei].name}, so they are missing in this run"
             for lei in sorted(plan.remote - {*plan.absent})
         )
-        report.agreed = sum(one.status is TradeStatus.MATCH_AGREED for one in run.results.values())
         report.instructions = [one for lei in plan.firms for one in run.list_written(lei)]
     return report
 
@@ -101,11 +105,20 @@ def _finish_trades(plan: PlannedNode, run: DryRun, report: SampleReport, only: s
         report.obstacles.append(_describe_unpaired(unpaired))
         trades = [one for one in trades if one not in unpaired]  # else one trade might be agreed twice
     trades = [one for one in trades if not only or plan.firm.role in map(_get_sender, one)]
-    report.notes += dict.fromkeys(_complete_trades(plan, run, trades))
+    gaps, agreed = describe_gaps(plan, run.parser), _count_agreed(run)
+    report.obstacles += gaps.values()
+    report.notes += dict.fromkeys(note for lei, note in _complete_trades(plan, run, trades) if lei not in gaps)
+    report.agreed = _count_agreed(run)
+    if report.agreed > agreed:
+        report.notes.append(f"without made-up messages, the samples agree {agreed} of these trades")
     results = list_current_results(run).values()
     unfinished = (one for one in results if one.status in (*_BROKEN, TradeStatus.PENDING))
     report.notes += islice((_describe_break(one) for one in unfinished if one not in broken), _EXAMPLES_MAX)
     report.obstacles += _list_holds(plan, run, real)
+
+
+def _count_agreed(run: DryRun) -> int:
+    return sum(one.status is TradeStatus.MATCH_AGREED for one in run.results.values())
 
 
 def infer_counterparty_codes(plan: PlannedNode, name: str, named: Sequence[str]) -> dict[str, str]:
@@ -174,17 +187,19 @@ def _assume_custodians(
 
 
 def _send_sample(plan: PlannedNode, run: DryRun, client: ClientSettings) -> None:
-    for raw in read_sample(plan, client):
+    for raw in read_statements(plan, client):
         run.receive(client.name, raw)
 
 
-def read_sample(plan: PlannedNode, client: ClientSettings) -> list[bytes]:
-    """Return a draft's sample file, or the messages that the client has sent in its FIX log."""
-    if not (sample := ClientFiles(plan.folder, client.name).sample).exists():
-        return []
-    if is_fix_log(sample):
-        return [one.recorded.raw for one in list_sent_messages(sample, client)[1] if one.type not in _ACKS]
-    return [sample.read_bytes()]
+def read_statements(plan: PlannedNode, client: ClientSettings) -> list[bytes]:
+    """Return a draft's sample without the FIX messages that answer the counterparty's."""
+    return plan.read_sample(client, lambda kind: kind not in (*_ACKS, _AFFIRMATION))
+
+
+def _send_affirmations(plan: PlannedNode, run: DryRun, client: ClientSettings) -> None:
+    """Send a FIX log's affirmations. Those of confirmations that no sample has are rejected, to no effect."""
+    for raw in plan.read_sample(client, lambda kind: kind == _AFFIRMATION):
+        run.receive(client.name, raw)
 
 
 def _list_rejections(plan: PlannedNode, run: DryRun) -> Iterator[str]:
@@ -259,15 +274,15 @@ def _get_sender(message: TradeMessage) -> Role:
 
 def _complete_trades(
     plan: PlannedNode, run: DryRun, trades: Sequence[Sequence[TradeMessage]]
-) -> Iterator[str]:
-    """Send what the open trades lack, and yield a note for each firm whose messages are made up."""
+) -> Iterator[tuple[str, str]]:
+    """Send what the open trades lack, and yield LEI and note for each firm whose messages are made up."""
     for stated in trades:
         broker, investor = stated[0].broker.lei or "", stated[0].investor.lei or ""
         for role, messages in build_missing_messages(stated, plan.find_fund(investor)).items():
             firm = plan.firms[broker if role is Role.BROKER else investor]
             run.receive(staff_name(firm.lei), encode_staff_messages(messages))
             kinds = " and ".join(one.kind.value.replace("_", " ") for one in messages)
-            yield f"where no sample has the {kinds} of {firm.name}, a matching one is made up"
+            yield firm.lei, f"where no sample has the {kinds} of {firm.name}, a matching one is made up"
 
 
 def _describe_break(result: Result) -> str:

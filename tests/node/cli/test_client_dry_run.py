@@ -6,6 +6,10 @@ from pathlib import Path
 import pytest
 from manual_shell import CONF
 from running_node import yakujo
+from tariff_examples import points, tariffs
+
+from canonical.rules import Rules
+from node.consortium.network_state.state import NetworkState
 
 pytestmark = pytest.mark.heavy
 
@@ -117,3 +121,45 @@ def test_only_the_samples_own_possible_duplicates_are_obstacles(is_made_up: bool
     shown = add_manager(*allocations)
     assert "trades agreed: 2; instructions: 2." in shown
     assert ("possible duplicate" in shown) is not is_made_up
+
+
+def test_a_broker_that_never_confirms_is_an_obstacle_for_both_firms():
+    for shown in (add_broker(fill("A"), "P|70=JA|87=0"), add_manager(allocate("A"))):
+        assert "Obstacle: the sample of Minato has execution reports but no confirmation" in shown
+        assert "stay pending, also after it accepts the allocation (35=P with 87=0)" in shown
+        assert "or both firms sign tariffs with `confirm_by_calculation`" in shown
+        assert "a matching one is made up" not in shown
+    assert "the samples agree 0 of these trades" in shown
+
+
+def test_a_confirmation_to_a_third_firm_shows_that_the_broker_confirms():
+    add_broker(fill("A"), confirm("B", "F1", "THIRD"), third=ADMITTED)
+    shown = add_manager(allocate("A"))
+    assert "Obstacle" not in shown
+    assert "a matching one is made up" in shown
+
+
+def test_an_asset_manager_that_only_acknowledges_is_an_obstacle():
+    shown = add_manager(allocate("A", has_amounts=False), "AU|664=CAF1|940=1")
+    assert "Obstacle: the sample of new funds has allocations but neither amounts nor affirmations" in shown
+    assert "`auto_affirm`" in shown
+
+
+def test_affirmations_count_whichever_sample_comes_first():
+    affirmations = ("AU|664=CAF1|940=3", "AU|664=CAF2|940=3")
+    assert "Obstacle" not in add_manager(allocate("A", has_amounts=False), *affirmations, name="early")
+    shown = add_broker(*CONFIRMED)
+    assert "trades agreed: 1" in shown
+    assert "Obstacle" not in shown
+    assert "made up" not in shown
+
+
+@pytest.mark.parametrize("rule", ["confirm_by_calculation", "auto_affirm"])
+def test_a_rule_takes_the_step_of_only_its_own_side(rule: str, monkeypatch: pytest.MonkeyPatch):
+    rules = Rules.model_validate(tariffs(points(10)) | {"agreeing": {rule: True}})
+    monkeypatch.setattr(NetworkState, "rules_for", lambda *_: rules)
+    add("desk", (fill("A"),), "--institution=YAKUJOTRIALBROKER023", f"--counterparty=NEW={ADMITTED}")
+    allocation = allocate("A", has_amounts=False).replace("MNTOJPJT", "EXSCJPJT")
+    shown = add("new", (allocation,), f"--institution={ADMITTED}")
+    assert shown.count("its trades stay pending") == 1
+    assert rule not in shown
