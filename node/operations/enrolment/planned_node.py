@@ -72,7 +72,9 @@ class PlannedNode:
         self.unusable: list[str] = []
         self.drafts = list(self._load_drafts())
 
-    def read_sample(self, client: ClientSettings, wants: Callable[[str], bool] = lambda _: True) -> list[bytes]:
+    def read_sample(
+        self, client: ClientSettings, wants: Callable[[str], bool] = lambda _: True
+    ) -> list[bytes]:
         """Return a draft's sample file, or the messages that the client has sent in its FIX log.
 
         wants: selects by MsgType, which is empty for a file.

@@ -9,6 +9,7 @@ from node.consortium.network.network_file import Institution
 from node.operations.enrolment.planned_node import PlannedNode
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import MessageParser, decode_with_sources
+from node.pipeline.preview.dry_run import DryRun
 
 
 class AgreeingStep(NamedTuple):
@@ -38,13 +39,18 @@ _STEPS: Final = {
 }
 
 
-def describe_gaps(plan: PlannedNode, parser: MessageParser) -> dict[str, str]:
-    """Return the consequence and the remedies for each such firm, by LEI."""
+def describe_gaps(plan: PlannedNode, run: DryRun) -> dict[str, str]:
+    """Return the consequence and the remedies for each such firm, by LEI.
+
+    Only an accepted block counts: a table's rejected row does not show whether it has amounts.
+    """
+    sent = {(one.sender, message.kind) for one in run.submissions for message in one.messages}
     found = dict[str, str]()
     for lei, firm in plan.firms.items():
-        step, kinds = _STEPS[firm.role], set(_list_kinds(plan, parser, firm))
+        step = _STEPS[firm.role]
         automatic = [getattr(one.agreeing, step.rule) for one in plan.list_rules(lei)]
-        if step.block in kinds and kinds.isdisjoint(step.kinds) and not (automatic and all(automatic)):
+        is_due = (lei, step.block) in sent and not (automatic and all(automatic))
+        if is_due and not any(kind in step.kinds for kind in _list_kinds(plan, run.parser, firm)):
             found[lei] = (
                 f"the sample of {firm.name} {step.consequence}, by a link or on the page, or both firms sign"
                 f" tariffs with `{step.rule}`. The dry run makes up the missing messages"
@@ -58,5 +64,7 @@ def _list_kinds(plan: PlannedNode, parser: MessageParser, firm: Institution) -> 
         client = build_client(draft, parser.directory.network, plan.settings.provider_bic)
         for raw in plan.read_sample(draft):
             for decoded, source in decode_with_sources(client, hashlib.sha256(raw).hexdigest(), raw, parser):
-                if (decoded.fields or not decoded.problems) and (name := client.mapping_name(decoded.message)):
+                if (decoded.fields or not decoded.problems) and (
+                    name := client.mapping_name(decoded.message)
+                ):
                     yield from client.read(name, (decoded,), client.given(None, source)).kinds

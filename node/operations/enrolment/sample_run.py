@@ -101,13 +101,13 @@ def _finish_trades(plan: PlannedNode, run: DryRun, report: SampleReport, only: s
     broken = [one for one in list_current_results(run).values() if one.status in _BROKEN]
     report.obstacles += map(_describe_break, broken)
     trades, real = group_open_trades(run), {one.source for one in run.submissions}
-    for unpaired in _group_unpaired(trades):
-        report.obstacles.append(_describe_unpaired(unpaired))
-        trades = [one for one in trades if one not in unpaired]  # else one trade might be agreed twice
+    report.obstacles += _list_unpaired(trades)
     trades = [one for one in trades if not only or plan.firm.role in map(_get_sender, one)]
-    gaps, agreed = describe_gaps(plan, run.parser), _count_agreed(run)
+    gaps, agreed = describe_gaps(plan, run), _count_agreed(run)
     report.obstacles += gaps.values()
-    report.notes += dict.fromkeys(note for lei, note in _complete_trades(plan, run, trades) if lei not in gaps)
+    report.notes += dict.fromkeys(
+        note for lei, note in _complete_trades(plan, run, trades) if lei not in gaps
+    )
     report.agreed = _count_agreed(run)
     if report.agreed > agreed:
         report.notes.append(f"without made-up messages, the samples agree {agreed} of these trades")
@@ -249,23 +249,18 @@ def _is_of_third_firm(plan: PlannedNode, sender: str, problems: Sequence[Problem
     )
 
 
-def _group_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> list[list[Sequence[TradeMessage]]]:
-    """Group the trades without a counterpart by security and day, where both sides' samples have some."""
-    lone = defaultdict[tuple[object, ...], list[Sequence[TradeMessage]]](list)
-    for stated in trades:
-        if len({*map(_get_sender, stated)}) == 1:
-            first = stated[0]
+def _list_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> Iterator[str]:
+    """Report a security and day for which each side's sample has a trade that finds no counterpart."""
+    lone = defaultdict[tuple[object, ...], dict[Role, str]](dict)
+    for first, *rest in trades:
+        if len(sides := {_get_sender(one) for one in (first, *rest)}) == 1:
             key = (first.broker.lei, first.investor.lei, first.terms.instrument.isin, first.terms.trade_date)
-            lone[key].append(stated)
-    return [group for group in lone.values() if len({_get_sender(one[0]) for one in group}) > 1]
-
-
-def _describe_unpaired(trades: Sequence[Sequence[TradeMessage]]) -> str:
-    references = {_get_sender(one[0]): one[0].reference for one in trades}
-    return (
-        f"the trades {' and '.join(references.values())} are not paired: if they are one trade, compare "
-        "their sides, order numbers and block references with `yakujo map try`"
-    )
+            lone[key][sides.pop()] = first.reference
+    for references in (one.values() for one in lone.values() if len(one) > 1):
+        yield (
+            f"the trades {' and '.join(references)} are not paired: if they are one trade, compare their "
+            "sides, order numbers and block references with `yakujo map try`"
+        )
 
 
 def _get_sender(message: TradeMessage) -> Role:

@@ -99,7 +99,9 @@ def build_missing_messages(
         build_head(AllocationInstruction, InvestorCalculation),
     )
     allocations = tuple(Allocation(account=one.account, quantity=one.quantity) for one in funds)
-    is_restated = all(one.block.quantity == block.quantity and one.block.price == block.price for one in blocks)
+    is_restated = all(
+        one.block.quantity == block.quantity and one.block.price == block.price for one in blocks
+    )
     confirmed = broker if is_restated else broker | {"block": None}  # another block would open a second trade
     sides: dict[Role, tuple[TradeMessage, ...]] = {
         Role.BROKER: (ExecutionNotice(**broker), Confirmation(**confirmed, funds=funds)),

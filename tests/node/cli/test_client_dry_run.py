@@ -103,22 +103,21 @@ def test_combined_orders_get_one_made_up_allocation():
     assert "Obstacle" not in shown
 
 
-def test_nothing_is_made_up_for_trades_that_may_be_one():
-    add_broker(*CONFIRMED)
-    shown = add_manager(allocate("B"))
-    assert "the trades EA and JB are not paired" in shown
-    assert "trades agreed: 0" in shown
+def test_unpaired_trades_are_not_also_possible_duplicates():
+    add_broker(fill("A", 100), confirm("A", "F1"))
+    add_manager(allocate("B").replace(f"|{list_orders('B')}", ""))
+    done = yakujo("client", "add", "bank", "sp1", "--custodian=CUSTJPJT", f"--institution={MANAGER}")
+    [obstacle] = " ".join(done.stdout.split()).split("Obstacle:")[1:]
+    assert "the trades EA and JB are not paired" in obstacle
 
 
 @pytest.mark.parametrize("is_made_up", [True, False])
-def test_only_the_samples_own_possible_duplicates_are_obstacles(is_made_up: bool):
-    allocations = [allocate(one).replace(f"|{list_orders(one)}", "") for one in "AB"]
-    theirs = (one.replace("448=MNTOJPJT|447=B|452=1", "448=NEWFJPJT|447=B|452=9") for one in allocations)
-    reports = [
-        one.replace("J|", f"AS|755=R{at}|", 1).replace("626=1", "794=3|87=3") for at, one in enumerate(theirs)
-    ]
-    add_broker(*reports[: 1 if is_made_up else 2])
-    shown = add_manager(*allocations)
+def test_only_the_samples_own_possible_duplicates_are_obstacles(*, is_made_up: bool):
+    further = allocate("B").replace(f"|{list_orders('B')}", "")
+    report = further.replace("J|", "AS|755=R1|", 1).replace("626=1", "794=3|87=3")
+    report = report.replace("448=MNTOJPJT|447=B|452=1", "448=NEWFJPJT|447=B|452=9")
+    add_broker(*CONFIRMED, *([] if is_made_up else [report]))
+    shown = add_manager(allocate("A"), further)
     assert "trades agreed: 2; instructions: 2." in shown
     assert ("possible duplicate" in shown) is not is_made_up
 
@@ -140,6 +139,7 @@ def test_a_confirmation_to_a_third_firm_shows_that_the_broker_confirms():
 
 
 def test_an_asset_manager_that_only_acknowledges_is_an_obstacle():
+    add_broker(*CONFIRMED)
     shown = add_manager(allocate("A", has_amounts=False), "AU|664=CAF1|940=1")
     assert "Obstacle: the sample of new funds has allocations but neither amounts nor affirmations" in shown
     assert "`auto_affirm`" in shown
@@ -163,3 +163,11 @@ def test_a_rule_takes_the_step_of_only_its_own_side(rule: str, monkeypatch: pyte
     shown = add("new", (allocation,), f"--institution={ADMITTED}")
     assert shown.count("its trades stay pending") == 1
     assert rule not in shown
+
+
+def test_contract_notes_for_an_absent_firm_are_not_taken_for_execution_reports():
+    header = "Ref,Client,Fund,Side,ISIN,Trade Date,Settlement Date,Currency,Price,Quantity,Commission\n"
+    Path("own.csv").write_text(header + "T1,NEW,F1,Buy,JP3633400001,2026-11-20,2026-11-25,JPY,2800,100,0\n")
+    firm = (f"--institution={BROKER}", "--name=Minato", "--role=broker", f"--counterparty=NEW={MANAGER}")
+    done = yakujo("client", "add", "minato", "sp1", "--sample=own.csv", *firm, "--answer=tax:(JP, JPY)=none")
+    assert (done.returncode, "Obstacle" in done.stdout) == (0, False), done.stdout + done.stderr
