@@ -132,8 +132,9 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
     async with Store(folder / SP / STORE_FILE) as store:
         inbound = MessageIntake(lambda: parser, clients, store, DeliveryRouter(SP, clients), changed=changed)
         assert isinstance(settings.link, FolderLinkSettings)
-        link = build_folder_link({CLIENT: settings.link}, folder, inbound)
+        link = build_folder_link({CLIENT: settings.link}, folder / SP / "links", inbound)
         tasks = [asyncio.create_task(job) for job in (inbound.run(), _take_all(store, changed, inbound))]
+        (exchange / "in").mkdir(parents=True)
         file = exchange / ".file.csv"
         size = _write(file, rows)
         began, processor = time.perf_counter(), time.process_time()
