@@ -13,28 +13,31 @@ from node.pipeline.preview.dry_run import DryRun
 
 
 class AgreeingStep(NamedTuple):
-    """One side's agreement to amounts. block: the message before it. rule: the one that replaces it."""
+    """One side's agreement to amounts. block: the message before it. rules: those that replace it."""
 
     block: Kind
     kinds: tuple[Kind, ...]
-    rule: str
+    rules: tuple[str, ...]
     consequence: str
+    remedy: str
 
 
 _STEPS: Final = {
     Role.BROKER: AgreeingStep(
         Kind.EXECUTION_NOTICE,
         (Kind.CONFIRMATION, Kind.CALCULATION_REQUEST),
-        "confirm_by_calculation",
+        ("confirm_by_calculation", "confirm_by_acceptance"),
         "has execution reports but no confirmation: its trades stay pending, also after it accepts the"
         " allocation (35=P with 87=0), until it confirms each fund",
+        "tariffs with `confirm_by_calculation`, or the rule `confirm_by_acceptance`",
     ),
     Role.INVESTOR: AgreeingStep(
         Kind.ALLOCATION_INSTRUCTION,
         (Kind.INVESTOR_CALCULATION, Kind.AFFIRMATION, Kind.CALCULATION_REQUEST),
-        "auto_affirm",
+        ("auto_affirm",),
         "has allocations but neither amounts nor affirmations: its trades stay pending until it states or"
         " affirms each fund's amounts",
+        "tariffs with `auto_affirm`",
     ),
 }
 
@@ -48,12 +51,12 @@ def describe_gaps(plan: PlannedNode, run: DryRun) -> dict[str, str]:
     found = dict[str, str]()
     for lei, firm in plan.firms.items():
         step = _STEPS[firm.role]
-        automatic = [getattr(one.agreeing, step.rule) for one in plan.list_rules(lei)]
+        automatic = [any(getattr(one.agreeing, name) for name in step.rules) for one in plan.list_rules(lei)]
         is_due = (lei, step.block) in sent and not (automatic and all(automatic))
         if is_due and not any(kind in step.kinds for kind in _list_kinds(plan, run.parser, firm)):
             found[lei] = (
                 f"the sample of {firm.name} {step.consequence}, by a link or on the page, or both firms sign"
-                f" tariffs with `{step.rule}`. The dry run makes up the missing messages"
+                f" {step.remedy}. The dry run makes up the missing messages"
             )
     return found
 

@@ -181,7 +181,7 @@ def _assume_custodians(
         if firm.role is Role.INVESTOR and lei not in {*instructing, *plan.remote}:
             report.notes.append(f"{firm.name} instructs nobody until you add a client with --custodian BIC")
             banks = [*{find_custodian(one.own) or "" for one in plan.list_ssis(lei)}]
-            if plan.settings.provider_bic and firm.bic and len(banks) == 1 and is_bic(banks[0]):
+            if plan.settings.provider_bic and len(banks) == 1 and is_bic(banks[0]):
                 draft = draft_custodian(f"assumed-custodian-of-{lei}", lei, banks)
                 yield ClientSettings.model_validate(draft.settings)
 
