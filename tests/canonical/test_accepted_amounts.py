@@ -128,8 +128,90 @@ def test_a_corrected_price_is_agreed_once_its_allocation_is_accepted(agreed, ord
     }
     for number, one in enumerate(order):
         status = steps[one]()
-        assert (agreed.agreed == nets(BOTH, "11")) == (number >= order.index("P"))
+        assert (agreed.agreed == nets(BOTH, "11")) == (number == len(order) - 1)
     assert (status, agreed.rejections) == ("MAGR", [])
+
+
+@pytest.fixture
+def combined(desks):
+    """700 at 10 and 300 at 11 are agreed, and then reallocated."""
+    desks.fill("a", 700)
+    desks.fill("b", 300, "11")
+    desks.allocate(MOVED, "10.3", "ab", "I")
+    desks.accept("I")
+    desks.allocate(BOTH, "10.3", "ab", replaces="I")
+    assert (desks.accept(), desks.agreed) == ("MAGR", nets(BOTH, "10.3"))
+    return desks
+
+
+@pytest.mark.parametrize("on_page", [False, True])
+@pytest.mark.parametrize(("funds", "price"), [({"F1": 900, "F2": 400}, "10"), (BOTH, "13"), (F1, "10")])
+def test_an_accepted_amendment_is_compared_with_the_report(agreed, funds, price, on_page):
+    agreed.allocate(funds, price, name="L", replaces="J")
+    agreed.send(
+        BROKER, "change_response" if on_page else "allocation_response", "Y", answers="L", agreed=True
+    )
+    assert agreed.agreed == []
+    agreed.correct("a", sum(funds.values()), price)
+    assert agreed.agreed == nets(funds, price)
+
+
+def test_an_accepted_settlement_date_needs_no_new_report(combined):
+    combined.allocate(BOTH, "10.3", "ab", "L", replaces="J", settlement_date="2026-11-27")
+    assert combined.accept("L") == "MAGR"
+    assert [str(one.terms.settlement_date) for one in combined.records.values()] == ["2026-11-27"]
+
+
+def test_each_of_several_amendments_has_its_own_acceptance(desks):
+    desks.fill()
+    for name, funds in {"J": F1, "L": F2}.items():
+        desks.allocate(funds, name=name)
+        desks.accept(name)
+    desks.allocate({"F1": 500}, name="J2", replaces="J")
+    desks.allocate({"F2": 500}, name="L2", replaces="L")
+    assert [desks.accept("J2"), desks.accept("L2")] == ["CREQ", "MAGR"]
+    assert desks.agreed == nets({"F1": 500, "F2": 500}, "10")
+
+
+@pytest.mark.parametrize("order", ["abJP", "JPab"])
+def test_each_order_can_be_corrected_after_an_accepted_amendment(combined, order):
+    steps = {
+        "a": lambda: combined.correct("a", 700, "11"),
+        "b": lambda: combined.correct("b", 300, "12"),
+        "J": lambda: combined.allocate(BOTH, "11.3", "ab", "L", replaces="J"),
+        "P": lambda: combined.accept("L"),
+    }
+    for one in order:
+        steps[one]()
+    assert (combined.agreed, combined.rejections) == (nets(BOTH, "11.3"), [])
+
+
+@pytest.mark.parametrize("order", ["8JP", "JP8"])
+def test_an_order_that_an_amendment_adds_is_booked_once_and_can_be_busted(combined, order):
+    funds = {"F1": 1600, "F2": 400}
+    steps = {
+        "8": lambda: combined.fill("c", 1000, "10.5"),
+        "J": lambda: combined.allocate(funds, "10.4", "abc", "L", replaces="J"),
+        "P": lambda: combined.accept("L"),
+    }
+    for one in order:
+        steps[one]()
+    combined.allocate({"F3": 1000}, "10.5", "c", "M")
+    combined.accept("M")
+    assert (combined.agreed, combined.still_open) == (nets(funds, "10.4"), ["M"])
+    assert combined.bust("c") == "CREQ"
+
+
+@pytest.mark.parametrize("is_busted", [False, True])
+def test_an_order_that_an_amendment_removes_is_a_trade_of_its_own(combined, is_busted):
+    combined.allocate({"F2": 300}, "11", "b", "L", replaces="J")
+    combined.accept("L")
+    if is_busted:
+        assert combined.bust("a") == "CANC"
+    else:
+        combined.allocate({"F1": 700}, "10", "a", "M")
+        combined.accept("M")
+    assert combined.agreed == nets({} if is_busted else {"F1": 700}, "10") + nets({"F2": 300}, "11")
 
 
 def test_a_new_allocation_after_an_agreed_cancellation_needs_a_new_block(agreed):

@@ -7,14 +7,20 @@ The broker's parts are derived, and never stored. They end with the acceptance, 
 allocation is replaced. The broker's own block is still needed and compared, so a bust stops the trade.
 """
 
+from collections.abc import Sequence
+from datetime import date
 from typing import Final
 
+from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS
 from canonical.contracts.matching.v6.parts import Part, Parts, flatten
-from canonical.contracts.matching.v6.storage import pack_figures
+from canonical.contracts.matching.v6.pending import Request, list_sources
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.storage import Response, pack_figures
 from canonical.contracts.matching.v6.trade import Trade
-from canonical.message import Kind
+from canonical.message import Kind, Role
 from canonical.rules.compared import SETTLEMENT_FIELDS
 from canonical.source import Source
 
@@ -45,6 +51,42 @@ def is_left_to_acceptance(trade: Trade) -> bool:
     """Return whether the broker's acceptance confirms the funds that it has not confirmed itself."""
     is_agreed = trade.book.has(Feature.ACCEPTED_AMOUNTS) and bool(trade.rules.agreeing.confirm_by_acceptance)
     return is_agreed and trade.leaves_funds_unconfirmed()
+
+
+def accept_allocations(trade: Trade, requests: Sequence[Request]) -> bool:
+    """Let the broker's consents to amended allocations be their acceptances. Return False for other changes.
+
+    An ordinary consent takes the place of all the broker's messages. Its execution reports would then no
+    longer limit quantity and price, and could not be corrected one by one.
+    """
+    broker, investor = trade.broker.side, trade.investor.side
+    if broker is None or investor is None or broker.lines or not is_left_to_acceptance(trade):
+        return False
+    if requests[0].change.by is Role.BROKER:
+        return False
+    allocations = [one for one in investor.statements if one.source.kind is Kind.ALLOCATION_INSTRUCTION]
+    parts = flatten(trade.investor.parts)
+    if not all(_has_amounts_of(one.sources[0], one) for one in parts) or not allocations:
+        return False
+    for change, consent in ((one.change, one.consent) for one in requests if one.consent):
+        for one in (each for each in allocations if each.source in list_sources(change)):
+            accepted = Response(source=consent, answers=one.source, lines=tuple(one.lines), agreed=True)
+            trade.book.add_responses(investor, [accepted])
+            _accept_date(trade.book, broker, one.header.terms.settlement_date, consent)
+    return True
+
+
+def _accept_date(book: Book, broker: TradeSide, day: date, consent: Source) -> None:
+    """Move the broker's reports to an amended settlement date, which is no fact of the execution."""
+
+    def adjust(one: Statement) -> Statement:
+        terms = one.header.terms
+        if day == terms.settlement_date or day < terms.trade_date:
+            return one
+        moved = terms.model_copy(update={"settlement_date": day})
+        return one.adjust(Adjustment(reason=Reason.CONSENTED, by=consent, terms=moved))
+
+    book.restate(broker, map(adjust, broker.statements))
 
 
 def _has_amounts_of(allocation: Source, part: Part) -> bool:

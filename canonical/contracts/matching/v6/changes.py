@@ -6,6 +6,7 @@ A request is an ordinary replacement, cancellation or adoption. It is filed, and
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from canonical.contracts.matching.v6.acceptance import accept_allocations
 from canonical.contracts.matching.v6.admission import (
     COUNTERPARTY,
     AdmittedMessage,
@@ -30,7 +31,7 @@ from canonical.contracts.matching.v6.consent import (
     list_in_force,
 )
 from canonical.contracts.matching.v6.context import Context
-from canonical.contracts.matching.v6.crossing import list_contradictions, states_block
+from canonical.contracts.matching.v6.crossing import answers_all, list_contradictions, states_block
 from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.pending import (
@@ -301,8 +302,8 @@ class ChangeHandler:
             follow_amendment(trade, requests[Role.BROKER], list_sources(requests[Role.INVESTOR])[0])
         trade = read_trade(self.book, self.context, side)
         fields = list_contradictions(trade, pending, change)
-        if len(earlier) > 1 and compare_trade(trade).status is not TradeStatus.MATCH_AGREED:
-            fields = fields or ["account"]  # it does not answer all of the requests
+        if len(earlier) > 1 and not answers_all(trade, pending, change):
+            fields = fields or ["account"]
         if fields:
             names = ", ".join(fields[:5])
             text = f"the counterparty's pending amendment differs in {names}: answer that first"
@@ -356,7 +357,7 @@ class ChangeHandler:
             text = "this amends one block but fits your open one: reject it, and have the broker resend it"
             raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
         elif request.change.cancels:
-            self._accept(side, [request.change], source)
+            self._accept(side, [request], source)
         else:
             self._settle(side, [replace(one, consent=source) if one == request else one for one in requests])
         return True
@@ -401,12 +402,12 @@ class ChangeHandler:
         if (waiting := store_requests(self.book, side, requests)) is not None:
             self._report(side, waiting)
         elif consents := [one.consent for one in requests if one.consent]:
-            self._accept(side, select_changes(requests), consents[-1])
+            self._accept(side, requests, consents[-1])
         else:
             self.book.advance(side, Event.DECLINE)
 
-    def _accept(self, side: TradeSide, changes: list[Change], consent: Source) -> None:
-        change = merge_changes(changes)
+    def _accept(self, side: TradeSide, requests: list[Request], consent: Source) -> None:
+        change = merge_changes(changes := select_changes(requests))
         before = self._read_funds(side, change.by)
         if side.role is change.by and is_reconfirming(
             read_trade(self.book, self.context, side), side, change
@@ -414,7 +415,8 @@ class ChangeHandler:
             self.effects.reconfirming.append(side.id)
         if self._carry_out(side, changes, consent):
             changed = collect_changed(before, self._read_funds(side, change.by))
-            accept_amendment(read_trade(self.book, self.context, side), change, consent, changed)
+            if not accept_allocations(trade := read_trade(self.book, self.context, side), requests):
+                accept_amendment(trade, change, consent, changed)
 
     def _find_request(self, author: Role, reference: str) -> tuple[TradeSide, Request] | None:
         for record in self.book.register.list_records(author, reference):

@@ -10,7 +10,8 @@ from canonical.contracts.matching.v6.single_funds import sends_singly
 from canonical.contracts.matching.v6.statement import collect_accounts
 from canonical.contracts.matching.v6.storage import Change, account_key
 from canonical.contracts.matching.v6.trade import Trade
-from canonical.message import Confirmation
+from canonical.message import Confirmation, ExecutionNotice
+from canonical.result import TradeStatus
 
 
 def list_contradictions(trade: Trade, pending: Change, change: Change) -> list[str]:
@@ -31,6 +32,14 @@ def list_contradictions(trade: Trade, pending: Change, change: Change) -> list[s
     has_block = has_block and not _is_running_total(trade, change)
     fields = {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
     return sorted(fields if named or trade.investor.is_overallocated else fields - {"funds_quantity"})
+
+
+def answers_all(trade: Trade, pending: Change, change: Change) -> bool:
+    """Return whether a crossing request answers each of several. A block answers all corrected reports."""
+    only_reports = all(isinstance(one, ExecutionNotice) for one in pending.messages)
+    if only_reports and states_block(change) and trade.book.has(Feature.CROSSING_PRICE):
+        return True
+    return compare_trade(trade).status is TradeStatus.MATCH_AGREED
 
 
 def states_block(change: Change) -> bool:

@@ -55,14 +55,15 @@ def merge_by_order(book: Book) -> None:
 
 def _separate_reports(book: Book, side: TradeSide) -> None:
     """Give unconfirmed reports their own sides again, once their allocation no longer names their orders."""
-    if len(side.headers) <= 1 or not is_only_reported(side) or not side.content.is_combined:
+    is_unconfirmed = len(list_reports(side.headers)) == len(side.headers) > 1 and not side.is_locked
+    if not is_unconfirmed or not side.content.is_combined:
         return
     other = book.find(side.counterpart)
     named = set(filter_orders(other.links)) if other else set[str]()
     if other and not named and book.has(Feature.UNNAMED_ORDERS):
         return  # they are paired by their total, and separate when that differs
     leaving = [one for one in side.statements if named.isdisjoint(one.stated.links)]
-    if leaving:
+    if leaving and not (side.was_agreed and len(leaving) == len(side.statements)):  # it keeps its pair
         for statement in leaving[1:] if len(leaving) == len(side.statements) else leaving:
             book.split_off(side, statement)
         pair_sides(book)
