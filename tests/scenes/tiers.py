@@ -73,6 +73,7 @@ RELEASE_PARTS = {
         "whole/test_practise_beside_a_node.py",
         "node/trials",
     ),
+    "the third week": ("week/test_week.py::test_only_known_causes_*?february?",),
     "reports": (
         "node/reporting/stats",
         "node/reporting/trade_index/test_period_trades.py",

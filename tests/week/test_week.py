@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 import april
+import february
 import november
 import pytest
 from fix_standard import assert_valid
@@ -16,13 +17,14 @@ class Case(NamedTuple):
 
     options: what the provider adds to a firm's `client add` after a question or an obstacle in its output.
     rules: what a broker signs with its counterparties before the week, as the dry run advises.
-    known_causes: a pattern for each cause of a touch.
+    known_causes: a pattern for each cause of a touch. touched: the number of sound blocks that have one.
     """
 
     build: Callable[[], Week]
     options: Mapping[str, Sequence[str]]
     rules: Mapping[str, str]
     known_causes: Mapping[str, str]
+    touched: int
 
 
 NOVEMBER = Case(
@@ -44,6 +46,7 @@ NOVEMBER = Case(
     known_causes={
         "a J is replaced after the bust of one of its combined orders": "orders busted .*asked to cancel",
     },
+    touched=1,
 )
 APRIL = Case(
     april.build,
@@ -71,8 +74,44 @@ APRIL = Case(
             r"fill price corrected \| kirishima .*\(unsent\)"
         ),
     },
+    touched=6,
+)
+FEBRUARY = Case(
+    february.build,
+    options={
+        "thorne": (
+            "--column=allocation_id=Contract No",
+            "--column=reference=Bargain Ref",
+            "--column=action=Status",
+            "--column=account=Designation",
+            "--answer=date_order=day",
+        ),
+        "sumida": ("--column=allocation_id=約定番号", "--column=reference=注文番号"),
+        "calder": (
+            "--column=allocation_id=ALLOC_ID",
+            "--column=reference=BLOCK_ID",
+            "--answer=action_code:A=amend",
+            "--answer=action_code:C=cancel",
+            "--column=stamp_fee=TAX",
+            "--column=ignored=PROGRAM_ID",
+            "--answer=tax:(JP, JPY)=none",
+        ),
+    },
+    rules={},
+    known_causes={
+        "a broker neither confirms nor accepts": r"\| kitano .*You have not confirmed all funds",
+        "a guest affirms confirmations that have no block": (
+            r"Wren .* has not fully allocated|\| an instruction is missing"
+        ),
+        "the manager cancels and rebooks, while the broker amends its row": (
+            r"\| sumida .*has asked to cancel|correction.*\| sumida .*\(unsent\)"
+        ),
+        "a row that is marked New cites the one that it replaces": r"\| thorne .*cites an earlier one",
+    },
+    touched=39,
 )
 CASES = [
+    pytest.param(FEBRUARY, id="february", marks=pytest.mark.starts_at("2027-02-08T07:00")),
     pytest.param(NOVEMBER, id="november", marks=pytest.mark.starts_at("2026-11-02T07:00")),
     pytest.param(APRIL, id="april", marks=pytest.mark.starts_at("2027-04-26T07:00")),
 ]
@@ -87,7 +126,8 @@ async def test_only_known_causes_keep_a_sound_trade_from_going_straight_through(
     assert outcome.wrong == []
     assert outcome.list_unnoticed_breaks() == []
     assert set(outcome.group_by_cause(case.known_causes)) == set(case.known_causes)
-    assert outcome.alarms == {}
+    assert len({one.trade for one in outcome.touches if one.trade and one.trade.sound}) == case.touched
+    assert outcome.list_provider_actions() == []
 
 
 @pytest.mark.heavy
