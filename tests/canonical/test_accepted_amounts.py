@@ -214,6 +214,35 @@ def test_an_order_that_an_amendment_removes_is_a_trade_of_its_own(combined, is_b
     assert combined.agreed == nets({} if is_busted else {"F1": 700}, "10") + nets({"F2": 300}, "11")
 
 
+@pytest.mark.parametrize("confirmed", [F1, F2, BOTH])
+@pytest.mark.parametrize(("funds", "price"), [({"F1": 900, "F2": 400}, "10"), (BOTH, "13")])
+def test_the_report_binds_an_amendment_also_after_late_confirmations(agreed, confirmed, funds, price):
+    agreed.confirm(confirmed)
+    agreed.allocate(funds, price, name="L", replaces="J")
+    assert (agreed.accept("L"), agreed.agreed) == ("MISM", [])
+
+
+def test_a_broker_that_has_confirmed_replaces_the_funds_of_an_added_order(agreed):
+    funds = {"F1": 1600, "F2": 400}
+    agreed.confirm(F1)
+    agreed.fill("b")
+    agreed.allocate(funds, "10", "ab", "L", replaces="J")
+    assert agreed.accept("L") == "MISM"
+    agreed.confirm({"F1": 1600}, cites="L", name="M", replaces="KF1")
+    agreed.confirm(F2, cites="L", name="M")
+    assert (agreed.agreed, agreed.still_open) == (nets(funds, "10"), [])
+    assert agreed.bust("b") == "CREQ"
+
+
+def test_an_allocation_is_not_agreed_on_the_report_of_the_order_that_it_named_before(agreed):
+    agreed.fill("b")
+    agreed.allocate(orders="b", name="L", replaces="J")
+    assert (agreed.accept("L"), agreed.agreed) == ("PEND", [])
+    agreed.withdraw("L")
+    agreed.allocate(orders="b", name="M")
+    assert (agreed.accept("M"), agreed.still_open) == ("MAGR", ["Ea"])
+
+
 def test_a_new_allocation_after_an_agreed_cancellation_needs_a_new_block(agreed):
     agreed.withdraw()
     agreed.allocate(MOVED, name="L")

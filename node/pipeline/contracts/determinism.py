@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "9d8dea6e914b41eb963e209bac242270b4e29c375ce2ca5f9bf673e3e3d4c3a8"
+JUDGED = "13e0a69fbad8774eb0b2f8438d57579b2386006683f9cd73732606864f049125"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

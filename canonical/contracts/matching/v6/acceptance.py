@@ -12,8 +12,10 @@ from datetime import date
 from typing import Final
 
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.executions import list_reports
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS
+from canonical.contracts.matching.v6.links import is_other_order
 from canonical.contracts.matching.v6.parts import Part, Parts, flatten
 from canonical.contracts.matching.v6.pending import Request, list_sources
 from canonical.contracts.matching.v6.side import TradeSide
@@ -33,6 +35,8 @@ def derive_accepted_parts(trade: Trade) -> Parts:
     investor = trade.investor
     if not is_left_to_acceptance(trade) or investor.side is None or not investor.is_complete:
         return {}
+    if is_other_order(trade.sides[0].names, investor.side.names):
+        return {}  # an amendment keeps the pair, but a bust of its new order would not reach this trade
     accepted = {one.source: one.answers for one in investor.side.responses if one.agreed}
     notices, parts = tuple(one.source for one in trade.sides[0].headers if one.block), Parts()
     for part in flatten(investor.parts):
@@ -49,20 +53,24 @@ def derive_accepted_parts(trade: Trade) -> Parts:
 
 def is_left_to_acceptance(trade: Trade) -> bool:
     """Return whether the broker's acceptance confirms the funds that it has not confirmed itself."""
-    is_agreed = trade.book.has(Feature.ACCEPTED_AMOUNTS) and bool(trade.rules.agreeing.confirm_by_acceptance)
-    return is_agreed and trade.leaves_funds_unconfirmed()
+    return _has_rule(trade) and trade.leaves_funds_unconfirmed()
+
+
+def _has_rule(trade: Trade) -> bool:
+    return trade.book.has(Feature.ACCEPTED_AMOUNTS) and bool(trade.rules.agreeing.confirm_by_acceptance)
 
 
 def accept_allocations(trade: Trade, requests: Sequence[Request]) -> bool:
     """Let the broker's consents to amended allocations be their acceptances. Return False for other changes.
 
     An ordinary consent takes the place of all the broker's messages. Its execution reports would then no
-    longer limit quantity and price, and could not be corrected one by one.
+    longer limit quantity and price, and could not be corrected one by one. Here its confirmations stay too,
+    so a broker that has sent some must replace those of the changed funds.
     """
     broker, investor = trade.broker.side, trade.investor.side
-    if broker is None or investor is None or broker.lines or not is_left_to_acceptance(trade):
+    if broker is None or investor is None or not _has_rule(trade):
         return False
-    if requests[0].change.by is Role.BROKER:
+    if requests[0].change.by is Role.BROKER or (broker.lines and not list_reports(broker.headers)):
         return False
     allocations = [one for one in investor.statements if one.source.kind is Kind.ALLOCATION_INSTRUCTION]
     parts = flatten(trade.investor.parts)
@@ -81,7 +89,7 @@ def _accept_date(book: Book, broker: TradeSide, day: date, consent: Source) -> N
 
     def adjust(one: Statement) -> Statement:
         terms = one.header.terms
-        if day == terms.settlement_date or day < terms.trade_date:
+        if one.lines or day == terms.settlement_date or day < terms.trade_date:
             return one
         moved = terms.model_copy(update={"settlement_date": day})
         return one.adjust(Adjustment(reason=Reason.CONSENTED, by=consent, terms=moved))
