@@ -16,6 +16,7 @@ class Day:
         self.reports, self.allocations = {}, {}
 
     def report(self, name):
+        """Report, correct or bust an order."""
         order, figures = self.draw.choice("abc"), (self.draw.choice((200, 400)), self.draw.choice((10, 11)))
         links = [("client_order", order), ("broker_order", f"B{order}"), ("execution", name)]
         earlier = self.reports.get(order, [None])[0]
@@ -28,6 +29,7 @@ class Day:
             self.reports[order] = (name, *figures)
 
     def allocate(self, name):
+        """Send or replace an allocation, now and then too large. The broker accepts it, and may confirm."""
         draw = self.draw
         orders = draw.sample("abc", draw.choice((1, 1, 2, 3)))
         quantity, price = add_up([self.reports.get(one, ("", 200, 10)) for one in orders])

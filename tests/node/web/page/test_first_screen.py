@@ -43,7 +43,7 @@ def plan(story: Story) -> PlannedTrade:
         (Story.SETTLEMENT_DATE, "Settlement date", ACCEPT),
         (Story.SIDE, "Side: you have sell, Broker has buy.", ACCEPT),
         (Story.CURRENCY, "Currency", "Cancel your trade"),
-        (Story.BROKER_ONLY, "you have sent nothing", "Affirm"),
+        (Story.BROKER_ONLY, "Check the figures of Broker, and affirm them.", "Affirm"),
         (Story.INVESTOR_ONLY, "Waits for Broker", "Cancel your trade"),
     ],
 )
