@@ -1,4 +1,4 @@
-"""Record the calls that freeze a matching version's decisions: `record_calls.py matching/7 [TESTS...]`.
+"""Record the calls that freeze a matching version's decisions: `record_calls.py matching/8 [TESTS...]`.
 
 It runs the tests (by default tests/canonical), and keeps each call of the version that takes a branch in
 canonical/ that no earlier call took. Use it only for a version that no network runs yet.
@@ -39,9 +39,9 @@ class Recorder:
             table[version] = wrapped[name]
         REMINDING[version] = replace(REMINDING[version], due=wrapped["due"])
 
-    def pytest_runtest_setup(self) -> None:
-        """Give each test its share of calls."""
-        self.left = CALLS_PER_TEST_MAX
+    def pytest_runtest_setup(self, item: pytest.Function) -> None:
+        """Give each test its share of calls. One that may patch the matching's limits gets none."""
+        self.left = 0 if "monkeypatch" in item.fixturenames else CALLS_PER_TEST_MAX
 
     def _wrap(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         def record(view: View, *arguments: Any) -> Any:
