@@ -102,7 +102,8 @@ def build_missing_messages(
     is_restated = all(
         one.block.quantity == block.quantity and one.block.price == block.price for one in blocks
     )
-    confirmed = broker if is_restated else broker | {"block": None}  # another block would open a second trade
+    # Another block would open a second trade.
+    confirmed: dict[str, Any] = {**broker, "block": block if is_restated else None}
     sides: dict[Role, tuple[TradeMessage, ...]] = {
         Role.BROKER: (ExecutionNotice(**broker), Confirmation(**confirmed, funds=funds)),
         Role.INVESTOR: (
