@@ -1,7 +1,8 @@
 """Record the calls that freeze a matching version's decisions: `record_calls.py matching/8 [TESTS...]`.
 
 It runs the tests (by default tests/canonical), and keeps each call of the version that takes a branch in
-canonical/ that no earlier call took. Use it only for a version that no network runs yet.
+canonical/ that no earlier call took. It extends an existing recording, so delete that to begin again.
+Use it only for a version that no network runs yet.
 """
 
 import sys
@@ -97,6 +98,9 @@ def trace(run: Callable[[], Any]) -> tuple[Any, Branches]:
 def main(version: str, *tests: str) -> None:
     """Record a version's calls, and check that each gives the same again."""
     recorder = Recorder(version)
+    for call in calls.load_calls(version):
+        recorder.left = 1
+        assert calls.digest_returned(calls.prepare_call(version, call)()) == call["returned"], call
     if pytest.main(["-q", "--timeout", "0", *(tests or ["tests/canonical"])], plugins=[recorder]):
         sys.exit("nothing is recorded, because tests have failed")
     needed, recorder.left = recorder.list_needed(), 0

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "13e0a69fbad8774eb0b2f8438d57579b2386006683f9cd73732606864f049125"
+JUDGED = "aa61c94405de0194161a34e514ae7f0a8e1917e6ce863474ea01a55578443653"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

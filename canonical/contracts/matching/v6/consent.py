@@ -45,9 +45,8 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     changed: the funds that the requester has changed.
     """
     book = trade.book
-    theirs, ours = (
-        (trade.broker, trade.investor) if change.by is Role.BROKER else (trade.investor, trade.broker)
-    )
+    both = (trade.broker, trade.investor)
+    theirs, ours = both if change.by is Role.BROKER else both[::-1]
     if theirs.side is None or _awaits_funds(trade, theirs.side, change):
         return
     is_calculated = is_left_to_calculation(trade)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from canonical.contracts import NEWEST
+from canonical.contracts import CONTRACTS, DRAFTS, NEWEST
 from node.pipeline.contracts.identity import PACKAGE, RELEASED, contract_id, imported_names, sources_digest
 
 RECORDED = sorted((Path(__file__).parents[3] / "released").glob("*/surface/canonical.json"))
@@ -41,6 +41,10 @@ def test_same_sources_same_identity(copy: Path, unchanged: str):
     name, _, digest = contract_id("matching/1").partition(":")
     assert (name, len(digest)) == ("matching/1", 64)
     assert sources_digest("matching/1", copy) == unchanged
+
+
+def test_each_version_is_either_frozen_or_a_draft():
+    assert sorted([*RELEASED, *DRAFTS]) == sorted(CONTRACTS)
 
 
 def test_a_released_version_keeps_its_id(copy: Path):
