@@ -13,6 +13,7 @@ from native_messages import split
 from network_setup import INVESTOR, founded
 from scene import Scene, in_folder, running
 from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
+from waits import until
 
 from adapters.clock import epoch_microseconds
 from node.operations.recovery.restore import restore_store
@@ -53,6 +54,8 @@ async def corrected(scene: Scene, account: str) -> None:
     """The asset manager's book has another safekeeping account, also for what was agreed before."""
     own = {"agent": "CUSTJPJT", "account": account}
     change = await proposed(scene.sp2, TANAKA, own=own)
+    # Ledger time follows the clocks only once another member has answered the proposal with a checkpoint.
+    await until(lambda: scene.sp2.rows("SELECT MAX(time) FROM archive")[0][0] > scene.sp2.clock() - DAYS // 2)
     assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
     await scene.settled()
 
