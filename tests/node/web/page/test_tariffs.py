@@ -31,6 +31,7 @@ FORM = {
     **{"commission.level": "fund", "commission.rounding": "down"},
     **{"consumption_tax.level": "fund", "consumption_tax.rounding": "down"},
     **{"agreeing.confirm_by_calculation": "on", "agreeing.auto_affirm": "on"},
+    "agreeing.confirm_by_acceptance": "off",
 }
 PRICE_LIST = '税抜\r\n通貨,約定代金(超),料率,定額\r\nJPY,,1.15%,\r\n,"1,000,000円",0.85%,"3,000円"\r\n'
 
