@@ -3,12 +3,15 @@
 from dataclasses import replace
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
+from rich.console import Console
 
 from node.consortium.setup.node_folder import NETWORK_FILE
 from node.reporting.trade_index.file import INDEX_FILE
-from node.trials.demo import iso_messages
+from node.trials.demo import iso_messages, report
 from node.trials.demo.answer_checker import AnswerChecker
 from node.trials.demo.answers import (
     MATCHED,
@@ -27,6 +30,7 @@ from node.trials.demo.random_trades import DemoTradeGenerator
 from node.trials.demo.scenario import ExpectedAnswers
 from node.trials.demo.scenario_builder import build_scenario
 from node.trials.demo.secrecy import search_files
+from node.trials.demo.tables import print_privacy_findings
 
 KEY = ("broker", "R1")
 DIFFERENCE = {("F1", "net"): ("100", "101")}
@@ -154,6 +158,24 @@ def test_plaintext_is_found_wherever_it_lies(encoding: str, tmp_path: Path):
     assert search_files(tmp_path, {"5691000", "XA-B00002"}) == set()
     (tmp_path / "arrivals").write_bytes(b'XD-I00001.fin:2561006.1734 {"amount":2561007.5}')
     assert search_files(tmp_path, {"2561006", "2561007"}) == {"2561007"}
+
+
+def test_a_privacy_finding_is_printed_with_its_value_and_file(tmp_path: Path):
+    (folder := tmp_path / "sp3" / "data").mkdir(parents=True)
+    (folder / "yakujo.db").write_text("net=56910000")
+    (folder / "node.log").write_text("XA-B00001 56910000")
+    demo = SimpleNamespace(
+        scenario=None,
+        providers={sp: SimpleNamespace(folder=tmp_path / sp, data=folder) for sp in ("sp1", "sp3")},
+    )
+    console = Console(width=80, record=True)
+    with patch.object(report, "foreign_words", lambda *_: {"56910000", "XA-B00001", "XA-B00002"}):
+        print_privacy_findings(report._secrecy(demo), console)
+    assert console.export_text().splitlines() == [
+        "Privacy: 56910000 is in sp3/data/node.log",
+        "Privacy: 56910000 is in sp3/data/yakujo.db",
+        "Privacy: XA-B00001 is in sp3/data/node.log",
+    ]
 
 
 def test_offsets_in_the_fix_engines_index_are_not_amounts(tmp_path: Path):

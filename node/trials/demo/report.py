@@ -26,7 +26,7 @@ from node.trials.demo.ledger_view import read_node_head
 from node.trials.demo.market import BROKER, EXTRA_MANAGERS, MANAGER_A, MANAGER_C, MANAGERS, DemoFirm
 from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import ScenarioBlock
-from node.trials.demo.secrecy import foreign_words, search_files
+from node.trials.demo.secrecy import foreign_words, locate_words, search_files
 
 FORMATS = {
     "broker": "FIX 4.4",
@@ -98,6 +98,7 @@ class PlaintextSearch(ReportPart):
     """The result of searching a provider's disk for plaintext of relationships it is not party to.
 
     words: how many were sought. found: in this node's files. found_at_party: at a node that may read them.
+    files: for each word that was found, the files that have it, beginning with the provider's folder.
     """
 
     provider: str
@@ -106,6 +107,7 @@ class PlaintextSearch(ReportPart):
     found: tuple[str, ...]
     party: str
     found_at_party: int
+    files: dict[str, tuple[str, ...]]
 
 
 class DemoDurations(ReportPart):
@@ -266,15 +268,18 @@ def _secrecy(demo: Demo) -> Iterator[PlaintextSearch]:
     words = {sp: foreign_words(demo.scenario, sp) for sp in demo.providers if sp != BROKER.sp}
     at_party = search_files(demo.providers[BROKER.sp].data, set().union(*words.values()))
     for sp, foreign in words.items():
+        folder = demo.providers[sp].folder
+        found = locate_words(folder, foreign)
         yield PlaintextSearch(
             provider=sp,
             relationships=tuple(
                 f"{BROKER.client} and {m.client}" for m in (*MANAGERS, *EXTRA_MANAGERS) if m.sp != sp
             ),
             words=len(foreign),
-            found=tuple(sorted(search_files(demo.providers[sp].folder, foreign))),
+            found=tuple(sorted(found)),
             party=BROKER.sp,
             found_at_party=len(at_party & foreign),
+            files={word: tuple(str(one.relative_to(folder.parent)) for one in found[word]) for word in found},
         )
 
 

@@ -54,15 +54,21 @@ def foreign_words(scenario: Scenario, sp: str) -> set[str]:
 
 def search_files(folder: Path, words: Iterable[str]) -> set[str]:
     """Return the `words` found in files below `folder`, ignoring master data where it belongs."""
+    return set(locate_words(folder, words))
+
+
+def locate_words(folder: Path, words: Iterable[str]) -> dict[str, list[Path]]:
+    """Search as `search_files` does, and return the files in which each word is found."""
     search, network = _Search(words), folder / NETWORK_FILE
     master_data = set(search.in_bytes(network.read_bytes())) if network.exists() else set[str]()
-    found = set[str]()
+    found: dict[str, list[Path]] = {}
     for file in sorted(folder.rglob("*")):
         if file.is_file() and not file.is_symlink():
             told = set(search.in_bytes(reveal_compressed(file.read_bytes())))
             if file.match(_FIX_INDEX):
                 told = {word for word in told if not word.isdecimal()}
-            found |= told - master_data if file.name in _WITH_MASTER_DATA else told
+            for word in sorted(told - master_data if file.name in _WITH_MASTER_DATA else told):
+                found.setdefault(word, []).append(file)
     return found
 
 

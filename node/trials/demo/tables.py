@@ -14,7 +14,7 @@ from rich.table import Column, Table
 from node.trials.demo.colleagues import COLLEAGUES, create_sign_in_link
 from node.trials.demo.english_names import ENGLISH_NAMES
 from node.trials.demo.providers import DemoProvider
-from node.trials.demo.report import DemoReport
+from node.trials.demo.report import DemoReport, PlaintextSearch
 from node.trials.demo.runner import Demo
 
 LOOK_SECONDS = 0.2
@@ -218,10 +218,25 @@ def _conclude(report: DemoReport, console: Console) -> None:
     )
     for deviation in report.deviations[:DEVIATIONS_SHOWN_MAX]:
         console.print(f"[red]Unexpected:[/red] {escape(deviation)}")
+    print_privacy_findings(report.secrecy, console)
     if report.as_expected:
         console.print("[green]Everything is as the scenario expects.[/green]")
     else:
         console.print("[red]The demo failed. Investigate with --details --keep FOLDER.[/red]")
+
+
+def print_privacy_findings(searches: Iterable[PlaintextSearch], console: Console) -> None:
+    """Print each value that a provider should not have, with its file; and a search that proves nothing."""
+    for search in searches:
+        found = [(word, file) for word in search.found for file in search.files[word]]
+        for word, file in found[:DEVIATIONS_SHOWN_MAX]:
+            console.print(f"[red]Privacy:[/red] {escape(word)} is in {escape(file)}", soft_wrap=True)
+        if (more := len(found) - DEVIATIONS_SHOWN_MAX) > 0:
+            console.print(f"[red]Privacy:[/red] {more:,} more at {search.provider}; --json lists them all.")
+        if not search.found_at_party:
+            console.print(
+                f"[red]Privacy:[/red] the search found nothing even at {search.party}, which has them."
+            )
 
 
 def _table(title: str, *columns: str) -> Table:

@@ -10,7 +10,7 @@ from node.reporting.inspection.trades import list_trades
 from node.trials.demo.market import BROKER, MANAGER_A, SECURITIES
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario_builder import plan_changes, plan_matches, plan_mismatch, script_trades
-from node.trials.demo.secrecy import collect_words, search_files
+from node.trials.demo.secrecy import collect_words, locate_words, search_files
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
@@ -32,14 +32,14 @@ async def run_secrecy_drill(asked: DrillParameters, account: DrillLog) -> None:
         words = collect_words(scenario, [MANAGER_A.client]) | set(_names())
         outsider, party = stage.providers[OUTSIDER], stage.providers[BROKER.sp]
         await asyncio.to_thread(_save_what_is_shown, outsider)
-        leaked = await asyncio.to_thread(search_files, outsider.folder, words)
+        leaked = await asyncio.to_thread(locate_words, outsider.folder, words)
         known = await asyncio.to_thread(search_files, party.data, words)
         account.tell(
             f"searched all files of {OUTSIDER} for {len(words)} words; {BROKER.sp} has {len(known)} of them"
         )
         account.check(
             f"no trade data appears in any file, log or output of {OUTSIDER}",
-            (f"{word} was found at {OUTSIDER}" for word in sorted(leaked)),
+            (f"{word} was found in {file}" for word in sorted(leaked) for file in leaked[word]),
         )
         account.check(
             f"the same search finds the data at {BROKER.sp}, which serves the broker",
