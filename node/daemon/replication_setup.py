@@ -64,6 +64,7 @@ def build_replication(  # noqa: PLR0917 - the parts built by `serve`
         is_ledger_safe=lambda: is_ledger_safe() or settings.sp in state.owners,  # no replica is on its host
         changed=changed,
         applied=applied,
+        time_zone=state.genesis.time_zone,
     )
     for part in (serving.inbound, serving.outbound, *web):
         if part is not None:

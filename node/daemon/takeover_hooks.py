@@ -53,15 +53,18 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
     for client in settings.clients:
         state = data / client.link.kind
         if (own := client.link.replicated_files(client.name, state)) is not None:
-            place = f"{_IN_DATA}/{client.link.kind}" if own.folder == state else "link"
-            check = None if own.folder == state else partial(_check_folders, settings, client.link.folders)
-            yield FileGroup(f"{place}/{client.name}", client.institution, own, check)
+            if own.folder == state:
+                yield FileGroup(f"{_IN_DATA}/{client.link.kind}/{client.name}", client.institution, own)
+            else:  # the client's own files, and its answers
+                check = partial(_check_folders, settings, client.link.folders)
+                yield FileGroup(f"link/{client.name}", client.institution, own, check, messages=("",))
     for lei in leis:
         owners = (lei, f"{derive_guest_prefix(lei)}*")
         patterns = tuple(
             f"{part}/{one}/*" for one in owners for part in (saved_layouts.FOLDER, storage.FOLDER)
         )
-        yield FileGroup(f"{_IN_DATA}/{lei}", lei, ReplicatedFiles(data, patterns))
+        uploads = (f"{storage.FOLDER}/",)
+        yield FileGroup(f"{_IN_DATA}/{lei}", lei, ReplicatedFiles(data, patterns), messages=uploads)
     for lei in leis[:1]:  # operators have no institution, so any key serves
         yield FileGroup(
             f"{_IN_DATA}/{SIGN_INS}/", lei, ReplicatedFiles(data / SIGN_INS, ("codes/*.json", RECEIPTS_FILE))

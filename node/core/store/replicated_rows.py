@@ -8,7 +8,7 @@ between the two stores: a copy names its arrival by client and origin.
 import json
 import sqlite3
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, contextmanager
 from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
@@ -86,6 +86,7 @@ _OPEN: Final = {
 }
 _OF_CLIENTS: Final = "+client IN (SELECT value FROM json_each(?1))"
 _NOTE: Final = "note_change"
+_SUSPEND: Final = "suspend_notes"
 
 
 class ChangeRecorder:
@@ -93,7 +94,9 @@ class ChangeRecorder:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._keys: dict[str, dict[tuple[Any, ...], None]] = {kind: {} for kind in _RULES}
+        self._is_suspended = False
         connection.create_function(_NOTE, -1, self._note)
+        connection.create_function(_SUSPEND, 1, self._suspend)
         for name, statement in _triggers():
             connection.execute(f"CREATE TEMP TRIGGER IF NOT EXISTS {name} {statement}")
 
@@ -110,7 +113,24 @@ class ChangeRecorder:
         return [change for change in changes if change is not None]
 
     def _note(self, kind: str, *key: object) -> None:
-        self._keys[kind][key] = None
+        if not self._is_suspended:
+            self._keys[kind][key] = None
+
+    def _suspend(self, is_suspended: int) -> None:
+        self._is_suspended = bool(is_suspended)
+
+
+@contextmanager
+def without_recording(connection: sqlite3.Connection) -> Iterator[None]:
+    """Keep the block's changes from the other host, which makes them itself."""
+    if not fetch_all(connection, "SELECT 1 FROM sqlite_temp_master WHERE name = 'note_arrival_0'"):
+        yield
+        return
+    connection.execute(f"SELECT {_SUSPEND}(1)")
+    try:
+        yield
+    finally:
+        connection.execute(f"SELECT {_SUSPEND}(0)")
 
 
 def stop_recording(connection: sqlite3.Connection) -> None:
@@ -153,6 +173,27 @@ def _waiting_before(connection: sqlite3.Connection, client: str, number: int) ->
 
 def _equal(columns: dict[str, Any], joint: str = " AND ") -> str:
     return joint.join(f"{column} = ?" for column in columns)
+
+
+def find_first_time(connection: sqlite3.Connection, change: RowChange) -> int | None:
+    """Return the time of the day to which a change's contents belong; None if it has no message's contents.
+
+    A message, and every answer that the node has given without the ledger, belongs to the day of its arrival.
+    """
+    match change.kind, change.values:
+        case "arrival", {"received": received}:
+            return int(received)
+        case "submission" | "part" | "waiting", {"raw": origin}:
+            query = declare("SELECT received FROM main.raw WHERE client = ? AND origin = ?", "raw")
+            return next((at for (at,) in fetch_all(connection, query, change.client, origin)), None)
+        case "delivery", {"kind": kind, "outcome": outcome, "queued": queued} if kind == "copy" or outcome:
+            return int(queued)
+        case "delivery" | "refused", {"source": source, **values}:
+            query = """SELECT received FROM main.submission JOIN main.raw ON raw.id = submission.raw
+                WHERE source = ? AND submission.client = ? AND fate IN ('answered', 'recorded')"""
+            rows = fetch_all(connection, declare(query, "submission raw"), source, change.client)
+            return int(rows[0][0] if rows else values.get("queued") or values["at"])
+    return None
 
 
 def apply_change(connection: sqlite3.Connection, change: RowChange) -> None:

@@ -5,6 +5,7 @@ import sqlite3
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 
+import cbor2
 import structlog
 
 from node.consortium.encryption.self_encryption import SUITE, SelfCipher
@@ -17,7 +18,9 @@ from node.pipeline.publishing.recovery_state import mark_records, read_recovery
 
 RECORD_BYTES_MAX = 64 * 1024
 
-RecordHandler = Callable[[sqlite3.Connection, bytes], None]
+OpenNested = Callable[[bytes], bytes | None]
+"""Decrypts the result of `HostRecords.nest`; None if its day is destroyed."""
+RecordHandler = Callable[[sqlite3.Connection, bytes, OpenNested], None]
 """Stores a record's content on the standby, in the transaction that archives its block."""
 
 log = structlog.get_logger(__name__)
@@ -45,6 +48,14 @@ class HostRecords:
             return None
         return queue_record(connection, lei, OriginEntry(SUITE, day, (box,), EntryKind.HOST_RECORD))
 
+    def nest(self, lei: str, day: datetime.date, content: bytes) -> bytes | None:
+        """Encrypt a part of a later day's record, so that it is destroyed with `day`; None without that key.
+
+        The rest of the record stays readable, and so keeps its place among the others.
+        """
+        box = self._boxes.closed(lei, day, content)
+        return None if box is None else cbor2.dumps([day.isoformat(), box])
+
     def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
         """Pass the records in a block of this member's other host to their handlers."""
         recovery = read_recovery(connection)
@@ -61,6 +72,10 @@ class HostRecords:
     def _handle(self, connection: sqlite3.Connection, record: bytes) -> None:
         topic, _, content = record.partition(b"\n")
         if (handler := self._handlers.get(topic.decode())) is not None:
-            handler(connection, content)
+            handler(connection, content, self._open_nested)
         else:
             log.debug("host_record_without_handler", topic=topic.decode())
+
+    def _open_nested(self, nested: bytes) -> bytes | None:
+        day, box = cbor2.loads(nested)
+        return self._boxes.opened(datetime.date.fromisoformat(day), box)

@@ -30,12 +30,15 @@ class FileGroup:
     """Files that are copied together, under the day key of `institution`. name: the same on both hosts.
 
     check_share: for a folder that may be on a share, and so hang; raises OSError if it is not mounted.
+    messages: how the names begin of the files that hold messages. Each is destroyed with the day on which it
+    was written, however often it is copied. The other files must outlast any day.
     """
 
     name: str
     institution: str
     files: ReplicatedFiles
     check_share: Callable[[], None] | None = None
+    messages: tuple[str, ...] = ()
 
 
 class FileStamp(NamedTuple):

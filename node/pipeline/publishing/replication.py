@@ -3,6 +3,9 @@
 Each transaction that changes a replicated row also queues the change as a host record, behind the messages
 that it has queued. Changed files follow within a second. A client is acknowledged or answered only once the
 records of its institution are on the ledger, where they survive the loss of this host.
+
+A record is encrypted for the day on which it is written. A message of an earlier day in it is encrypted for
+that day as well, so that no copy outlasts the destruction of its day.
 """
 
 import asyncio
@@ -22,8 +25,9 @@ from adapters.clock import epoch_seconds
 from adapters.file_errors import describe_os_error
 from adapters.folder_threads import INSPECT_SECONDS, FolderThread
 from adapters.messages import CodedText
+from node.consortium.network_state.ledger_time import to_local_time
 from node.core.store.alarms import sync_alarms
-from node.core.store.replicated_rows import ChangeRecorder, RowChange, stop_recording
+from node.core.store.replicated_rows import ChangeRecorder, RowChange, find_first_time, stop_recording
 from node.core.store.store import Store, StoreError, drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.publishing.host_records import HostRecords
 from node.pipeline.publishing.host_state import RESTORING, is_following, read_active_host
@@ -92,6 +96,7 @@ class LedgerReplication(Replication):
     publisher. applied: set when blocks were read back. last_backup: gives a mark that each backup changes. A
     standby begins with a backup, which lacks some files and all file times, so they are copied again.
     staging: the clients of a StagingLink. is_ledger_safe: whether the ledger would survive this host.
+    time_zone: the network's.
     """
 
     def __init__(
@@ -109,6 +114,7 @@ class LedgerReplication(Replication):
         is_ledger_safe: Callable[[], bool],
         changed: asyncio.Event,
         applied: asyncio.Event,
+        time_zone: str,
     ) -> None:
         self.action_seconds = None if lease.is_needed else ACTION_SECONDS  # only a lease closes the page
         self._is_ledger_safe = is_ledger_safe
@@ -119,6 +125,7 @@ class LedgerReplication(Replication):
         self._staging = staging
         self._last_backup = last_backup
         self._today = today
+        self._time_zone = time_zone
         self._read_institutions = institutions
         self._read_groups = groups
         self._institutions, self._groups = dict(institutions()), groups()
@@ -240,7 +247,8 @@ class LedgerReplication(Replication):
                 if lei in restarted:
                     clients = [name for name, own in self._institutions.items() if own == lei]
                     self._queue(connection, lei, UpdateKind.RESTART, lei, clients)
-                last = self._queue(connection, lei, UpdateKind.ROWS, rows)
+                dated = [self._nest(lei, row, find_first_time(connection, row)) for row in rows]
+                last = self._queue(connection, lei, UpdateKind.ROWS, dated)
                 arrivals = {(one.client, one.key["origin"]) for one in rows if "origin" in one.key}
                 if arrivals and last is not None:
                     name_arrivals(connection, last, arrivals)
@@ -251,6 +259,15 @@ class LedgerReplication(Replication):
                 f"changes cannot be queued for replication: {type(error).__name__}."
                 " Report this with the node's log"
             ) from error
+
+    def _nest(self, lei: str, item: RowChange | FilePiece, time: int | None) -> RowChange | FilePiece | bytes:
+        """Encrypt an item for the day of `time`, if that is an earlier one.
+
+        An item that is still here after its day was destroyed is unfinished work, and must not be lost.
+        """
+        if time is None or (day := to_local_time(time, self._time_zone).date()) >= self._today():
+            return item
+        return self._records.nest(lei, day, cbor2.dumps(item)) or item
 
     def _queue(
         self, connection: sqlite3.Connection, lei: str, kind: UpdateKind, *arguments: Any
@@ -347,7 +364,8 @@ class LedgerReplication(Replication):
     def _queue_pieces(
         self, connection: sqlite3.Connection, group: FileGroup, pieces: list[FilePiece]
     ) -> None:
-        self._queue(connection, group.institution, UpdateKind.FILES, group.name, pieces)
+        dated = [self._nest(group.institution, piece, _find_writing_time(group, piece)) for piece in pieces]
+        self._queue(connection, group.institution, UpdateKind.FILES, group.name, dated)
         for piece in pieces:
             save_stamp(connection, group.name, piece)
 
@@ -356,6 +374,13 @@ def reset_replication(connection: sqlite3.Connection) -> None:
     """Note that changes go unrecorded, so that the next replication begins with all unfinished work."""
     drop_setting(connection, _COPIED_EPOCH)
     mark_records(connection, are_complete=False)
+
+
+def _find_writing_time(group: FileGroup, piece: FilePiece) -> int | None:
+    """Return when a file with messages was written, in microseconds since 1970; None for any other piece."""
+    if piece.stamp is None or not piece.name.startswith(group.messages):
+        return None
+    return piece.stamp.modified // 1000
 
 
 def _next_batch(pieces: Iterator[FilePiece]) -> list[FilePiece]:

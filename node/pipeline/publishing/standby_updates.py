@@ -39,7 +39,7 @@ from node.pipeline.history.after_restore import (
     read_last_delivered,
     rewind_last_delivered,
 )
-from node.pipeline.publishing.host_records import RECORD_BYTES_MAX
+from node.pipeline.publishing.host_records import RECORD_BYTES_MAX, OpenNested
 from node.pipeline.publishing.host_state import is_following, read_active_host, read_last_number
 from node.pipeline.publishing.recovery_state import Recovery, mark_records, mark_verdicts_lost, read_recovery
 from node.pipeline.publishing.replicated_files import FilePiece, FileStamp, save_stamp, write_piece
@@ -62,7 +62,7 @@ _DAY_MICROSECONDS: Final = 86_400 * 1_000_000
 
 
 class UpdateKind(StrEnum):
-    """The kinds of update, each with its arguments."""
+    """The kinds of update, each with its arguments. A change or piece of an earlier day is nested."""
 
     ROWS = "rows"  # changes
     FILES = "files"  # the group's name, pieces
@@ -81,7 +81,7 @@ class StandbyUpdates:
     def __init__(self, folder_of: Callable[[str], Path | None]) -> None:
         self._folder_of = folder_of
 
-    def __call__(self, connection: sqlite3.Connection, record: bytes) -> None:
+    def __call__(self, connection: sqlite3.Connection, record: bytes, open_nested: OpenNested) -> None:
         """Keep a record, and apply its update if that is complete. Raises StandbyFileError."""
         recovery = read_recovery(connection)
         if not (recovery or is_following(connection)) or (update := join_records(connection, record)) is None:
@@ -92,10 +92,10 @@ class StandbyUpdates:
             drop_setting(connection, _RESTART)
         kind, *arguments = cbor2.loads(update)
         if kind == UpdateKind.ROWS:
-            for change in arguments[0]:
+            for change in _unnest(arguments[0], open_nested):
                 _apply_or_defer(connection, RowChange(*change), recovery.lost_clients if recovery else ())
         elif kind == UpdateKind.FILES:
-            self._write(connection, recovery, *arguments)
+            self._write(connection, recovery, arguments[0], _unnest(arguments[1], open_nested))
         elif kind == UpdateKind.CLIENTS:
             save_setting(connection, CLIENTS, json.dumps(arguments[0]))
         elif kind == UpdateKind.RESTART:
@@ -120,6 +120,17 @@ class StandbyUpdates:
                 f"the node cannot copy a file of its other host: {describe_os_error(error)}. Mount or "
                 "create that folder, make it writable, and start again"
             ) from error
+
+
+def _unnest(items: list[Any], open_nested: OpenNested) -> list[Any]:
+    """Decrypt the changes or pieces that belong to earlier days, and leave out those of destroyed days."""
+    found: list[Any] = []
+    for item in items:
+        if not isinstance(item, bytes):
+            found.append(item)
+        elif (content := open_nested(item)) is not None:
+            found.append(cbor2.loads(content))
+    return found
 
 
 def _apply_or_defer(connection: sqlite3.Connection, change: RowChange, lost_clients: Collection[str]) -> None:
@@ -207,6 +218,11 @@ def forget_queued_answers(connection: sqlite3.Connection) -> None:
 def discard_replayed(connection: sqlite3.Connection, reference: str) -> None:
     """Delete what a replay has queued of a custodian's message that the former host never sent."""
     delivery_table.delete_never_sent(connection, reference)
+    rewind_released(connection)
+
+
+def rewind_released(connection: sqlite3.Connection) -> None:
+    """Lower the marks of a replay's progress after deliveries were deleted: the next reuse their numbers."""
     rewind_last_delivered(connection)
     if int(read_setting(connection, _RELEASED) or 0) > (last := delivery_table.last_number(connection)):
         save_setting(connection, _RELEASED, str(last))
