@@ -22,6 +22,7 @@ from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import ActEntry, DayKeysEntry
 from node.core.store.decided_table import awaiting_counterparty
 from node.core.store.store import Job, Result, Store
+from node.daemon.day_cleanup import DayCleanup
 from node.operations.monitoring.securities_alarm import update_securities_alarm
 from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.pipeline.contracts.deferral import list_deferred_shreds
@@ -87,6 +88,7 @@ class PeriodicTasks:
         self._forget = forget
         self._supervise = supervise
         self._reminders = DeadlineMonitor(sp, handlers)
+        self._cleanup = DayCleanup(handlers, ring, store, data_folder)
         self._waiting_since: dict[int, float] = {}
         self._announced_until: dict[bytes, datetime.date] = {}
         self._said_installed: tuple[str, ...] | None = None
@@ -99,7 +101,7 @@ class PeriodicTasks:
             group.create_task(self._sign_checkpoints(), name="checkpoints")
             group.create_task(self._announce_keys(), name="keys of coming days")
             group.create_task(self._announce_contracts(), name="installed contracts")
-            group.create_task(self._destroy_keys(), name="destroyed days")
+            group.create_task(self._destroy_days(), name="destroyed days")
             for name, task in (
                 ("provisional results", self._end_waits),
                 ("day secrets", self._check_chains),
@@ -111,7 +113,7 @@ class PeriodicTasks:
     async def run_on_standby(self) -> None:
         """Run the tasks that publish nothing, until cancelled: a standby must destroy days too."""
         await self._caught_up.wait()
-        await self._destroy_keys()
+        await self._destroy_days()
 
     async def _expire_uploads(self) -> None:
         """Delete expired uploads periodically, even while the ledger is unavailable."""
@@ -180,6 +182,12 @@ class PeriodicTasks:
             queue_public(connection, entry)
         self._said_installed = ids
 
+    async def _destroy_days(self) -> None:
+        clean = partial(self._cleanup.run, self._pace.look)
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self._supervise("files of destroyed days", clean), name="day cleanup")
+            await self._destroy_keys()
+
     async def _destroy_keys(self) -> None:
         """Destroy the day keys that institutions have ordered destroyed, after the act is committed.
 
@@ -190,7 +198,7 @@ class PeriodicTasks:
                 self._handlers.register.shredded.items()
             ):  # copied, because the writer thread adds to it
                 for day in days:
-                    if self._ring.has_day(lei, day):
+                    if self._ring.has_day(lei, day) and self._cleanup.has_tried(lei, day):
                         await self._destroy(lei, day)
             await asyncio.sleep(self._pace.look)
 

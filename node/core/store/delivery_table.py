@@ -258,6 +258,24 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
     attempt_table.delete_finished(connection)
 
 
+def delete_of_day(connection: sqlite3.Connection, clients: Iterable[str], span: tuple[int, int]) -> None:
+    """Delete the answers to the messages in the temporary table `gone_message`, which are deleted already.
+
+    Also delete these clients' rejections from a span of time whose message is not stored.
+    """
+    listed = "(source, client) IN (SELECT source, client FROM gone_message)"
+    query = f"DELETE FROM delivery WHERE {listed} AND kind <> 'copy' AND outcome = ''"  # noqa: S608 - a constant
+    destroy_rows(connection, "delivery", declare(query, "delivery"))
+    query = """DELETE FROM delivery WHERE kind = 'refusal' AND outcome = ''
+        AND +client IN (SELECT value FROM json_each(?)) AND queued >= ? AND queued < ? AND NOT EXISTS (
+            SELECT 1 FROM submission WHERE source = delivery.source AND client = delivery.client)"""
+    destroy_rows(
+        connection, "delivery", declare(query, "delivery submission"), json.dumps(list(clients)), *span
+    )
+    destroy_rows(connection, "unwritten", f"DELETE FROM unwritten WHERE {listed}")  # noqa: S608 - a constant
+    attempt_table.delete_finished(connection)
+
+
 def exists(connection: sqlite3.Connection, delivery_id: str) -> bool:
     """Return whether a delivery with an id was ever queued."""
     query = "SELECT 1 FROM delivery WHERE id = ?"

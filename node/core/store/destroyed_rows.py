@@ -10,10 +10,10 @@ RowSpan = tuple[int, int]
 """A range of row numbers, with both ends included."""
 
 
-def destroy_rows(connection: sqlite3.Connection, table: str, delete: str) -> None:
+def destroy_rows(connection: sqlite3.Connection, table: str, delete: str, *values: object) -> None:
     """Run a DELETE statement on a table's live rows, and record that they were destroyed on purpose."""
     tables = " ".join(sorted(delete.tables)) if isinstance(delete, DeclaredStatement) else table
-    rows = fetch_all(connection, declare(f"{delete} RETURNING rowid", tables))
+    rows = fetch_all(connection, declare(f"{delete} RETURNING rowid", tables), *values)
     record_destroyed(connection, table, (number for (number,) in rows))
 
 

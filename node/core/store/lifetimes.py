@@ -96,7 +96,7 @@ TABLES: Final = {
         "core.store.raw_table",
         Rows.APPEND_ONLY,
         archive_key=("id",),
-        destroyed=_SEPARATELY,  # with its last submission
+        destroyed=_SEPARATELY,  # with its last submission, or the day of its arrival
         has_client=True,
         added_columns=("sealed_key",),
     ),
@@ -129,7 +129,11 @@ TABLES: Final = {
     ),
     "sealed_day": StoreTable("operations.backup.day_archiving", Rows.APPEND_ONLY, not_replicated=_OWN_FILES),
     "part": StoreTable(
-        "core.store.part_table", Rows.TRANSIENT, has_client=True, added_columns=("reference", "awaits_head")
+        "core.store.part_table",
+        Rows.TRANSIENT,
+        destroyed=_SEPARATELY,
+        has_client=True,
+        added_columns=("reference", "awaits_head"),
     ),
     "outbox": StoreTable(
         "pipeline.publishing.outbox",
@@ -155,7 +159,9 @@ TABLES: Final = {
     "swift_message": StoreTable(
         "core.store.swift_table", Rows.TRANSIENT, destroyed=_BY_MESSAGE, has_client=True
     ),
-    "waiting_message": StoreTable("pipeline.history.waiting_messages", Rows.TRANSIENT, has_client=True),
+    "waiting_message": StoreTable(
+        "pipeline.history.waiting_messages", Rows.TRANSIENT, destroyed=_SEPARATELY, has_client=True
+    ),
     "delivery_attempt": StoreTable(
         "core.store.attempt_table",
         Rows.TRANSIENT,
@@ -249,6 +255,8 @@ SETTINGS: Final = {
     "renamed clients": Setting("core.store.bundle_files", is_local=True),
     "client starts": Setting("pipeline.history.client_starts", is_local=True),
     "abandoned messages": Setting("pipeline.history.message_state", is_local=True),
+    "destroyed message/": Setting("pipeline.history.destroyed_messages", is_local=True),
+    "cleaned days/": _unsalvaged("pipeline.replica.destroyed_arrivals", "the days are cleaned again"),
     "destroyed/": Setting("core.store.destroyed_rows", is_local=True),
     "sealed_days_data_folder": _unsalvaged("core.store.bundle_files", _SET_AT_START),
     "client/": _unsalvaged("pipeline.inbound.client_changes", _SET_AT_START),

@@ -122,6 +122,14 @@ def drop_arrival(connection: sqlite3.Connection, raw: int, items: Collection[int
     connection.execute(query, (raw, json.dumps(list(items))))
 
 
+def delete_of_day(connection: sqlite3.Connection) -> None:
+    """Delete the parts of the arrivals in the temporary table `day_raw`. Later ones then wait for a head."""
+    query = "DELETE FROM part WHERE raw IN (SELECT raw FROM day_raw) RETURNING client, mapping, key, number"
+    for client, mapping, key, number in fetch_all(connection, query):
+        if number == 0:
+            reject_head(connection, (client, mapping, key))
+
+
 def dump_arrival(connection: sqlite3.Connection, raw: int) -> list[tuple[str | int, ...]]:
     """List the held parts of an arrival: the fields of each one's position, its item and its reference."""
     query = "SELECT client, mapping, key, number, total, item, reference FROM part WHERE raw = ?"

@@ -13,7 +13,7 @@ from node.core.store import bundle_counts, bundle_files
 from node.core.store.archived_days import ArchivedDayReader
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.destroyed_rows import destroy_rows
-from node.core.store.history import iter_range
+from node.core.store.history import has_archived_submission, iter_range
 from node.core.store.statements import declare
 from node.core.store.store import OneStatement, fetch_all, save_setting
 
@@ -24,6 +24,7 @@ LOOKED_THROUGH_MAX = 1_000  # recent arrivals searched for the name of a resent 
 NOTHING = hashlib.sha256(b"").hexdigest()
 NOTHING_HELD = "id NOT IN (SELECT raw FROM part) AND id NOT IN (SELECT raw FROM waiting_message)"
 ANY_ARRIVAL = 2**63 - 1
+_IN_SPAN = "client IN (SELECT value FROM json_each(?)) AND received >= ? AND received < ?"
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,10 +115,36 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
-    """Delete the arrivals listed in the temporary table `gone_raw`, unless other messages still use them."""
-    unused = f"id NOT IN (SELECT raw FROM submission) AND {NOTHING_HELD}"  # noqa: S608 - a constant
-    query = f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}"  # noqa: S608 - a constant
+    """Delete the arrivals listed in the temporary table `gone_raw`, which have lost a message.
+
+    One that other messages still use loses only its bytes, unless it may have to be read again.
+    """
+    is_done = f"""id IN (SELECT raw FROM gone_raw) AND {NOTHING_HELD}
+        AND id NOT IN (SELECT raw FROM submission WHERE fate = 'under way')"""  # noqa: S608 - a constant
+    query = f"""UPDATE raw SET bytes = x'', digest = ?, sealed_key = NULL
+        WHERE state <> 'stored' AND {is_done}"""  # noqa: S608 - a constant
+    connection.execute(declare(query, "raw submission"), (NOTHING,))
+    listed = fetch_all(connection, "SELECT DISTINCT raw FROM gone_raw")
+    archived = json.dumps([raw for (raw,) in listed if has_archived_submission(connection, raw)])
+    connection.execute("DELETE FROM gone_raw WHERE raw IN (SELECT value FROM json_each(?))", (archived,))
+    query = f"DELETE FROM raw WHERE {is_done} AND id NOT IN (SELECT raw FROM submission)"  # noqa: S608 - a constant
     destroy_rows(connection, "raw", declare(query, "raw submission"))
+
+
+def list_day(connection: sqlite3.Connection, clients: Collection[str], span: tuple[int, int]) -> None:
+    """List some clients' read arrivals of a span of time in the temporary table `day_raw`.
+
+    See node.pipeline.replica.destroyed_arrivals.
+    """
+    connection.execute("CREATE TEMP TABLE day_raw (raw INTEGER PRIMARY KEY, client TEXT, digest TEXT)")
+    query = f"INSERT INTO day_raw SELECT id, client, digest FROM raw WHERE state <> 'stored' AND {_IN_SPAN}"  # noqa: S608 - a constant
+    connection.execute(declare(query, "raw"), (json.dumps(list(clients)), *span))
+
+
+def has_unread_in(connection: sqlite3.Connection, clients: Collection[str], span: tuple[int, int]) -> bool:
+    """Return whether some clients have an unread arrival from a span of time."""
+    query = f"SELECT 1 FROM raw WHERE state = 'stored' AND {_IN_SPAN} LIMIT 1"  # noqa: S608 - a constant
+    return bool(fetch_all(connection, declare(query, "raw"), json.dumps(list(clients)), *span))
 
 
 def filter_unread(
@@ -222,6 +249,13 @@ def read_receipt(connection: sqlite3.Connection, raw: int) -> Any:
     """Return an arrival's client, origin, time and bytes."""
     query = "SELECT client, origin, received, bytes FROM raw WHERE id = ?"
     return fetch_all(connection, declare(query, "raw", arrival=1), raw)[0]
+
+
+def read_sender(connection: sqlite3.Connection, raw: int) -> tuple[str, int]:
+    """Return an arrival's client and time."""
+    return fetch_all(
+        connection, declare("SELECT client, received FROM raw WHERE id = ?", "raw", arrival=1), raw
+    )[0]
 
 
 def restore_bytes(connection: sqlite3.Connection, raw: int, digest: str, content: bytes) -> None:

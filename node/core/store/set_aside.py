@@ -6,6 +6,7 @@ node.daemon.retries calls them.
 
 import hashlib
 import sqlite3
+from collections import Counter
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from enum import StrEnum
@@ -115,12 +116,15 @@ def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) 
         raise_error_alarm(connection, item.subject, consequence, error, key=item.id)
 
 
-def hold_replayed(connection: sqlite3.Connection, item: WorkItem, question: str) -> None:
-    """Record a replayed message that waits for an operator, and raise its client's alarm."""
+def hold_replayed(
+    connection: sqlite3.Connection, item: WorkItem, question: str, alarm: CodedText | None = None
+) -> None:
+    """Record a replayed message that waits for an operator. alarm: if no recovery is the cause."""
     if connection.execute(
         _INSERT, (item.id, *item, "verdict lost", str(question), epoch_microseconds())
     ).rowcount:
-        raise_alarm(connection, f"{REPLAYED}/{item.client}", CodedText("alarm_replayed", client=item.client))
+        text = alarm or CodedText("alarm_replayed", client=item.client)
+        raise_alarm(connection, f"{REPLAYED}/{item.client}", text)
 
 
 def clear_replayed_alarms(connection: sqlite3.Connection) -> None:
@@ -209,8 +213,26 @@ def remove(connection: sqlite3.Connection, item: WorkItem) -> bool:
 def remove_destroyed(connection: sqlite3.Connection, gone: str) -> None:
     """Remove the items of a destroyed day. gone: a table of its positions and sources."""
     which = f"source IN (SELECT source FROM {gone}) OR position IN (SELECT position FROM {gone})"  # noqa: S608 - not user input
-    for (name,) in fetch_all(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - as above
+    _remove_where(connection, which)
+
+
+def remove_of_day(connection: sqlite3.Connection) -> Counter[str]:
+    """Remove the items about what the temporary tables `day_raw` and `gone_message` list.
+
+    Return, by client, how many messages were still to be processed. A message's key begins with its arrival.
+    """
+    is_message = "kind = 'message' AND CAST(key AS INTEGER) IN (SELECT raw FROM day_raw)"
+    query = f"SELECT client FROM set_aside WHERE {is_message} AND state <> 'dismissed'"  # noqa: S608 - a constant
+    unanswered = Counter(client for (client,) in fetch_all(connection, query))
+    is_reply = "kind = 'reply' AND (client, source) IN (SELECT client, source FROM gone_message)"
+    _remove_where(connection, f"{is_message} OR {is_reply}")
+    return unanswered
+
+
+def _remove_where(connection: sqlite3.Connection, which: str) -> None:
+    for (name,) in fetch_all(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - not user input
         clear_alarm(connection, f"{ALARM_PREFIX}{name}")
+    clear_replayed_alarms(connection)
 
 
 def clear_other_alarms(connection: sqlite3.Connection) -> None:

@@ -146,3 +146,9 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the rows about the messages listed in the temporary table `gone`."""
     connection.execute("DELETE FROM swift_message WHERE source IN (SELECT source FROM gone)")
+
+
+def delete_of_day(connection: sqlite3.Connection) -> None:
+    """Delete the rows that only the reports in the temporary table `gone_message` have named."""
+    query = "DELETE FROM swift_message WHERE (client, source) IN (SELECT client, source FROM gone_message)"
+    connection.execute(query)

@@ -11,6 +11,7 @@ from adapters.messages import CodedText, code_of, translate
 from canonical.answer import Answer
 from canonical.problems import Problem
 from node.core.store.destroyed_rows import destroy_rows
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 log = structlog.get_logger(__name__)
@@ -62,6 +63,14 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the rejections of the messages listed in the temporary table `gone`."""
     destroy_rows(connection, "refused", "DELETE FROM refused WHERE source IN (SELECT source FROM gone)")
+
+
+def delete_of_day(connection: sqlite3.Connection, clients: Iterable[str], span: tuple[int, int]) -> None:
+    """Delete the rejections whose answers `delivery_table.delete_of_day` deletes."""
+    query = """DELETE FROM refused WHERE (source, client) IN (SELECT source, client FROM gone_message)
+        OR client IN (SELECT value FROM json_each(?)) AND at >= ? AND at < ? AND NOT EXISTS (
+            SELECT 1 FROM submission WHERE source = refused.source AND client = refused.client)"""
+    destroy_rows(connection, "refused", declare(query, "submission"), json.dumps(list(clients)), *span)
 
 
 def find_rejections(

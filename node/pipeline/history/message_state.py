@@ -14,6 +14,7 @@ from typing import Any
 
 from node.core.store import part_table, raw_table
 from node.core.store.destroyed_rows import destroy_rows
+from node.core.store.history import has_archived_submission
 from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 
@@ -110,6 +111,15 @@ _PROCESSED = """
         OR EXISTS (SELECT 1 FROM submission AS other
             WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = json_extract(own.echo, '$."@whole"')
             AND (raw <> own.raw OR EXISTS (SELECT 1 FROM delivery WHERE source = other.source))))
+"""
+# A part is for the ledger if its whole message is. Without a recorded state, only the ledger tells.
+_UNORDERED_OF_DAY = """
+    SELECT client, source, raw FROM (
+        SELECT *, IFNULL(echo ->> '$."@whole"', source) AS whole FROM submission
+        WHERE raw IN (SELECT raw FROM day_raw)) AS own
+    WHERE fate NOT IN ('under way', 'ordered') AND NOT EXISTS (
+        SELECT 1 FROM submission WHERE source = own.whole AND client = own.client
+        AND (fate IN ('under way', 'ordered') OR fate = '' AND source IN (SELECT source FROM said)))
 """
 _FORGET = """
     DELETE FROM submission WHERE (source, client) IN (SELECT source, client FROM lost)
@@ -417,4 +427,43 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
     query = "DELETE FROM submission WHERE source IN (SELECT source FROM gone)"
     destroy_rows(connection, "submission", declare(query, "submission"))
     raw_table.delete_destroyed(connection)
+    connection.execute("DROP TABLE gone_raw")
+
+
+def move_to_resent_arrivals(connection: sqlite3.Connection, since: int) -> None:
+    """Move the messages of the arrivals in `day_raw` to the first read one with the same bytes since a time.
+
+    A message names only its first arrival. If it came again on a later day, it is that day's too.
+    """
+    query = """UPDATE submission SET raw = resent.later FROM (
+        SELECT day_raw.raw AS first, MIN(raw.id) AS later FROM raw JOIN day_raw USING (client, digest)
+        WHERE raw.id > (SELECT MIN(raw) FROM day_raw) AND received >= ? AND state <> 'stored' AND digest <> ?
+        GROUP BY day_raw.raw) AS resent WHERE submission.raw = resent.first"""
+    connection.execute(declare(query, "submission raw"), (since, raw_table.NOTHING))
+
+
+def list_unordered_of_day(connection: sqlite3.Connection) -> list[tuple[str, str, str]]:
+    """List in the temporary table `gone_message` the messages in `day_raw` that are not for the ledger.
+
+    Return the client, reference and fingerprints of those that could become a trade if they came again.
+    """
+    connection.execute("CREATE TEMP TABLE gone_message (client TEXT, source TEXT, raw INTEGER)")
+    connection.execute(declare(f"INSERT INTO gone_message {_UNORDERED_OF_DAY}", "submission said"))
+    query = """SELECT client, reference, IFNULL(echo ->> '$."@content"', source)
+        FROM gone_message CROSS JOIN submission USING (client, source)
+        WHERE fate <> 'recorded' AND reference <> ''"""
+    return fetch_all(connection, declare(query, "submission"))
+
+
+def delete_of_day(connection: sqlite3.Connection) -> None:
+    """Delete the messages in `gone_message` with their arrivals, and those in `day_raw` without any."""
+    query = "DELETE FROM submission WHERE (source, client) IN (SELECT source, client FROM gone_message)"
+    destroy_rows(connection, "submission", declare(query, "submission"))
+    query = "SELECT raw FROM day_raw WHERE NOT EXISTS (SELECT 1 FROM submission WHERE raw = day_raw.raw)"
+    unused = fetch_all(connection, declare(query, "submission"))
+    connection.execute("CREATE TEMP TABLE gone_raw AS SELECT raw FROM gone_message")
+    unused = [(raw,) for (raw,) in unused if not has_archived_submission(connection, raw)]
+    connection.executemany("INSERT INTO gone_raw VALUES (?)", unused)
+    raw_table.delete_destroyed(connection)
+    raw_table.release_held(connection, "answered")
     connection.execute("DROP TABLE gone_raw")

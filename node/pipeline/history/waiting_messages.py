@@ -2,6 +2,7 @@
 
 import json
 import sqlite3
+from collections import Counter
 from collections.abc import Iterable
 from datetime import date
 from typing import Literal
@@ -160,6 +161,12 @@ def delete(connection: sqlite3.Connection, one: WaitingMessage) -> None:
     """Delete a message that waits no longer."""
     query = "DELETE FROM waiting_message WHERE client = ? AND source = ?"
     connection.execute(query, (one.client, one.source))
+
+
+def delete_of_day(connection: sqlite3.Connection) -> Counter[str]:
+    """Delete the waiting messages of the arrivals in the temporary table `day_raw`; count them by client."""
+    query = "DELETE FROM waiting_message WHERE raw IN (SELECT raw FROM day_raw) RETURNING client"
+    return Counter(client for (client,) in fetch_all(connection, query))
 
 
 def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:

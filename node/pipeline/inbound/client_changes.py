@@ -18,7 +18,7 @@ from adapters.catalog import LINKS
 from adapters.link import Link, LinkSettings, Reconfigurable
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.lifetimes import TABLES, import_owners
-from node.core.store.store import Job, Store, read_setting, save_setting
+from node.core.store.store import Job, Store, read_setting, save_setting, settings_matching
 from node.pipeline.clients.client import Client
 from node.pipeline.history.client_starts import record_client_starts
 from node.pipeline.inbound.intake import MessageIntake
@@ -128,6 +128,14 @@ def separate_client_data(connection: sqlite3.Connection, clients: Mapping[str, C
             _rename(connection, name, f"{name} of {before}")
             _rename(connection, f"{name} of {own}", name)
         save_setting(connection, f"{_WHOSE}{name}", own)
+
+
+def list_client_names(connection: sqlite3.Connection, lei: str) -> list[str]:
+    """List the names under which the store may have a firm's messages, also from removed clients."""
+    owners = {
+        key.removeprefix(_WHOSE): own for key, own in settings_matching(connection, f"{_WHOSE}*").items()
+    }
+    return [name if own == lei else f"{name} of {lei}" for name, own in owners.items()]
 
 
 def _rename(connection: sqlite3.Connection, old: str, new: str) -> None:

@@ -288,8 +288,17 @@ class MessageIntake:
         batch = self._store.read(partial(raw_table.load_batch, raws=due))
         gate.checked |= {raw.id: states[raw.id] for raw in batch}
         read = await asyncio.to_thread(self._read, batch, [None] * len(batch))
-        await self._process(self._processor.resume_batch, read)
+        await self._process(self._resume_batch, read)
         return True
+
+    def _resume_batch(
+        self, connection: sqlite3.Connection, read: _ParsedBatch, *, isolate: bool = False
+    ) -> None:
+        """Resume the arrivals, except those whose day was destroyed while they were parsed."""
+        waiting = {raw for raw, *_ in list_arrivals(connection)}
+        self._processor.resume_batch(
+            connection, [one for one in read if one[0].id in waiting], isolate=isolate
+        )
 
     async def finish_retries(self) -> None:
         """Process the messages queued for a retry, and have waiting parts checked again."""

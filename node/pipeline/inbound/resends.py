@@ -45,6 +45,7 @@ from node.pipeline.history.sides import find_pending_change, iter_fund_lines, lo
 from node.pipeline.history.versions import find_own_versions
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, has_waiting_part
 from node.pipeline.inbound.decisions import DECISIONS, Action, Intent
+from node.pipeline.inbound.destroyed_resends import hold_destroyed, is_verdict_destroyed
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import RESENT, digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
@@ -76,6 +77,10 @@ class ResendDetector:
         if not sent.reference or not item.name or client.settings.drop_copy:
             return None
         state, found = self._find_copy(connection, client, sent, item)
+        network = self._parser().directory.state
+        if state is State.UNKNOWN and is_verdict_destroyed(connection, network, client, raw, sent):
+            hold_destroyed(connection, client, raw, sent)
+            return []
         match DECISIONS[state][Intent.RESEND], item, found:
             case Action.WAIT, UnresolvedMessage() as part, _:
                 rule, said = client.mapping(part.name).parts, self._parts.read_alone(client, part).said

@@ -6,6 +6,7 @@ governance, checkpoints, day_shredder   three handlers: governance acts, signed 
 own_documents                           the handler of an institution's SSIs and funds
 announcements                           members' capabilities, and the salt of a rebuilt ledger
 removed_users                           ends the proposals of users whom a firm has removed
+destroyed_arrivals                      purges a destroyed day's messages that never reached matching
 destroyed_days                          members' judgements of entries that depended on a destroyed day
 invalid_blocks, skipped_entries         invalid blocks; entries that could not be matched on arrival
 failed_entries                          entries that are set aside after an exception

@@ -1,9 +1,10 @@
 """A day that an institution has had destroyed: order, signatures and proofs remain, and nothing to read.
 
-In the transaction of the act goes all that this node keeps of the day in clear, and the day's secrets; after
-it, the private key that could open them again (node.daemon.periodic_tasks). The contract forgets the day's
-trades at the nodes of both sides alike. The other party still reads what was its own as well, until it says
-the same.
+The order's transaction deletes the day's trades and secrets from the store, and the firm's other messages of
+that day (node.pipeline.replica.destroyed_arrivals). Its files follow (node.daemon.day_cleanup), and then the
+private key that could open the secrets again (node.daemon.periodic_tasks). The contract forgets the day's
+trades at the nodes of both sides alike. The other party still reads its own trades, until it gives the same
+order.
 """
 
 import datetime
@@ -21,6 +22,7 @@ from node.core.store import decrypted_table
 from node.core.store.alarms import raise_alarm
 from node.core.store.history import recall_for_destruction, recall_highest
 from node.core.store.lifetimes import SETTINGS, TABLES, Destruction, Setting, StoreTable, import_owners
+from node.core.store.replicated_rows import without_recording
 from node.core.store.set_aside import remove_destroyed, savepoint
 from node.pipeline.contracts.deferral import list_deferred_shreds
 from node.pipeline.contracts.entry_judgements import EntryJudgement, encode_judgements
@@ -29,6 +31,8 @@ from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.history import message_state
 from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
+from node.pipeline.publishing.standby_updates import rewind_released
+from node.pipeline.replica.destroyed_arrivals import purge_arrivals, read_cleaned_days
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.trade_notes.recorder import CaseworkRecorder, delete_trade_notes
 
@@ -74,9 +78,13 @@ class DayShredder:
             is_left |= self._casework.delete_actions(connection, firm, day)
         if is_left or any(self._secrets.opens_without_day_key(connection, one.key_id) for one in gone):
             raise_alarm(connection, f"not destroyed/{day}", CodedText("alarm_not_destroyed", day=day))
-        _purge(connection, [one.key_id for one in gone])
+        if self._ring.has_institution(lei) and day not in read_cleaned_days(connection, lei):
+            purge_arrivals(connection, self._register, lei, day)
+        with without_recording(connection):  # a record of a deletion would name its reference
+            _purge(connection, [one.key_id for one in gone])
         review_corrections(connection, day)  # a standby does not review them otherwise
         recall_highest(connection)
+        rewind_released(connection)
         remove_with_keys(connection, [one.key_id for one in gone])
         self._secrets.forget(connection, gone)
         log.info("day_destroyed", day=day.isoformat(), secrets=len(gone))

@@ -16,6 +16,7 @@ import structlog
 
 from adapters.clock import epoch_microseconds
 from node.consortium.encryption.self_encryption import SUITE, SelfCipher
+from node.consortium.network_state.ledger_time import to_local_time
 from node.core.ledger.block import Block
 from node.core.ledger.entry import EntryKind, OriginEntry
 from node.core.store import part_table, raw_table
@@ -50,12 +51,14 @@ class WaitingJournal:
         self._boxes = boxes
         self._today = today
 
-    def record_arrival(self, connection: sqlite3.Connection, lei: str, raw: int) -> None:
-        """Record an arrival's bytes, with its waiting messages and held parts."""
+    def record_arrival(self, connection: sqlite3.Connection, lei: str, raw: int, time_zone: str) -> None:
+        """Record an arrival's bytes, with its waiting messages and held parts, under the arrival's day."""
         messages = [one.model_dump_json() for one in waiting_messages.list_in_arrival(connection, raw)]
         parts = part_table.dump_arrival(connection, raw)
         if messages or parts:
-            self._queue(connection, lei, "arrival", raw_table.read_receipt(connection, raw), messages, parts)
+            receipt = raw_table.read_receipt(connection, raw)
+            arrived = to_local_time(receipt[2], time_zone).date()
+            self._queue(connection, lei, "arrival", receipt, messages, parts, arrived=arrived)
 
     def record_end(
         self, connection: sqlite3.Connection, one: WaitingMessage, *, is_late: bool = False
@@ -65,12 +68,20 @@ class WaitingJournal:
         fields = (one.client, one.source, one.deadline, is_late, has_parts)
         self._queue(connection, one.institution, "end", *fields)
 
-    def record_superseded(self, connection: sqlite3.Connection, lei: str, client: str, detail: str) -> None:
+    def record_superseded(
+        self, connection: sqlite3.Connection, lei: str, raw: int, detail: str, time_zone: str
+    ) -> None:
         """Record that a resend must not revive a message. detail: a SupersededMessage as JSON."""
-        self._queue(connection, lei, "superseded", client, detail)
+        client, received = raw_table.read_sender(connection, raw)
+        arrived = to_local_time(received, time_zone).date()
+        self._queue(connection, lei, "superseded", client, detail, arrived=arrived)
 
-    def _queue(self, connection: sqlite3.Connection, lei: str, *fields: object) -> None:
+    def _queue(
+        self, connection: sqlite3.Connection, lei: str, *fields: object, arrived: datetime.date | None = None
+    ) -> None:
         day = self._today()
+        if arrived is not None and arrived < day and self._boxes.closed(lei, arrived, b"") is not None:
+            day = arrived  # unless that day was destroyed before the message was read
         for content in split_update(cbor2.dumps(fields)):
             if (box := self._boxes.closed(lei, day, content)) is None:
                 log.warning("waiting_message_lacks_day_key", institution=lei)
