@@ -9,21 +9,25 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def mail_server(letters: list[bytes], context: ssl.SSLContext | None = None) -> Iterator[int]:
+def mail_server(
+    letters: list[bytes], context: ssl.SSLContext | None = None, refusals: dict[bytes, bytes] | None = None
+) -> Iterator[int]:
     """One that speaks as much of SMTP (RFC 5321) as a sender needs, and takes nothing for nobody@.
 
     context: of TLS, from the beginning. Who logs in is `sp1` with the password `secret`.
-    The first mail for late@ is deferred.
+    The first mail for late@ is deferred. refusals: other replies, by command or b"greeting"; they can change.
     """
+    replies = {} if refusals is None else refusals
     deferrals = [b"451 try again"]
 
     class Session(socketserver.StreamRequestHandler):
         def handle(self) -> None:
-            self.wfile.write(b"220 ready\r\n")
+            self.wfile.write(replies.get(b"greeting", b"220 ready") + b"\r\n")
             while line := self.rfile.readline():
-                word, answer = line[:4].upper(), b"250 fine"
-                if word == b"EHLO":
-                    answer = b"250-fine\r\n250 AUTH PLAIN"
+                word = line[:4].upper()
+                answer = b"250-fine\r\n250 AUTH PLAIN" if word == b"EHLO" else b"250 fine"
+                if word in replies:
+                    answer = replies[word]
                 elif word == b"AUTH":
                     is_known = b64decode(line.split()[2]) == b"\0sp1\0secret"
                     answer = b"235 welcome" if is_known else b"535 wrong password"

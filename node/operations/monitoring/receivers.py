@@ -29,7 +29,11 @@ _ENCRYPTION = (ssl.SSLError, smtplib.SMTPNotSupportedError, smtplib.SMTPServerDi
 
 _PERMANENT_MIN = 500  # RFC 5321, 4.2.1
 _NOT_SIGNED_IN = (530, 534, 535, 538)
-"""Replies about the node's login (RFC 4954). The server has not judged the mail, which waits for a repair."""
+"""Replies about the node's login (RFC 4954), which some servers give only when they see a recipient."""
+_STEPS: dict[type[Exception], str] = {
+    smtplib.SMTPAuthenticationError: "the login",
+    smtplib.SMTPSenderRefused: "the sender",
+}
 
 Send = Callable[[AlarmNotice], Awaitable[str]]
 
@@ -37,7 +41,8 @@ Send = Callable[[AlarmNotice], Awaitable[str]]
 class NoticeDeliveryError(YakujoError):
     """Raised when a receiver does not accept an alarm notice. The text says why, without secrets.
 
-    code: a mail server's reply, if there is one.
+    code: a mail server's reply to RCPT or DATA, the only steps that judge this mail. A failure of greeting,
+    encryption, login or sender concerns every mail, so the mail waits for a repair, whatever the reply.
     """
 
     def __init__(self, text: str, code: int = 0) -> None:
@@ -121,8 +126,14 @@ async def send_mail(mail: MailSettings, letter: EmailMessage) -> str:
         if len(codes) > 1 and error.recipients.keys() == set(mail.recipients):  # a 421 ends the list early
             raise RecipientsRefusedError(text, error.recipients, accepted=0) from error
         raise NoticeDeliveryError(text, min(codes)) from error
-    except smtplib.SMTPResponseException as error:
+    except smtplib.SMTPDataError as error:
         raise _build_reply_error(error.smtp_code, error.smtp_error) from error
+    except smtplib.SMTPResponseException as error:
+        step = _STEPS.get(type(error), "the connection")
+        raise NoticeDeliveryError(
+            f"the mail server answered: {_answer(error.smtp_code, error.smtp_error).removesuffix('.')}."
+            f" It refuses {step}: check [alarms.mail] in node.toml"
+        ) from error
     except TimeoutError as error:
         raise NoticeDeliveryError(
             f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds:"

@@ -28,7 +28,13 @@ from node.consortium.setup.monitoring_settings import AlarmSettings, MailSetting
 from node.operations.monitoring import notifier
 from node.operations.monitoring.notices import NoticeQueue, build_notice, mark_delivered, queue_notices
 from node.operations.monitoring.notifier import AlarmNotifier
-from node.operations.monitoring.receivers import NoticeDeliveryError, build_recipient_senders, build_senders
+from node.operations.monitoring.receivers import (
+    NoticeDeliveryError,
+    build_mail,
+    build_recipient_senders,
+    build_senders,
+    send_mail,
+)
 from node.reporting.inspection.failed_notices import find_failed_notices
 from node.reporting.inspection.status import StatusAlarm
 
@@ -210,6 +216,38 @@ async def test_mail_is_retried_after_451_and_reported_after_550(tmp_path: Path, 
     assert ["550 no such user" in one for one in find_failed_notices(tmp_path)] == [True] * (
         "nobody" in names
     )
+
+
+@pytest.mark.parametrize(
+    ("step", "reply", "is_final"),
+    [
+        (b"greeting", b"554 5.7.1 this host is not allowed", False),
+        (b"STAR", b"554 5.7.3 no TLS", False),
+        (b"AUTH", b"550 5.7.30 no basic authentication", False),
+        (b"AUTH", b"504 5.7.4 unknown mechanism", False),
+        (b"MAIL", b"553 5.7.1 not your address", False),
+        (b"RCPT", b"530 5.7.0 log in first", False),
+        (b"RCPT", b"550 5.1.1 no such user", True),
+        (b"DATA", b"451 4.3.0 later", False),
+        (b"DATA", b"554 5.6.0 content refused", True),
+    ],
+)
+async def test_only_a_reply_to_recipient_or_content_is_final(tmp_path: Path, step, reply, is_final):
+    password = tmp_path / "password"
+    password.write_text("secret")
+    password.chmod(0o600)
+    with mail_server(
+        [], refusals={b"EHLO": b"250-fine\r\n250-STARTTLS\r\n250 AUTH PLAIN", step: reply}
+    ) as port:
+        login = {
+            "user": "sp1",
+            "password_file": password,
+            "security": "starttls" if step == b"STAR" else "none",
+        }
+        server = mail(port, "desk@sp1.example").model_copy(update=login)
+        with pytest.raises(NoticeDeliveryError, match=reply.decode()) as caught:
+            await send_mail(server, build_mail(server, "1", AT, "Subject", "text"))
+    assert caught.value.is_permanent == is_final
 
 
 async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -15,19 +15,23 @@ from scene import until
 
 from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
 from node.consortium.setup.page_settings import PageSettings
+from node.operations.monitoring.guest_mail_alarm import check_guest_mail
 from node.pipeline.guests.updates import GuestUpdate
 from node.web.page.guest_mail import GuestMail
 from node.web.users.roster import RECEIPTS_FILE, SIGN_INS
 
 
 @asynccontextmanager
-async def mailing(folder):
+async def mailing(folder, refusals=None):
     """Yield a desk, and a function that returns the receipts of one round; by default after a restart."""
     async with guest_desk(folder) as desk:
-        with mail_server(letters := []) as port:
+        with mail_server(letters := [], refusals=refusals) as port:
             server = MailSettings(
                 host="127.0.0.1", port=port, security="none", sender="a@b", recipients=("c@d",)
             )
+            (password := folder / "password").write_text("secret")
+            password.chmod(0o600)
+            server = server.model_copy(update={"user": "sp1", "password_file": password})
             page = PageSettings(port=1, guest_mail_from="trades@sp1.example")
             desk.sources.settings = desk.sources.settings.model_copy(
                 update={"alarms": AlarmSettings(mail=server), "page": page}
@@ -86,6 +90,19 @@ async def test_receipts_are_batched_and_survive_a_restart_or_a_lost_record(tmp_p
         (desk.host.node.folder / SIGN_INS / RECEIPTS_FILE).unlink()
         [again] = await send()
         assert sorted(list_lines(again)) == sorted(list_lines(first) + list_lines(second))
+
+
+async def test_a_refused_login_raises_the_alarm_and_loses_no_receipt(tmp_path):
+    refusals = {b"AUTH": b"550 5.7.30 no basic authentication"}
+    async with mailing(tmp_path, refusals) as (desk, send):
+        await agree(desk, "A1")
+        assert await send() == []
+        [alarm] = check_guest_mail(desk.page.sign_ins.data_folder).values()
+        assert "550 5.7.30 no basic authentication. It refuses the login" in alarm
+        refusals.clear()
+        [receipt] = await send()
+        assert [one[1:] for one in list_lines(receipt)] == [("new", "A1")]
+        assert await send() == []
 
 
 async def test_a_deferred_attachment_is_retried_and_a_removed_address_gets_nothing(tmp_path):
