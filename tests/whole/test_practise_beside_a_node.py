@@ -2,11 +2,20 @@
 
 from pathlib import Path
 
+import pytest
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.consortium.setup.settings import load_settings
 from node.trials.practise.outcomes import PracticeOutcome
 from node.trials.practise.practice import PracticeSession
+from node.trials.practise.trial_check import NoTrialError
+
+NEW_FIRM = """[institution]
+lei = "5493006MHB84DD0ZWV18"
+identity_key = "JYzQ7Ety8YJzgQBkc58E3SSdHmwNII1nYKSTUP5yU4o="
+name = "Real Asset Management"
+role = "investor"
+"""
 
 
 def started(folder: Path, said: list[str], fixed: PracticeOutcome | None = None) -> PracticeSession:
@@ -46,3 +55,10 @@ def test_each_trade_is_answered_otherwise_and_a_restart_goes_on(tmp_path: Path):
         until(lambda: hears("A-2: the counterparty asks you to cancel the trade"))
         practice.poll()
         assert len([line for line in said if line.startswith("A-1")]) == 2
+
+        (tmp_path / "firm.toml").write_text(NEW_FIRM)
+        admitted = yakujo("propose", "master-data", tmp_path / "firm.toml", node, "--wait", "120")
+        assert admitted.returncode == 0, admitted.stderr
+        with pytest.raises(NoTrialError, match="Real Asset Management is not one of the fictitious"):
+            practice.poll()
+        assert yakujo("client", "practise", node).returncode == 2

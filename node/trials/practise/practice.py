@@ -92,8 +92,12 @@ class PracticeSession:
         return next_in_rotation(firsts[-1].turn) if firsts else PracticeOutcome.MATCHED
 
     def poll(self) -> None:
-        """Read the node's store once, and send the next step of each trade that needs one."""
+        """Read the node's store once, and send the next step of each trade that needs one.
+
+        Raises NoTrialError once the network has admitted another firm or member.
+        """
         with open_reader(self.settings) as view:
+            check_trial(self.folder, self._network, view.register.now)
             self._report_rejections(view)
             for trade in self._news(view):
                 self._trades.setdefault(trade, _Trade(0)).since = time.monotonic()

@@ -15,7 +15,10 @@ class NoTrialError(YakujoError):
 
 
 def check_trial(folder: Path, founded: Network, now: Network) -> None:
-    """Raise NoTrialError unless this folder holds every key and all founding firms are fictional."""
+    """Raise NoTrialError unless this folder holds every key and all firms, past and present, are fictitious.
+
+    That includes guests: the counterparty answers any open trade that the node can read.
+    """
     plan = tomllib.loads((shared_folder("conf") / "plan.toml").read_text(encoding="utf-8"))
     made_up = {institution["lei"] for institution in plan["institutions"]}
     if founded.shadow:
@@ -23,7 +26,9 @@ def check_trial(folder: Path, founded: Network, now: Network) -> None:
     if len(now.members) > 1 or len(founded.members) > 1:
         names = ", ".join(member.sp for member in max((now.members, founded.members), key=len))
         raise NoTrialError(f"{_ONLY}: this network has several members, {names}")
-    for institution in founded.institutions:
+    if not founded.institutions:  # as after `init --alone`, whatever firms have been admitted since
+        raise NoTrialError(f"{_ONLY}: this network was not founded with the fictitious trial firms")
+    for institution in (*founded.institutions, *now.by_lei.values()):
         if institution.lei not in made_up:
             raise NoTrialError(f"{_ONLY}: {institution.name} is not one of the fictitious trial firms")
         if not (folder / "institutions" / institution.lei).is_dir():

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 from network_setup import network
+from running_node import yakujo
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.answer_status import status_of
@@ -15,6 +16,7 @@ from canonical.contracts.matching.v1.records import Half
 from canonical.identifiers import AccountScheme, FundAccount
 from canonical.message import Message, Role
 from canonical.result import Rejection, Result
+from node.consortium.network.network_file import copy_network
 from node.consortium.setup.trial import make_trial
 from node.trials.practise.outcomes import PracticeOutcome
 from node.trials.practise.steps import PracticeSituation, choose_next_step
@@ -194,3 +196,31 @@ def test_it_runs_in_no_network_that_is_not_a_trial(tmp_path: Path):
     changed = made.model_copy(update={"institutions": (real,)})
     with pytest.raises(NoTrialError, match="Real Securities is not one of the fictitious"):
         check_trial(tmp_path / "trial", changed, changed)
+    grown = copy_network(made, institutions=(*made.institutions, real))
+    with pytest.raises(NoTrialError, match="Real Securities is not one of the fictitious"):
+        check_trial(tmp_path / "trial", made, grown)
+
+
+def test_it_refuses_a_lone_providers_network_and_writes_nothing(tmp_path: Path):
+    folder = tmp_path / "sp1"
+    assert (
+        yakujo(
+            "init",
+            folder,
+            "--alone",
+            "--sp",
+            "sp1",
+            "--bic",
+            "SPAAJPJT",
+            "--name",
+            "real",
+            "--time-zone",
+            "Asia/Tokyo",
+        ).returncode
+        == 0
+    )
+    before = sorted(folder.rglob("*"))
+    refused = yakujo("client", "practise", folder)
+    assert refused.returncode == 2
+    assert "not founded with the fictitious trial firms" in " ".join(refused.stderr.split())
+    assert sorted(folder.rglob("*")) == before
