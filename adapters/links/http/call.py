@@ -69,6 +69,7 @@ class HttpResponse:
     """An HTTP response that a handler returns. events: a stream to send instead of a body.
 
     is_empty: a poll found nothing, and the client will ask again. cookies: Set-Cookie header values.
+    bytes_max: the limit that a rejected upload exceeds, for a page that states it in the user's language.
     """
 
     status: int
@@ -78,6 +79,7 @@ class HttpResponse:
     events: AsyncGenerator[bytes, None] | None = None
     is_empty: bool = False
     cookies: tuple[str, ...] = ()
+    bytes_max: int = 0
 
 
 Handler = Callable[[HttpRequest], Awaitable[HttpResponse]]
@@ -88,7 +90,8 @@ class Route:
     """An HTTP method and path pattern, such as "/v1/trades/{name}", with its handler and limits.
 
     bytes_max: the largest body; 0 allows none. is_open: needs no credentials. seconds_max: the handler's
-    timeout. bodies: the accepted media types.
+    timeout. bodies: the accepted media types. file_bytes_max: the largest file in a multipart form, if that
+    is less than the body; the handler enforces it.
     """
 
     method: Literal["GET", "POST"]
@@ -98,6 +101,7 @@ class Route:
     is_open: bool = False
     seconds_max: float = 30.0
     bodies: tuple[str, ...] = JSON_BODIES
+    file_bytes_max: int = 0
 
 
 class HttpError(Exception):

@@ -8,7 +8,7 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Protocol
@@ -214,8 +214,7 @@ class HttpServer(Reconfigurable):
             await runner.cleanup()
 
     def _application(self) -> web.Application:
-        largest = max((route.bytes_max for route in self._routes), default=0)
-        application = web.Application(middlewares=[self._error_middleware], client_max_size=largest or 1)
+        application = web.Application(middlewares=[self._error_middleware])
         if self._manners is not None:
             application.on_response_prepare.append(self._add_headers)
         for route in self._routes:
@@ -303,22 +302,25 @@ class HttpServer(Reconfigurable):
     async def _body(self, request: web.Request, route: Route) -> bytes:
         """Read the request body, enforcing the route's size, type and time limits."""
         if (request.content_length or 0) > route.bytes_max:
-            raise _too_large(route.bytes_max)
+            raise _too_large(request, route)
         if route.bytes_max == 0:
             return b""
         if request.headers.get("Content-Encoding", "identity").lower() != "identity":
             raise http_error(415, "compressed bodies are not accepted: send the body uncompressed")
         if request.content_type not in route.bodies:
             raise http_error(415, f"send {_NAMES[route.bodies[0]]}, with Content-Type: {route.bodies[0]}")
+        body = bytearray()
         try:
             async with asyncio.timeout(self._limits.body_seconds):
-                return await request.read()
+                async for chunk in request.content.iter_any():  # a chunked body states no length
+                    body += chunk
+                    if len(body) > route.bytes_max:
+                        raise _too_large(request, route)
         except TimeoutError:
             raise http_error(
                 408, f"the body did not arrive within {self._limits.body_seconds:g} s: send the request again"
             ) from None
-        except web.HTTPRequestEntityTooLarge:
-            raise _too_large(route.bytes_max) from None
+        return bytes(body)
 
 
 _NAMES = {JSON: "JSON", FORM: "a form"}
@@ -335,13 +337,15 @@ def _route(request: web.Request) -> str | None:
     return resource.canonical if resource is not None else None
 
 
-def _too_large(bytes_max: int) -> HttpError:
+def _too_large(request: web.Request, route: Route) -> HttpError:
+    has_file = request.content_type.startswith("multipart/")
+    bytes_max = (route.file_bytes_max if has_file else 0) or route.bytes_max
     text = (
         f"the body may have at most {bytes_max} bytes: split it"
         if bytes_max
         else "this request must have no body"
     )
-    return http_error(413, text)
+    return HttpError(replace(http_error(413, text).reply, bytes_max=bytes_max))
 
 
 def _call(request: web.Request, client: str, body: bytes) -> HttpRequest:

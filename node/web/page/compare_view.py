@@ -1,6 +1,7 @@
 """Compare: a user uploads the firm's blotter, confirms its layout, and sees where the trades differ."""
 
 import asyncio
+from collections.abc import Sequence
 from functools import partial
 from http import HTTPStatus
 from typing import Final
@@ -12,6 +13,7 @@ from adapters.clock import current_time
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.blotter_folder import DRAFT, READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.permissions import Permission
+from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.limits import LINK_BYTES_MAX, LINK_ROWS_MAX
 from node.reporting.books.book_items import PATH, describe_difference
 from node.reporting.books.results import load_result
@@ -26,7 +28,7 @@ from node.web.page.multipart import MULTIPART, find_uploaded_file
 from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import PreviewPage, describe
-from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.page.views import Framed, PageView, Viewer, ViewResult
 from node.web.trade_actions.bulk import TRADES_MAX
 from node.web.uploads.arrivals import NAME_CHARACTERS
 from node.web.uploads.blotter_upload import preview_blotter, submit_blotter
@@ -45,12 +47,14 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     )
 
 
-def routes(guard: PageAccess, sources: PageData) -> tuple[Route, ...]:
+def routes(guard: PageAccess, sources: PageData, framed: Framed) -> tuple[Route, ...]:
     """Return the routes of the forms."""
     room = LINK_BYTES_MAX + _FORM_BYTES_MAX
     return (
-        guard.act(PATH, Permission.ACT, partial(_receive, sources), room, bodies=(MULTIPART, FORM)),
-        guard.act(f"{PATH}/{{name}}/answers", Permission.ACT, partial(_answer, sources), _FORM_BYTES_MAX),
+        guard.act(PATH, Permission.ACT, partial(_receive, sources, framed), room, bodies=(MULTIPART, FORM)),
+        guard.act(
+            f"{PATH}/{{name}}/answers", Permission.ACT, partial(_answer, sources, framed), _FORM_BYTES_MAX
+        ),
         guard.act(f"{PATH}/{{name}}/remove", Permission.ACT, partial(_remove, sources)),
     )
 
@@ -89,7 +93,9 @@ async def _show_result(sources: PageData, call: HttpRequest, reader: Viewer, **m
     return ViewResult("compare.html", values | more)
 
 
-async def _receive(sources: PageData, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+async def _receive(
+    sources: PageData, framed: Framed, call: HttpRequest, reader: Viewer, form: Form
+) -> HttpResponse:
     if (found := find_uploaded_file(call)) is None:
         return see_other(PATH)
     origin = BlotterOrigin(
@@ -98,15 +104,25 @@ async def _receive(sources: PageData, call: HttpRequest, reader: Viewer, form: F
         person=reader.name,
         some_funds=bool(form.get("some_funds")),
     )
-    return await _submit(sources, reader, origin, found.content)
+    return await _submit(sources, framed, call, reader, (origin, found.content))
 
 
-async def _submit(sources: PageData, reader: Viewer, origin: BlotterOrigin, file: bytes) -> HttpResponse:
-    is_read = await sources.ask(
-        lambda store, _: submit_blotter(store, reader.rights.institution, origin, file)
-    )
+async def _submit(
+    sources: PageData, framed: Framed, call: HttpRequest, reader: Viewer, upload: tuple[BlotterOrigin, bytes]
+) -> HttpResponse:
+    lei = reader.rights.institution
+    result = await sources.ask(lambda store, _: submit_blotter(store, lei, *upload), reader.language)
+    if isinstance(result, tuple):
+        return framed(await _show_unreadable(sources, call, reader, result), call, reader)
     sources.note_change()
-    return see_other(PATH if is_read else f"{PATH}/{origin.id}")
+    return see_other(PATH if result else f"{PATH}/{upload[0].id}")
+
+
+async def _show_unreadable(
+    sources: PageData, call: HttpRequest, reader: Viewer, errors: Sequence[Finding]
+) -> ViewResult:
+    found = await _show_result(sources, call, reader, errors=errors, books=None, differences=())
+    return ViewResult("compare_unreadable.html", found.values)
 
 
 async def _load_draft(
@@ -125,14 +141,16 @@ async def _show_questions(sources: PageData, call: HttpRequest, reader: Viewer) 
     lei = reader.rights.institution
     preview, _ = await sources.ask(lambda store, _: preview_blotter(store, lei, *draft), reader.language)
     if preview.layout is None:
-        return await _show_result(sources, call, reader, errors=preview.errors, books=None, differences=())
+        return await _show_unreadable(sources, call, reader, preview.errors)
     shows_all = "layout" in call.query or not preview.questions
     return PreviewPage(preview, (), {}).show(name=call.names["name"], shows_all=shows_all, base=PATH)
 
 
-async def _answer(sources: PageData, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+async def _answer(
+    sources: PageData, framed: Framed, call: HttpRequest, reader: Viewer, form: Form
+) -> HttpResponse:
     draft = await _load_draft(sources, call, reader, form)
-    return await _submit(sources, reader, *draft) if draft else see_other(PATH)
+    return await _submit(sources, framed, call, reader, draft) if draft else see_other(PATH)
 
 
 async def _remove(sources: PageData, call: HttpRequest, reader: Viewer, _: Form) -> HttpResponse:

@@ -17,6 +17,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
 from adapters.messages import LANGUAGES
 from node.pipeline.clients.permissions import Permission
+from node.pipeline.tables import limits
 from node.web.api.query_worker import UNREADABLE_DAY
 from node.web.page import (
     actions_view,
@@ -39,6 +40,7 @@ from node.web.page import (
     reports_view,
     rule_changes_view,
     ssi_view,
+    tariff_sheet,
     tariffs_view,
     today_view,
     trade_view,
@@ -122,7 +124,7 @@ class PageSite:
             *actions_view.routes(self._guard, self._asking),
             *approvals_view.routes(self._guard, self._asking),
             *upload_view.routes(self._guard, self._sources, self._asking),
-            *compare_view.routes(self._guard, self._sources),
+            *compare_view.routes(self._guard, self._sources, self.render_in_frame),
             *questions_view.routes(self._guard, self._asking),
             *layouts_view.routes(self._guard, self._asking),
             *proposed_uploads_view.routes(self._guard, self._asking),
@@ -139,6 +141,7 @@ class PageSite:
             Route("GET", "/static/{name}", _static, is_open=True),
             Route("GET", "/language/{language}", _choose, is_open=True),
         )
+        routes = tuple(replace(one, file_bytes_max=_FILE_LIMITS.get(one.path, 0)) for one in routes)
         return tuple(add_guest_access(routes, self._guard.sign_ins.roster))
 
     async def _show_similar(
@@ -162,6 +165,7 @@ class PageSite:
             headers=reply.headers,
             why=_WHY.get(reply.status, "other"),
             detail=told.get("detail", ""),
+            limit=_format_size(reply.bytes_max),
             unreadable_day=reply.headers.get(UNREADABLE_DAY, ""),
         )
 
@@ -245,10 +249,23 @@ _WHY: Mapping[int, str] = {
     HTTPStatus.UNAUTHORIZED: "ended",
     HTTPStatus.FORBIDDEN: "not_yours",
     HTTPStatus.NOT_FOUND: "nothing",
+    HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "too_large",
     HTTPStatus.SERVICE_UNAVAILABLE: "later",
     HTTPStatus.TOO_MANY_REQUESTS: "later",
 }
 """The key of the error text for each HTTP status."""
+
+_FILE_LIMITS: Mapping[str, int] = {
+    upload_view.PATH: limits.BYTES_MAX,
+    compare_view.PATH: limits.LINK_BYTES_MAX,
+    tariffs_view.PATH: tariff_sheet.FILE_BYTES_MAX,
+}
+"""The largest file for each form that has additional room for its other fields."""
+
+
+def _format_size(size: int) -> str:
+    """Round a limit down, so that a file of the stated size is accepted."""
+    return f"{size // 1_000_000} MB" if size >= 1_000_000 else f"{size // 1_000} kB"  # noqa: PLR2004
 
 
 def _with_etag(reply: HttpResponse, known: str) -> HttpResponse:

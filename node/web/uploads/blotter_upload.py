@@ -10,6 +10,7 @@ from node.pipeline.clients.blotter_folder import DRAFT, BlotterFolder, BlotterOr
 from node.pipeline.tables.blotter import read_blotter_table
 from node.pipeline.tables.contract import TableContract
 from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.master_data import build_lookup
@@ -31,11 +32,18 @@ _LABELS: Final = {  # in place of those that speak of sending
 }
 
 
-def submit_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: bytes) -> bool:
-    """Put a blotter into force, and return True; or keep it as a draft while it has questions or faults."""
+def submit_blotter(
+    view: StoreReader, lei: str, origin: BlotterOrigin, file: bytes
+) -> bool | tuple[Finding, ...]:
+    """Put a blotter into force, and return True; or keep it as a draft while it has questions or faults.
+
+    Of a file without a readable table, which no answer can mend, nothing is kept: return the reasons.
+    """
     data = view.settings.data_folder
     folder, (preview, blotter) = BlotterFolder(data, lei), preview_blotter(view, lei, origin, file)
-    if preview.layout is not None and origin.answers:
+    if preview.layout is None:
+        return tuple(preview.errors)
+    if origin.answers:
         confirmed = {"file": origin.file, "person": origin.person, "at": origin.received}
         name, answers = _name_layout(preview.layout.table), answers_to_save(preview.form)
         LayoutFolder(data, lei).save(SavedLayout(id=name, answers=answers, **confirmed))
