@@ -33,7 +33,10 @@ class PartedChain(NamedTuple):
 
 
 class ChainMonitor:
-    """Raises the alarms of parted chains, and rewinds those that are ahead. Writer thread only."""
+    """Raises the alarms of parted chains, rewinds those that are ahead, and begins awaited ones.
+
+    Writer thread only.
+    """
 
     def __init__(self, register: NetworkState, secrets: DaySecrets) -> None:
         self._register = register
@@ -61,6 +64,7 @@ class ChainMonitor:
             else:
                 alarms[key] = CodedText("alarm_secret_ahead", broker=broker, investor=investor, day=last.day)
         sync_alarms(connection, ALARM, alarms)
+        entries += self._secrets.create_first_entries(today)
         return [entry for entry in entries if entry is not None]
 
     def _may_rewind(self, last: DaySecret) -> bool:

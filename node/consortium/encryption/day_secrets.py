@@ -13,6 +13,7 @@ import sqlite3
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date
+from functools import partial
 from typing import TypeAlias
 
 from node.consortium.encryption.cipher import (
@@ -66,6 +67,7 @@ class DaySecrets:
         self._held = HeldSecrets(lambda entry: self._opened(entry, ring.keys.decryption_keys(entry.day)))
         self._chains: dict[PartyPair, SecretChain] = {}
         self._destroyed: dict[bytes, str] = {}
+        self._first_attempts = (0, date.min), set[PartyPair]()  # with their count of acts and their day
         self.own = InstitutionSecrets(register, ring)
 
     def apply_key_entry(
@@ -154,8 +156,11 @@ class DaySecrets:
         """Create a relationship's next secret as a key entry. It is used only once it is on the ledger.
 
         None if this node does not know the chain, because it got its delegation later and must wait for a
-        grant or for another node's secret. rewinds: also if the chain is at a later day.
+        grant or for another node's secret. None too if it could not read the secret itself.
+        rewinds: also if the chain is at a later day.
         """
+        if not self.is_reader(broker, investor, day):
+            return None
         if broker == investor:
             return self.own.create_entry(broker, day)
         chain = self._chains.get((broker, investor))
@@ -167,6 +172,50 @@ class DaySecrets:
         readers = self._register.reader_keys(broker, investor, secret.day)
         return encrypt_secret(secret, readers) if readers else None  # all delegations may have expired
 
+    def create_first_entries(self, day: date) -> list[KeyEntry]:
+        """Create the first secret of each relationship that never traded, if a later delegate needs it.
+
+        That delegate cannot know that no secret exists, so it cannot make one. The secret goes to the current
+        delegations, like any other, and opens no past day. Each attempt is made once.
+        """
+        register, served = self._register, self._register.served_by(self._sp)
+        if self._first_attempts[0] != (register.acts, day):
+            self._first_attempts = (register.acts, day), set()
+        tried, made = self._first_attempts[1], list[KeyEntry | None]()
+        for sides in register.public.first_rules:
+            if sides in self._chains or sides in tried or served.isdisjoint(sides):
+                continue
+            later = self._list_later_delegates(sides)
+            # Without its key of the day, the delegate would get a secret that can never be destroyed.
+            if later and not any(day in register.announced_days(lei, sp) for lei, sp in later):
+                continue
+            tried.add(sides)
+            if later and self._has_never_traded(sides):
+                made.append(self.create_entry(*sides, day))
+        return [entry for entry in made if entry is not None]
+
+    def _list_later_delegates(self, sides: PartyPair) -> list[tuple[str, str]]:
+        """List LEI and SP of the other delegations whose keys came after the relationship began."""
+        register = self._register
+        return [
+            (lei, one.sp)
+            for lei in sides
+            for one in register.public.by_lei[lei].delegations
+            if one.sp != self._sp
+            and not register.beginnings.served_from_start(one.sp, *sides, {one.encryption_key})
+        ]
+
+    def _has_never_traded(self, sides: PartyPair) -> bool:
+        """Return whether this node, which has no secret of a relationship, can be sure that none exists.
+
+        A second first secret would make its readers match without the earlier trades.
+        """
+        register = self._register
+        if not self.awaits_first(*sides) or any(register.shredded.get(lei) for lei in sides):
+            return False
+        absences = {providers for providers in register.iter_providers(*sides) if self._sp not in providers}
+        return not any(register.beginnings.served_from_start(sp, *sides) for one in absences for sp in one)
+
     def create_missing_entries(self, lei: str, day: date) -> list[KeyEntry]:
         """Create key entries for an institution's relationships that have no secret for a business day."""
         sides = [one for one in self._register.now.first_rules if lei in one]
@@ -176,6 +225,18 @@ class DaySecrets:
     def awaits_first(self, broker: str, investor: str) -> bool:
         """Return whether a relationship has no secret yet, and this node could create one."""
         return (broker, investor) not in self._chains and self._was_founded(broker, investor)
+
+    def list_awaiting_first(self) -> frozenset[PartyPair]:
+        """Return the relationships of this node's firms for which `awaits_first` holds."""
+        held, served = self._list_own_keys(), self._register.served_by(self._sp)
+        was_served = partial(self._register.beginnings.served_from_start, self._sp, held=held)
+        own = (sides for sides in self._register.public.first_rules if not served.isdisjoint(sides))
+        return frozenset(sides for sides in own if sides not in self._chains and was_served(*sides))
+
+    def is_reader(self, broker: str, investor: str, day: date) -> bool:
+        """Return whether a party's delegation to this node's SP is valid on a business day."""
+        parties = filter(None, map(self._register.public.by_lei.get, (broker, investor)))
+        return any(d.sp == self._sp and d.is_valid_on(day) for one in parties for d in one.delegations)
 
     def acts_for(self, lei: str) -> bool:
         """Return whether this node's SP currently acts for an institution."""
@@ -286,8 +347,10 @@ class DaySecrets:
 
     def _was_founded(self, broker: str, investor: str) -> bool:
         """Return whether this node's keys could read a relationship from its start."""
-        held = frozenset(own.encryption.public_text for own in self._ring.keys.institutions.values())
-        return self._register.beginnings.served_from_start(self._sp, broker, investor, held)
+        return self._register.beginnings.served_from_start(self._sp, broker, investor, self._list_own_keys())
+
+    def _list_own_keys(self) -> frozenset[str]:
+        return frozenset(own.encryption.public_text for own in self._ring.keys.institutions.values())
 
     def _note_destroyed(self, connection: sqlite3.Connection, entry: KeyEntry, position: int) -> None:
         """Record a possible secret of a day destroyed here, because its successor will name it."""

@@ -26,6 +26,10 @@ class RelationshipStarts:
         """Set, or replace, the ledger position at which two institutions began their relationship."""
         self._begun[broker, investor] = position
 
+    def get_position(self, broker: str, investor: str) -> int:
+        """Return the ledger position at which a relationship began; -1 if it came with its parties."""
+        return self._begun.get((broker, investor), -1)
+
     def served_from_start(
         self, sp: str, broker: str, investor: str, held: Collection[str] | None = None
     ) -> bool:

@@ -49,6 +49,7 @@ class Comparison(NamedTuple):
     differences: Sequence[Difference]
     scope: ChangeScope | None = None
     consequence: str = ""
+    warning: str = ""  # shown even if no trade is affected
 
 
 def compare_acts(network: Network, acts: Sequence[GovernanceAct]) -> Iterator[Comparison]:
@@ -202,8 +203,13 @@ def _codes(codes: Iterable[LocalCode]) -> list[str]:
 
 def _compare_revocation(firm: Institution, sp: str) -> Comparison:
     found = [Difference(change="removed", subject=firm.name, value=f"provider {sp}")]
-    if any(one.sp != sp for one in firm.delegations):
-        return Comparison(found)
+    if others := [one.sp for one in firm.delegations if one.sp != sp]:
+        warning = (
+            f"After this, {sp} cannot grant the past days and rules of {firm.name}, without which a later "
+            f"provider matches none of its trades. Unless {' or '.join(others)} has them, first run "
+            f"`yakujo keys grant --institution {firm.lei} --sp {others[0]}` at {sp}."
+        )
+        return Comparison(found, warning=warning)
     consequence = (
         f"{firm.name} has no other provider. It can no longer complete these trades, consent to their "
         "cancellation, or cancel its instructions here. Instructions stay live."

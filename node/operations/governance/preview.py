@@ -57,7 +57,10 @@ def preview_change(view: StoreReader, acts: Sequence[GovernanceAct]) -> ChangePr
         differences=tuple(each for one in compared for each in one.differences),
         trades=tuple(map(_touched_trade, trades.values())),
         instructions=tuple(map(_touched_instruction, instructions.values())),
-        consequences=tuple(text for impact, text in impacts if text and any(impact)),
+        consequences=(
+            *(text for impact, text in impacts if text and any(impact)),
+            *(one.warning for one in compared if one.warning),
+        ),
     )
 
 

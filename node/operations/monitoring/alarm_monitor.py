@@ -23,6 +23,7 @@ from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.custodian_answers import check_custodian_answers
 from node.operations.monitoring.deadline_alarms import check_deadlines
 from node.operations.monitoring.doubtful_deliveries import check_doubtful_deliveries
+from node.operations.monitoring.encryption_alarms import EncryptionMonitor
 from node.operations.monitoring.guest_mail_alarm import check_guest_mail
 from node.operations.monitoring.silent_clients import SilentClientDetector
 from node.operations.monitoring.swift_alarms import check_swift_reports
@@ -63,9 +64,17 @@ class AlarmMonitor:
         async with asyncio.TaskGroup() as group:
             group.create_task(self._keep_probing(caught_up, look_seconds), name="connectivity")
             await caught_up.wait()
+            group.create_task(self._watch_encryption(look_seconds), name="encryption")
             while True:
                 await self.check()
                 await asyncio.sleep(look_seconds)
+
+    async def _watch_encryption(self, patience: float) -> None:
+        monitor = EncryptionMonitor(self._current().sp, self._handlers.register, self._handlers.secrets)
+        while True:
+            clients = {one.institution for one in self._current().clients}
+            await self._store.write(partial(monitor.check, clients=clients, patience=patience))
+            await asyncio.sleep(patience / 3)
 
     async def _keep_probing(self, caught_up: asyncio.Event, look_seconds: float) -> None:
         loop = asyncio.get_running_loop()

@@ -34,6 +34,7 @@ KINDS = (
     "diverged",
     "disputed",
     "day secret",
+    "encryption",
     "disk",
     "watchdog",
     "expiring",

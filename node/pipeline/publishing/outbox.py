@@ -1,8 +1,9 @@
 """The queue of entries that wait for the ledger, encrypted with the current secret when a block is built.
 
 A relationship's first message of the day waits until its day secret is on the ledger; of two secrets, both
-sides use the first. Other senders carry on meanwhile. Attestations jump the queue, or at a peak no result
-would be released until all earlier messages were on the ledger.
+sides use the first. Other senders carry on meanwhile, and a wait that lasts raises an alarm
+(node.operations.monitoring.encryption_alarms). Attestations jump the queue, or at a peak no result would be
+released until all earlier messages were on the ledger.
 
 OwnSubmissionCache saves parsing this node's own submissions again when they come back from the ledger.
 """
@@ -15,6 +16,7 @@ from dataclasses import dataclass
 from functools import cache, partial
 from typing import Final, NamedTuple
 
+from adapters.clock import monotonic
 from canonical.encoding import canonical_bytes, digest_of_bytes
 from canonical.submission import ReadSubmission, Submission
 from node.consortium.encryption.cipher import encrypt_entry
@@ -30,6 +32,7 @@ from node.pipeline.publishing.unconfirmed_blocks import detach_rows, list_block_
 
 ENTRIES_PER_BLOCK_MAX = 200
 KEPT_MAX: Final = 1_000  # cached own submissions; older ones are parsed like any other
+QUICK_ATTEMPTS, RETRY_SECONDS = 10, 5.0  # for a secret that is published but does not take effect
 _BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED, "custodian": EntryKind.CUSTODIAN}
 _OF_ENTRIES = {"attestation": EntryKind.ATTESTATION, "standing": EntryKind.STANDING}
 _CHANGES_NOTHING = {
@@ -80,6 +83,7 @@ class Outbox:
         self._secrets = secrets
         self._today = today
         self._origins = origins
+        self._attempts = dict[tuple[str, str, datetime.date], tuple[int, float]]()  # count, and last time
 
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
         """Select the next block's entries; None if none is ready. but: rows already in a block."""
@@ -92,11 +96,21 @@ class Outbox:
         if len(sealed) == ENTRIES_PER_BLOCK_MAX:
             sealed = _cut(sealed, len(sealed))
         sealed = self._attestations_first(day, sealed, shares.attestations)
-        made = (self._secrets.create_entry(*wanted) for wanted in missing)
-        entries, sealed = self._fit(connection, [encode_entry(entry) for entry in made if entry], sealed)
+        entries, sealed = self._fit(connection, self._create_secrets(missing), sealed)
         is_followed = bool(sealed) and not missing and all(one.is_followed for one in sealed)
         ids = tuple(row for one in sealed for row in (one.batch.rows if one.batch else (one.id,)))
         return BlockContents(entries, ids, is_followed) if entries else None
+
+    def _create_secrets(self, missing: Collection[tuple[str, str, datetime.date]]) -> list[bytes]:
+        """Create the awaited secrets. One that keeps failing is retried slowly, to spare the ledger."""
+        now, made = monotonic(), list[bytes]()
+        self._attempts = {wanted: self._attempts.get(wanted, (0, now)) for wanted in missing}
+        for wanted, (count, last) in self._attempts.items():
+            is_due = count < QUICK_ATTEMPTS or now - last >= RETRY_SECONDS
+            if is_due and (entry := self._secrets.create_entry(*wanted)) is not None:
+                self._attempts[wanted] = (count + 1, now)
+                made.append(encode_entry(entry))
+        return made
 
     def _select(
         self,
@@ -248,6 +262,13 @@ def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bo
     return bool(
         fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count)
     )
+
+
+def list_first_rows(connection: sqlite3.Connection) -> list[tuple[int, str, str, str]]:
+    """Return id, sender, broker and investor of each institution's first row of each kind to encrypt."""
+    query = """SELECT id, sender, broker, investor FROM outbox WHERE id IN (SELECT MIN(id) FROM outbox
+        WHERE sender <> '' AND kind <> 'record' GROUP BY sender, kind) ORDER BY id"""
+    return fetch_all(connection, query)
 
 
 def list_queued_sizes(
