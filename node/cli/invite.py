@@ -78,7 +78,7 @@ def invite(
     write_invitation(path, sp, settings, _embedded(settings), is_own=own)
     print_prose(f"Wrote {path}. Hand it over like a password.")
     print_prose(f"network id {network.id.hex()}")
-    ports = "every member's cluster port" if own else f"port {ledger.cluster_port}"
+    ports = "the cluster port of every other node" if own else f"port {ledger.cluster_port}"
     print_prose(f"Next: open {ports} to {sp}, which runs `yakujo network join`.")
 
 
@@ -145,7 +145,7 @@ def prepare_admission(folder: Path, act: AdmitMember, address: str | None, wait_
     ledger, sp = settings.ledger, act.member.sp
     with open_reader(settings) as view:
         # No majority waits for an added node. It calls the members itself, and stays out of their routes,
-        # from whose number a new nats-server derives its quorum.
+        # from whose number a new nats-server derives its quorum. See node.daemon.added_routes.
         if not isinstance(ledger, EmbeddedLedger) or act.member.owner is not None:
             return
         build_act_entries(view, [act], None)  # rejects a vote without effect

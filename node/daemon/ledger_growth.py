@@ -25,6 +25,7 @@ from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.consortium.watchdog.server_snapshot import missing_members
 from node.core.ledger.ledger import LedgerUnavailableError
 from node.core.store.store import Store
+from node.daemon.added_routes import AddedNodeRoutes
 from node.daemon.route_tls import RouteTlsManager
 from node.operations.governance.candidates import ServerReport, report_address
 from node.pipeline.replica.ledger_head import read_ledger_head
@@ -44,6 +45,7 @@ class LedgerGrowth:
         self._is_replicated = stored_replicas > 1
         self._ledger = ledger
         self._routes = routes
+        self._added: AddedNodeRoutes | None = None
         self.replicas: int | None = None
         self.failures_survived: int | None = None
 
@@ -58,6 +60,8 @@ class LedgerGrowth:
         async with asyncio.TaskGroup() as group:
             if self._routes is not None:
                 group.create_task(self._respond(self._routes, store), name="server report")
+                self._added = AddedNodeRoutes(self._routes.settings.sp, self._ledger, state)
+                group.create_task(self._added.run(), name="added nodes' routes")
             while True:
                 try:
                     await self._step(state)
@@ -105,8 +109,10 @@ class LedgerGrowth:
             return
         server, chosen = routes.server.settings, routes.settings.ledger
         assert isinstance(chosen, EmbeddedLedger), "only an embedded server has a route manager"
-        if chosen.routes != server.routes:
-            await routes.reconfigure(replace(server, routes=chosen.routes, cluster_host=chosen.host))
+        learned = self._added.routes if self._added is not None else ()
+        wanted = (*chosen.routes, *(one for one in learned if one not in chosen.routes))
+        if wanted != server.routes:
+            await routes.reconfigure(replace(server, routes=wanted, cluster_host=chosen.host))
         elif info is None or server.name not in members or len(members) < GROWN_REPLICAS:
             return
         elif not server.has_replica:

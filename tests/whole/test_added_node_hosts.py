@@ -2,6 +2,7 @@
 
 import asyncio
 import shutil
+import tomllib
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -12,7 +13,7 @@ from recoverable_founder import Founder
 from running_node import Daemon, as_data, free_ports, until, yakujo
 from spread_close import measure
 
-from node.consortium.nats.monitoring import count_voting_servers
+from node.consortium.nats.monitoring import count_voting_servers, fetch_monitoring
 
 pytestmark = pytest.mark.timeout(900)
 WAIT = ("--wait", "120")
@@ -30,6 +31,7 @@ def test_three_members_of_which_one_has_three_nodes(tmp_path: Path):
         done("backup", "take", tmp_path / "backups", added, "--reader", tmp_path / "key/reader.toml")
         trade(network, "sp1-b", 1)
         check_majorities(network)
+        check_routes(network)
 
         lose_host(network, "sp1-b")
         network.daemons["sp3"].end()
@@ -96,6 +98,26 @@ def check_majorities(network: Consortium) -> None:
     assert [one["sp"] for one in status["members"]] == list(SERVED)
     assert [(one["owner"], one["agrees"]) for one in status["added_nodes"]] == [("sp1", True)] * 2
     assert "+ sp1-c" in yakujo("status", network.folder("sp1")).stdout
+
+
+def check_routes(network: Consortium) -> None:
+    """Both were invited before either ran. Each calls the other, and no member calls either."""
+
+    def read_config(sp: str) -> str:
+        return (network.folder(sp) / "data/nats/nats.conf").read_text()
+
+    for caller, called in (("sp1-b", "sp1-c"), ("sp1-c", "sp1-b")):
+        ledger = tomllib.loads((network.folder(called) / "node.toml").read_text())["ledger"]
+        route = f'@127.0.0.1:{ledger["cluster_port"]}"'
+        until(lambda caller=caller, route=route: route in read_config(caller))
+        assert route not in read_config("sp1")
+        monitoring = f"http://127.0.0.1:{ledger['monitor_port']}"
+        until(lambda at=monitoring, name=caller: is_configured_route(at, name))
+
+
+def is_configured_route(monitoring: str, name: str) -> bool:
+    routes = asyncio.run(fetch_monitoring(monitoring, "/routez"))["routes"]
+    return any(one["remote_name"] == name and one["is_configured"] for one in routes)
 
 
 def lose_host(network: Consortium, sp: str) -> None:

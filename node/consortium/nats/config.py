@@ -16,6 +16,7 @@ PAYLOAD_BYTES_MAX = 1024 * 1024  # of one message; a block with its headers stay
 VERSION_MIN = (2, 15, 1)  # earlier, `sync_interval: always` is slow and damaged snapshots delete streams
 LOG_BYTES_MAX = 8 * 1024 * 1024
 LOG_FILES_MAX = 4
+CONNECT_RETRIES = 600  # one a second, for a discovered route; a configured one is retried for ever
 USER = "yakujo"
 SYSTEM_USER = "system"
 ROUTE_FILE = "route.pem"
@@ -183,6 +184,7 @@ def _cluster(settings: NatsServerSettings, listen: str, routes: tuple[str, ...])
         f"  authorization {{ user: {USER}, password: {_quoted(secret)}, timeout: 5 }}",
         f"  routes: [{urls}]",
         "  no_advertise: true",
+        f"  connect_retries: {CONNECT_RETRIES}",
         *_encryption(settings),
         "}",
     ]
