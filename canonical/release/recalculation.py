@@ -1,6 +1,6 @@
 """Work out what an agreed trade would come to under other rules or calendars."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from decimal import Decimal
@@ -92,9 +92,17 @@ class Recalculation:
 
 
 def recalculate(
-    record: AgreedTrade, old: TradeRules, new: TradeRules, *, keeps_date: bool = False
+    record: AgreedTrade,
+    old: TradeRules,
+    new: TradeRules,
+    *,
+    keeps_date: bool = False,
+    superseded: Sequence[TradeRules] = (),
 ) -> Recalculation:
-    """Apply the differences between two sets of rules and calendars to an agreed trade."""
+    """Apply the differences between two sets of rules and calendars to an agreed trade.
+
+    superseded: the rules that `old` replaced while the trade was open. Its amounts may still follow them.
+    """
     moved = record if keeps_date else _move(record, _revise_date(record.terms, old, new))
     before, after = old.calculate(record), new.calculate(moved)
     has_interest = any(one.accrued and one.accrued.amount for one in record.funds)
@@ -104,8 +112,12 @@ def recalculate(
         return Recalculation(record, moved, is_calculable=False, is_complete=is_complete)
     days = after.days_accrued if before and before.days_accrued != after.days_accrued else None
     parts, was_off_rules = dict[str, AgreedPart](), False
+    earlier = [one.calculate(record) for one in superseded]
     for number, part in enumerate(moved.parts):
         was = before.funds[number] if before else None
+        if was is not None:
+            candidates = [one.funds[number] if one else None for one in earlier]
+            was = _find_basis(part.figures, was, candidates, record.terms.side)
         figures = revise_figures(part.figures, was, after.funds[number], record.terms.side)
         parts[part.id] = revised = _revise_part(part, figures, days)
         was_off_rules |= bool(was and figures != part.figures and was.commission != part.figures.commission)
@@ -114,6 +126,29 @@ def recalculate(
     return Recalculation(
         record, replace(moved, funds=funds), is_complete=is_complete, was_off_rules=was_off_rules
     )
+
+
+def _find_basis(
+    agreed: FundFigures, kept: FundFigures, superseded: Sequence[FundFigures | None], side: Side
+) -> FundFigures | None:
+    """Return the calculation that a part's figures stem from: by its own rules, or by superseded ones.
+
+    Equal figures are agreed whatever the tariff says, so the rules in force at the agreement do not tell.
+    None stands for rules that gave no amounts.
+    """
+
+    def shift(start: FundFigures, old: FundFigures | None, new: FundFigures) -> Decimal:
+        return abs(difference(revise_figures(start, old, new, side).net.amount, start.net.amount))
+
+    # Figures that a correction would move by less than half its size have followed it, with other rounding.
+    missed = [
+        one
+        for one in superseded
+        if one is not None and 0 < shift(one, one, kept) <= 2 * shift(agreed, one, kept)
+    ]
+    if missed:
+        return min(missed, key=lambda one: shift(agreed, kept, one))
+    return None if None in superseded and agreed.commission != kept.commission else kept
 
 
 def _revise_date(terms: Terms, old: TradeRules, new: TradeRules) -> date:

@@ -80,6 +80,30 @@ def test_amounts_agreed_by_hand_stay_unless_the_change_touches_them():
     assert (found.was_off_rules, recalculate(record, old, TradeRules(NEW)).was_off_rules) == (False, True)
 
 
+@pytest.mark.parametrize(
+    ("commission", "revised", "is_special"),
+    [
+        (1000, 1_000_880, False),
+        (1001, 1_000_880, True),
+        (0, 1_000_880, True),
+        (800, None, False),
+        (801, None, False),
+    ],
+)
+def test_amounts_agreed_after_a_correction_may_follow_the_superseded_tariff(commission, revised, is_special):
+    record, new = agree([f"A 1000 commission={commission}"]), TradeRules(NEW)
+    found = recalculate(record, new, new, superseded=[TradeRules(OLD)])
+    assert (found.net.amount if found.differs else None, found.was_off_rules) == (revised, is_special)
+    assert not recalculate(record, new, new).differs
+
+
+def test_each_fund_may_follow_another_superseded_tariff():
+    five = TradeRules(build_rules({"bands": [{"rate": "0.0005"}]}))
+    record, new = agree(["A 600", "B 400 commission=200"]), TradeRules(NEW)
+    found = recalculate(record, new, new, superseded=[TradeRules(OLD), five])
+    assert ([one.new.commission.amount for one in found.funds], found.was_off_rules) == ([480, 320], False)
+
+
 @pytest.mark.parametrize(("rate", "paid"), [(" rate=USD/JPY:100", "10008.8"), ("", None)])
 def test_a_second_currency_follows_only_at_an_agreed_rate(rate, paid):
     found = recalculate(agree([f"A 1000 settles=USD:10011{rate}"]), TradeRules(OLD), TradeRules(NEW))

@@ -1,5 +1,6 @@
 """Recalculate agreed trades by the rules and calendars in force now, or by a draft of new rules."""
 
+from functools import partial
 from typing import Final
 
 from canonical.agreed.record import AgreedTrade
@@ -11,7 +12,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_history import LATEST
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.history.agreed_trades import find_agreed
+from node.pipeline.history.agreed_trades import find_agreed, list_revisions
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -37,10 +38,11 @@ def recalculate_trade(
     kept = state.rules_for(*which, record.terms.trade_date, record.rules_as_of)
     latest = draft or state.rules_for(*which, record.terms.trade_date)
     new = _complete_rules(state, record, latest, state.public)
-    found = recalculate(record, _complete_rules(state, record, kept, first), new, keeps_date=keeps_date)
+    revise = partial(recalculate, record, new=new, superseded=_list_superseded(view, trade, record))
+    found = revise(_complete_rules(state, record, kept, first), keeps_date=keeps_date)
     last = state.at(record.position)
     if not (keeps_date or found.new_date) and last.calendars not in (first.calendars, state.public.calendars):
-        return recalculate(record, _complete_rules(state, record, kept, last), new)  # a second correction
+        return revise(_complete_rules(state, record, kept, last))  # a second correction
     return found
 
 
@@ -48,6 +50,27 @@ def has_revised_rules(state: NetworkState, trade: TradeSummary) -> bool:
     """Return whether other rules have been signed for a trade since its first message."""
     which = (trade.broker, trade.investor)
     return len({state.agreed.find_version(which, trade.trade_date, at) for at in (trade.opened, LATEST)}) > 1
+
+
+def _list_superseded(view: StoreReader, trade: TradeSummary, record: AgreedTrade) -> list[TradeRules]:
+    """List the rules that were replaced between a trade's first message and its first agreement.
+
+    They no longer count once a revision has had the corrected amounts: any others are then deliberate.
+    """
+    state, which, day = view.register, (trade.broker, trade.investor), record.terms.trade_date
+    signed = [at for at, _ in state.agreed.versions(*which) if trade.opened <= at < record.rules_as_of]
+    if not signed:
+        return []
+
+    def read_rules(position: int) -> TradeRules:
+        rules = state.rules_for(*which, day, position)
+        return _complete_rules(state, record, rules, state.at(record.position))
+
+    earlier = [one for one in list_revisions(view.connection, trade.id) if one.position < record.position]
+    agreed_at, kept = (*earlier, record)[0].position, read_rules(record.rules_as_of)
+    found = [rules for at in signed if at < agreed_at and (rules := read_rules(at)) != kept]
+    is_corrected = any(not recalculate(one, kept, kept, superseded=found).funds for one in earlier if found)
+    return [] if is_corrected else found
 
 
 def _complete_rules(state: NetworkState, record: AgreedTrade, rules: Rules, network: Network) -> TradeRules:

@@ -4,9 +4,10 @@ Each correction is looked up in the trade index once. A checkpoint there keeps t
 somebody, so the cost of a later reading depends on those alone, and on the settlement exceptions.
 """
 
+import sqlite3
 from calendar import monthrange
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import UTC, date, datetime, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
@@ -20,6 +21,7 @@ from canonical.result import TradeStatus
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.pipeline.history.trade_results import read_progress
+from node.pipeline.trade_view.half_outline import read_halves
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
@@ -67,7 +69,7 @@ class RevisionItems:
         view, lei = builder.view, builder.institution
         if not (corrections := list(_iter_corrections(view.register, lei))):
             return []
-        name = f"revisions {lei}"
+        name = f"revisions 2 {lei}"  # the checkpoints of 0.7.0 lack the trades that were open at a correction
         state = saved = _Checkpoint.model_validate_json(index.load_checkpoint(name) or "{}")
         latest = max(one.position for one in corrections)
         if latest > saved.position and index.catch_up(view, seconds_max).is_whole:
@@ -76,19 +78,25 @@ class RevisionItems:
             unchecked = tuple(dict.fromkeys((*found, *saved.watched, *saved.unchecked)))
             state = _Checkpoint(position=latest, unchecked=unchecked)
         self._forget_instructed(StoreSnapshot(view.connection))
-        watched = self._check(builder, state.watched, latest)
+        watched = self._check(builder, _resolve_halves(view.connection, state.watched), latest)
         failing = (one for one in self._list_newly_failing(builder, index, corrections) if one not in watched)
         left = deque(dict.fromkeys((*failing, *state.unchecked)))
         end = monotonic() + seconds_max
-        while left and len(watched) < LISTED_MAX:
-            watched |= self._check(builder, (left.popleft(),), latest)
+        listed = {name for name, item in watched.items() if item}
+        while left and len(listed) < LISTED_MAX:
+            checked = self._check(builder, _resolve_halves(view.connection, [left.popleft()]), latest)
+            watched |= checked
+            listed.update(name for name, item in checked.items() if item)
             if monotonic() > end:
                 break
         self._known = {trade: self._known[trade] for trade in watched}
-        state = _Checkpoint(position=state.position, unchecked=tuple(left), watched=tuple(watched))
+        # If one firm cancels its side of an open trade, the trade continues under the other side's id.
+        halves = read_halves(view.connection, [name for name in watched if name not in listed]).values()
+        names = (*watched, *sorted(one.other for one in halves if one.other))
+        state = _Checkpoint(position=state.position, unchecked=tuple(left), watched=names)
         if state != saved and latest >= saved.position:  # else another reader has seen a later store
             index.save_checkpoint(name, state.model_dump_json())
-        self.is_complete = state.position >= latest and (not left or len(watched) >= LISTED_MAX)
+        self.is_complete = state.position >= latest and (not left or len(listed) >= LISTED_MAX)
         items = [one for one in watched.values() if one is not None]
         return [*items, _build_rest_item(builder, len(left))] if left and self.is_complete else items
 
@@ -142,6 +150,18 @@ class RevisionItems:
             self._known.pop(trade, None)
             self._failing.pop(trade, None)
         self._marks = snapshot.known
+
+
+def _resolve_halves(connection: sqlite3.Connection, names: Sequence[str]) -> tuple[str, ...]:
+    """Return the ids of the trades to which some halves now belong. A pair has its earlier half's id."""
+    halves = read_halves(connection, names)
+    others = read_halves(connection, [one.other for one in halves.values() if one.other])
+    earlier = {
+        name: other.id
+        for name, one in halves.items()
+        if (other := others.get(one.other or "")) and other.opened < one.opened
+    }
+    return tuple(dict.fromkeys(earlier.get(name, name) for name in names))
 
 
 def _iter_corrections(state: NetworkState, lei: str) -> Iterator[_Correction]:
