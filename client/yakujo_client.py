@@ -1605,6 +1605,7 @@ class FurtherAct(TypedDict):
     needs_reason: send `reason` with it. needs_consent: the trade is agreed, so this asks the counterparty.
     partner: the id of the trade that it pairs with, or withdraws as the earlier one. changes: to your
     messages. instructions: the references of those that it releases, or reports as cancelled.
+    rule_breaches: as in `acts`. The act `correct` gives your side of an open trade the tariff's amounts.
     """
 
     name: str
@@ -1614,6 +1615,7 @@ class FurtherAct(TypedDict):
     partner: NotRequired[str]
     changes: list[ChangedFigure]
     instructions: list[str]
+    rule_breaches: list[str]
     preview: NotRequired[ActionPreview]
 
 
@@ -1847,6 +1849,7 @@ class OfferedAct(TypedDict):
     """An available action. name: send it to take the action. block, funds: the resulting figures.
 
     cancelled_funds: the agreed figures of the funds whose cancellation it accepts.
+    rule_breaches: the fields in which the resulting figures break the agreed rules, such as the tariff.
     """
 
     name: str
@@ -1854,6 +1857,7 @@ class OfferedAct(TypedDict):
     block: NotRequired[BlockFigures]
     funds: list[TradeFundFigures]
     cancelled_funds: list[TradeFundFigures]
+    rule_breaches: list[str]
     preview: NotRequired[ActionPreview]
 
 

@@ -15,18 +15,19 @@ from adapters.clock import current_time
 from canonical.base import Canonical
 from canonical.calculation.calculation import Calculation
 from canonical.contracts import CONTRACTS, WITH_AGREED_TRADE
-from canonical.contracts.facade import Change, Half, SecuritiesBook, calculate_sides, read_sides
-from canonical.contracts.state import Entry, Working
+from canonical.contracts.facade import Change, Half, SecuritiesBook, calculate_sides, half_key, read_sides
+from canonical.contracts.state import Entry, View, Working
 from canonical.identifiers import Party
 from canonical.message import CalculationRequest, ChangeResponse, Message, Role
 from canonical.result import Rejection, Result, TradeStatus, parting
+from canonical.rules import Rules
 from canonical.submission import Submission
 from node.consortium.network_state.ledger_time import read_ledger_time, to_local_time
 from node.consortium.network_state.market_rules import clock_for_security, find_trade_rules
 from node.consortium.network_state.state import NetworkState
 from node.core.store.archive_table import count_entries
 from node.pipeline.contracts.versions import VersionSelector, installed_contracts
-from node.pipeline.history.sides import load_side, open_state
+from node.pipeline.history.sides import open_state
 from node.pipeline.trade_view.sides import PendingChange, TradeSide
 from node.pipeline.trade_view.trade_summary import is_lost
 
@@ -46,12 +47,14 @@ class MatchRun(NamedTuple):
     """The outcome of trying messages. predicted: None without the matching version or the rules.
 
     sides: those that would hold the messages. change: the request left pending.
+    state: the matching's records afterwards.
     """
 
     predicted: PredictedResult | None = None
     results: tuple[Result, ...] = ()
     sides: tuple[TradeSide, ...] = ()
     change: PendingChange | None = None
+    state: View | None = None
 
     @property
     def agrees(self) -> bool:
@@ -109,7 +112,8 @@ def try_messages(
     change = next((one for one in changed.values() if isinstance(one, Change)), None)
     pending = PendingChange(change.by, change.messages, change.cancels) if change else None
     predicted = classify_result(results[-1]) if results else PredictedResult.DIFFERS
-    return MatchRun(predicted, tuple(results), tuple(TradeSide(connection, one) for one in holding), pending)
+    sides = tuple(TradeSide(connection, one) for one in holding)
+    return MatchRun(predicted, tuple(results), sides, pending, state)
 
 
 def build_consent(lei: str, request: Message) -> Submission:
@@ -131,29 +135,38 @@ def classify_result(result: Result) -> PredictedResult:
     return PredictedResult.FITS if is_whole else PredictedResult.DIFFERS
 
 
-def calculate_trade(connection: sqlite3.Connection, register: NetworkState, trade: str) -> Calculation | None:
-    """Calculate a trade's amounts from both sides' current data; None if that is not possible."""
-    half = load_side(connection, trade)
-    if half is None or is_lost(connection, half):
+def calculate_trade(
+    connection: sqlite3.Connection,
+    register: NetworkState,
+    trade: str,
+    *,
+    rules: Rules | None = None,
+    state: View | None = None,
+) -> Calculation | None:
+    """Calculate a trade's amounts from both sides' current data; None if that is not possible.
+
+    rules: in place of those that the trade has. state: of a dry run, in place of the stored one.
+    """
+    state = state or open_state(connection)
+    half = state(half_key(trade))
+    if not isinstance(half, Half) or is_lost(connection, half):
         return None
     if register.agreed.missing(half.broker, half.investor):
         return None
     network, position = register.now, count_entries(connection)
     version = (register.contracts.at(position).contract or "").partition(":")[0]
     if version in WITH_AGREED_TRADE:
-        return _request_calculation(connection, register, half, version, position)
-    book = SecuritiesBook(
-        Working(open_state(connection)), calendars=network.calendars, securities=network.security_terms
-    )
+        return _request_calculation(state, register, half, version, position, rules=rules)
+    book = SecuritiesBook(Working(state), calendars=network.calendars, securities=network.security_terms)
     day = half.terms.trade_date
     clock = clock_for_security(network, half.terms.instrument.isin, day, half.terms.market_country)
-    rules = find_trade_rules(register, (half.broker, half.investor), day, position, clock)
+    rules = rules or find_trade_rules(register, (half.broker, half.investor), day, position, clock)
     found = calculate_sides(read_sides(book, half, book.other(half)), rules)
     return found if isinstance(found, Calculation) else None
 
 
 def _request_calculation(
-    connection: sqlite3.Connection, register: NetworkState, half: Half, version: str, position: int
+    state: View, register: NetworkState, half: Half, version: str, position: int, *, rules: Rules | None
 ) -> Calculation | None:
     """Try a calculation request on the matching version, and keep nothing of it."""
     network = register.now
@@ -169,6 +182,6 @@ def _request_calculation(
         current_time(ZoneInfo(network.time_zone)),
     )
     entry = Entry(position, submission, now, network.calendars, (), network.markets, network.security_terms)
-    rules = register.rules_versions(half.broker, half.investor, position)
-    outcomes = CONTRACTS[version](open_state(connection), entry, rules, version).outcomes
+    versions = rules or register.rules_versions(half.broker, half.investor, position)
+    outcomes = CONTRACTS[version](state, entry, versions, version).outcomes
     return next((one.calculation for one in outcomes if isinstance(one, Result) and one.requests), None)

@@ -234,6 +234,8 @@ class SuggestedCorrection:
 def suggest_correction(group: BreakGroup) -> SuggestedCorrection | None:
     """Suggest the correction that ends a group's only mismatch; None if several or unclear."""
     trade, parted = group.parted[0]
+    if group.reason.kind in (ReasonKind.OFF_TARIFF, ReasonKind.RULES_CHANGED):
+        return None  # the counterparty's figures are not known to follow the tariff
     fund = next((each for each in trade.funds if each.account.code == parted.account), None)
     reference = _corrected(trade, fund, group.reader.role)
     _, theirs = format_both_values(parted, group.reader.role)

@@ -146,6 +146,8 @@ def format_title(group: BreakGroup) -> Words:
 
 def _kind_code(group: BreakGroup) -> str:
     """Return the kind in a break's text codes. A rejected block or allocation has texts of its own."""
+    if group.reason.kind is Kind.OFF_TARIFF and group.reason.by is None:
+        return "both_off_tariff"
     if group.reason.kind is not Kind.REJECTED or group.field != "response":
         return group.reason.kind
     return "allocation_rejected" if group.reason.by is Role.BROKER else "block_rejected"

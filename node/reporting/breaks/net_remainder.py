@@ -13,7 +13,7 @@ from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.fund_amounts import FEES, FUND_AMOUNTS, add_up_net
 from canonical.result import Difference, FundState
 from node.reporting.breaks.open_trade import OpenTrade
-from node.reporting.breaks.reasons import BreakReason, Kind, extract_fee
+from node.reporting.breaks.reasons import MISMATCHES, BreakReason, extract_fee
 
 _GROSS_INPUTS = frozenset({"quantity", "price", "factor"})
 
@@ -27,7 +27,7 @@ class NetRemainder(NamedTuple):
 
 def find_net_remainder(trade: OpenTrade, reason: BreakReason) -> NetRemainder:
     """Return how far a trade's net amounts differ beyond the effect of its first cause."""
-    if reason.kind is not Kind.DIFFERS or not reason.parted:
+    if reason.kind not in MISMATCHES or not reason.parted:
         return NetRemainder()
     return add_remainders(_of_fund(trade, fund, reason) for fund in trade.funds)
 

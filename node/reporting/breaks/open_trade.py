@@ -61,6 +61,18 @@ class RejectionSummary:
 
 
 @dataclass(frozen=True, slots=True)
+class TariffCheck:
+    """The sides of a break whose amounts depart from the tariff that is signed now, and those that follow it.
+
+    A side that is in neither was not checked. is_outdated: the diagnosis rests on earlier charges.
+    """
+
+    is_outdated: bool = False
+    departing: frozenset[Role] = frozenset()
+    following: frozenset[Role] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
 class OpenTrade:
     """An open trade according to its released results. broker, investor: LEIs.
 
@@ -91,6 +103,7 @@ class OpenTrade:
     funds: tuple[FundState, ...] = ()
     diagnosis: Diagnosis | None = None
     unaffirmed: Diagnosis | None = None
+    tariff: TariffCheck = TariffCheck()
     change: ChangeState | None = None
     awaits: Awaited | None = None
     lacks: frozenset[MissingInput] = frozenset()

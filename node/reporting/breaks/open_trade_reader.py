@@ -34,6 +34,7 @@ from node.reporting.breaks.duplicates import DuplicateFinder
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.rejections import RejectionFinder
+from node.reporting.breaks.signed_tariff import check_tariff
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
@@ -72,6 +73,7 @@ class OpenTradeReader:
         self.causes = BreakFinder()
         self._known: dict[str, dict[str, tuple[IndexedTrade, OpenTrade]]] = {}
         self._listed: tuple[str, Sequence[IndexedTrade]] = "", ()  # arguments of the last call
+        self._rules_known = 0  # newly signed rules change who departs from the tariff
         self.rejections = RejectionFinder()
         self._repeats = DuplicateFinder()
         self._corrections = CorrectionFinder()
@@ -83,6 +85,8 @@ class OpenTradeReader:
     ) -> list[OpenTrade]:
         """Read the details of the listed open trades, as `institution` may see them."""
         securities = SecurityNames(view.register)
+        if (rules_known := view.register.agreed.count_known()) != self._rules_known:
+            self._rules_known, self._known, self._listed = rules_known, {}, ("", ())
         found = self._known.get(institution, {})
         if self._listed[0] != institution or self._listed[1] is not listed:
             known, found = found, {}
@@ -154,14 +158,14 @@ def _read(view: StoreReader, listed: IndexedTrade, securities: SecurityNames) ->
     if listed.spoke == {Role.BROKER} and (stated := read_coverage(view.connection, listed.id)):
         is_confirmed = stated.has_confirmations and stated.is_confirmed and not stated.is_withheld
         trade = replace(trade, is_confirmed_alone=is_confirmed)
-    return _with_results(view, trade) if listed.changed is not None else trade
+    return _with_results(view, trade, listed) if listed.changed is not None else trade
 
 
 def _plain(value: Decimal | None) -> str | None:
     return plain(value) if value is not None else None
 
 
-def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
+def _with_results(view: StoreReader, trade: OpenTrade, listed: IndexedTrade) -> OpenTrade:
     """Add the released results to a trade, reading backwards until every open fund is covered."""
     last = find_last(view.connection, trade.id)
     standing: Result | None = None
@@ -183,6 +187,8 @@ def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
         if sum(map(len, funds.values())) >= standing.funds_total - standing.funds_matched:
             break
     assert last is not None, "the index has seen one"
+    if standing is not None and (standing.diagnosis or standing.unaffirmed):
+        trade = replace(trade, tariff=check_tariff(view, listed, standing))
     lacks, over = _lacking(view, trade)
     every = [fund for several in funds.values() for fund in several]
     return replace(

@@ -12,7 +12,7 @@ from canonical.diagnosis.written import parting as parting_choices
 from canonical.fee_text import parse_fees
 from canonical.message import Role
 from canonical.result import Difference, Status, TradeStatus, parting
-from node.reporting.breaks.open_trade import OTHER, MissingInput, OpenTrade, UnreleasedReason
+from node.reporting.breaks.open_trade import OTHER, MissingInput, OpenTrade, TariffCheck, UnreleasedReason
 
 REFUSING = ("affirmation", "response")
 """The fields in which one side rejects the other's figures. The value is its reason."""
@@ -29,6 +29,8 @@ class Kind(StrEnum):
     AMBIGUOUS = "ambiguous"  # it matches several of the counterparty's trades
     CROWDED = "crowded"  # it has too many equal trades for the matching to find its counterpart
     DIFFERS = "differs"  # the two sides' values differ
+    OFF_TARIFF = "off_tariff"  # their charges differ, and both depart from the tariff, or one from a new one
+    RULES_CHANGED = "rules_changed"  # their charges differ, and were diagnosed by rules that are replaced
     REJECTED = "rejected"  # one side rejects the other's figures
     OVER = "over"  # a side's allocations exceed its block
     INCONSISTENT = "inconsistent"  # the sides match on a value that the rest of the trade contradicts
@@ -76,6 +78,10 @@ class BreakReason:
 
 UNSENT = (Kind.ONE_SIDED, Kind.SPLIT, Kind.FIGURES, Kind.WORD, Kind.OWN)
 """The reasons which say that a side has not sent something."""
+MISMATCHES = (Kind.DIFFERS, Kind.OFF_TARIFF, Kind.RULES_CHANGED)
+"""The reasons which say that the two sides' values differ."""
+CHARGES = ("commission", "consumption_tax", "fees")
+"""The figures that a tariff decides. The rules' sections have the same names."""
 BOTH = frozenset(Role)
 NOBODY: frozenset[Role] = frozenset()
 
@@ -101,7 +107,25 @@ def _classify_released(trade: OpenTrade, reader: Role) -> BreakReason:
         return _alone(trade, reader)
     if trade.status is TradeStatus.DISQUALIFIED:
         return _over(trade)
-    return _differs(trade) or _pending(trade)
+    reason = _differs(trade)
+    return _apply_tariff(reason, trade.tariff) if reason else _pending(trade)
+
+
+def _apply_tariff(reason: BreakReason, tariff: TariffCheck) -> BreakReason:
+    """Correct the reason for differing charges where it would send a side to amounts off the tariff."""
+    if reason.kind is not Kind.DIFFERS or not reason.parted or reason.parted[0].field not in CHARGES:
+        return reason
+    alike = (reason.parted[0].field,)
+    if tariff.departing == BOTH:
+        return BreakReason(Kind.OFF_TARIFF, BOTH, parted=reason.parted, alike=alike)
+    if not tariff.is_outdated:
+        return reason
+    if not tariff.departing:  # the present rules blame nobody, or cannot be read
+        return BreakReason(Kind.RULES_CHANGED, BOTH, parted=reason.parted, alike=alike)
+    if tariff.departing == reason.acts and tariff.following:  # the correction has not touched these funds
+        return reason
+    (by,) = tariff.departing
+    return BreakReason(Kind.OFF_TARIFF, tariff.departing, parted=reason.parted, by=by, alike=alike)
 
 
 def _alone(trade: OpenTrade, reader: Role) -> BreakReason:

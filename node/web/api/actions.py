@@ -35,6 +35,7 @@ from node.web.trade_actions.corrections import CorrectionForm, FigureFault
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.party_state import load_party_state
 from node.web.trade_actions.preview import list_changes
+from node.web.trade_actions.rule_breaches import find_rule_breaches
 from node.web.users.user import User
 
 PATH: Final = "/v1/trades/{name:.+}/acts"
@@ -46,6 +47,7 @@ FURTHER: Final = (
     Act.DISPUTE,
     Act.RETRACT,
     Act.PAIR,
+    Act.CORRECT,
     Act.REINSTRUCT,
     Act.RECALCULATE,
     Act.REPLACE_EARLIER,
@@ -58,6 +60,7 @@ class OfferedAct(OutputModel):
     """An available action. name: send it to take the action. block, funds: the resulting figures.
 
     cancelled_funds: the agreed figures of the funds whose cancellation it accepts.
+    rule_breaches: the fields in which the resulting figures break the agreed rules, such as the tariff.
     """
 
     name: str
@@ -65,6 +68,7 @@ class OfferedAct(OutputModel):
     block: BlockFigures | None = None
     funds: tuple[FundFigures, ...] = ()
     cancelled_funds: tuple[FundFigures, ...] = ()
+    rule_breaches: tuple[str, ...] = ()
     preview: ActionPreview | None = None
 
 
@@ -83,6 +87,7 @@ class FurtherAct(OutputModel):
     needs_reason: send `reason` with it. needs_consent: the trade is agreed, so this asks the counterparty.
     partner: the id of the trade that it pairs with, or withdraws as the earlier one. changes: to your
     messages. instructions: the references of those that it releases, or reports as cancelled.
+    rule_breaches: as in `acts`. The act `correct` gives your side of an open trade the tariff's amounts.
     """
 
     name: str
@@ -92,6 +97,7 @@ class FurtherAct(OutputModel):
     partner: str | None = None
     changes: tuple[ChangedFigure, ...] = ()
     instructions: tuple[str, ...] = ()
+    rule_breaches: tuple[str, ...] = ()
     preview: ActionPreview | None = None
 
 
@@ -315,12 +321,13 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs:
                 block=one.block,
                 funds=one.funds,
                 cancelled_funds=_list_cancelled(view, standing, one),
+                rule_breaches=find_rule_breaches(view, standing, one).fields,
             )
             for one in found.offers
-            if one.act not in FURTHER
+            if standing and one.act not in FURTHER
         ),
         further_acts=tuple(
-            _further(standing, one) for one in found.offers if standing and one.act in FURTHER
+            _further(view, standing, one) for one in found.offers if standing and one.act in FURTHER
         ),
         figures=() if form.is_amendment else figures,
         amendable=figures if form.is_amendment else (),
@@ -335,7 +342,7 @@ def _list_cancelled(
     return list_cancelled_funds(view.connection, standing.agreed)
 
 
-def _further(standing: PartyTradeState, offer: TradeAction) -> FurtherAct:
+def _further(view: StoreReader, standing: PartyTradeState, offer: TradeAction) -> FurtherAct:
     return FurtherAct(
         name=offer.name,
         act=offer.act,
@@ -344,5 +351,6 @@ def _further(standing: PartyTradeState, offer: TradeAction) -> FurtherAct:
         and standing.is_agreed,
         partner=offer.partner.trade if offer.partner is not None else offer.earlier or None,
         instructions=tuple(one.reference for one in offer.instructions),
+        rule_breaches=find_rule_breaches(view, standing, offer).fields,
         changes=tuple(ChangedFigure(**one._asdict()) for one in list_changes(standing, offer)),
     )

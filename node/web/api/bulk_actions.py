@@ -25,7 +25,7 @@ from node.web.trade_actions.bulk import (
     total_by_currency,
 )
 from node.web.trade_actions.preview import list_amounts, list_changes
-from node.web.trade_actions.rule_breaches import list_rule_breaches
+from node.web.trade_actions.rule_breaches import find_rule_breaches
 
 
 class BulkReviewWanted(OutputModel):
@@ -130,7 +130,7 @@ def _build_review(view: StoreReader, rights: AccessRights, wanted: BulkReviewWan
                 trade=one.trade.id,
                 name=one.offer.name,
                 act=one.offer.act,
-                rule_breaches=list_rule_breaches(view, rights.institution, one.trade.id, one.offer),
+                rule_breaches=find_rule_breaches(view, one.standing, one.offer).fields,
                 amounts={each.currency: plain(each.amount) for each in amounts},
                 changes=tuple(
                     ChangedFigure(**each._asdict()) for each in list_changes(one.standing, one.offer)

@@ -39,6 +39,7 @@ from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
 from node.web.trade_actions.corrections import CorrectionForm
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.preview import TradeAmount, list_amounts, list_changes
+from node.web.trade_actions.rule_breaches import RuleBreaches, find_rule_breaches
 
 NAME_CHARACTERS_MAX = 64
 BACK = "back"  # the parameter that holds the address of the queue that the user came from
@@ -66,6 +67,12 @@ class ActionButton:
     amounts: tuple[TradeAmount, ...]
     net_change: Decimal | None
     paid_change: Mapping[str, Decimal]
+    breaches: RuleBreaches
+
+    @property
+    def breach_labels(self) -> tuple[Words, ...]:
+        """The labels of the counterparty's figures that it adopts, although they break the rules."""
+        return tuple(map(field_label, self.breaches.adopted))
 
     @property
     def columns(self) -> tuple[Words, ...]:
@@ -101,6 +108,7 @@ class ActionPanel:
     warnings: AmendmentWarnings | None = None
     compared: tuple[ComparedTrade, ...] = ()  # the trade for which this one waits, and this one
     revision: DueRevision | None = None  # by corrected rules or calendars, unless a button shows it
+    typed_breaches: RuleBreaches | None = None  # of the figures in the correction form
 
     @property
     def names(self) -> Mapping[str, Words]:
@@ -128,8 +136,9 @@ def build_action_panel(
         one for one in found.offers if one.act is Act.PAIR or not pairings or _content(one) not in pairings
     )
     return ActionPanel(
-        tuple(describe_action(found.standing, one) for one in offers),
+        tuple(describe_action(view, found.standing, one) for one in offers),
         own=own,
+        typed_breaches=own.offer and find_rule_breaches(view, found.standing, own.offer),
         falls_short=found.falls_short and not pairings,
         seen=found.standing.position,
         keep_keys=tuple(
@@ -165,7 +174,7 @@ def _content(offer: TradeAction) -> list[object]:
     return [one.model_copy(update={"reference": ""}) for together in offer.said for one in together]
 
 
-def describe_action(standing: PartyTradeState, offer: TradeAction) -> ActionButton:
+def describe_action(view: StoreReader, standing: PartyTradeState, offer: TradeAction) -> ActionButton:
     """Describe an action's effect, as it is shown before its button."""
     values, changes = [_list_values(fund) for fund in offer.funds], list_changes(standing, offer)
     names = {name for one in values for name, value in one.items() if value not in _UNSAID}
@@ -182,6 +191,7 @@ def describe_action(standing: PartyTradeState, offer: TradeAction) -> ActionButt
         amounts=list_amounts(standing, offer),
         net_change=sum_net_change(changes),
         paid_change=sum_paid_change(changes),
+        breaches=find_rule_breaches(view, standing, offer),
     )
 
 

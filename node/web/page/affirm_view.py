@@ -41,7 +41,6 @@ from node.web.trade_actions.bulk import (
     total_by_currency,
 )
 from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
-from node.web.trade_actions.rule_breaches import list_rule_breaches
 
 PATH: Final = "/affirm"
 ROWS_MAX: Final = 100  # each costs a dry run
@@ -59,14 +58,18 @@ class SimilarTrade(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class AffirmRow:
-    """A trade that can be affirmed. breaches: the fields whose figures do not follow the agreed rules."""
+    """A trade that can be affirmed."""
 
     item: QueueItem
     trade: TradeSummary
     security: Words
     effect: ActionButton
-    breaches: tuple[Words, ...]
     similar: tuple[SimilarTrade, ...]
+
+    @property
+    def breaches(self) -> tuple[str, ...]:
+        """The fields whose figures do not follow the agreed rules."""
+        return self.effect.breaches.fields
 
     @property
     def is_ticked(self) -> bool:
@@ -178,9 +181,8 @@ def _review(
         label = partial(securities.label, one.trade.isin, one.trade.japan_code)
         security = Words(en=label("en"), ja=label())
         if isinstance(one, IncludedTrade) and one.offer.act in _AFFIRMING and one.offer.funds:
-            breaches = tuple(map(field_label, list_rule_breaches(store, lei, one.trade.id, one.offer)))
-            effect = describe_action(one.standing, one.offer)
-            yield AffirmRow(item, one.trade, security, effect, breaches, finder.find(one.trade))
+            effect = describe_action(store, one.standing, one.offer)
+            yield AffirmRow(item, one.trade, security, effect, finder.find(one.trade))
         else:
             why = Exclusion.NOT_POSSIBLE if isinstance(one, IncludedTrade) else one.why
             yield OtherRow(item, one.trade, security, why)

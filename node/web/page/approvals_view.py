@@ -150,7 +150,7 @@ def _shown(view: StoreReader, reader: Viewer, one: ActionProposal) -> ProposalCa
         act=one.offer.act,
         person=deed.full_name or deed.person,
         at=view.market_time(deed.at),
-        effect=describe_action(one.standing, one.offer),
+        effect=describe_action(view, one.standing, one.offer),
         reference=own_reference(stored.summary, deed.institution) if stored is not None else "",
         can_answer=_may_approve(reader.rights) and not deed.is_by(person.name, person.full_name),
     )

@@ -38,7 +38,6 @@ from node.web.page.actions_view import (
 from node.web.page.affirm_view import PATH as AFFIRM_PATH
 from node.web.page.affirm_view import build_affirm_table, count_unagreed
 from node.web.page.approvals_view import list_proposal_cards, own_reference, submit_approval
-from node.web.page.fund_figures import field_label
 from node.web.page.node_client import ActionClient
 from node.web.page.previews import Previews, fetch_previews
 from node.web.page.queue_table import load_queue
@@ -55,7 +54,6 @@ from node.web.trade_actions.bulk import (
     total_by_currency,
 )
 from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
-from node.web.trade_actions.rule_breaches import list_rule_breaches
 
 PATH: Final = "/bulk"
 APPROVE: Final = "approve"  # beside the values of BulkAction: approve colleagues' proposals
@@ -98,7 +96,6 @@ class TradeLabel:
 class BulkRow:
     """A trade that the action applies to. choice: its checkbox's value. person: who proposed the action.
 
-    breaches: the fields in which it would adopt figures that break the rules.
     has_settled: it changes or cancels a fund that has settled, wholly or partly.
     was_off_rules: it recalculates a commission that the firms had agreed apart from their tariff.
     """
@@ -109,9 +106,13 @@ class BulkRow:
     request: PreviewRequest
     needs_consent: bool = False
     person: str = ""
-    breaches: tuple[Words, ...] = ()
     has_settled: bool = False
     was_off_rules: bool = False
+
+    @property
+    def breaches(self) -> tuple[str, ...]:
+        """The fields in which the action's figures break the rules."""
+        return self.effect.breaches.fields
 
     @property
     def is_ticked(self) -> bool:
@@ -305,7 +306,10 @@ def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequen
         if isinstance(one, ExcludedTrade):
             left_out.append(LeftOutRow(one.name, label(one.trade) if one.trade else None, one.why))
         else:
-            effect, choice = describe_action(one.standing, one.offer), f"{one.trade.id}.{one.offer.name}"
+            effect, choice = (
+                describe_action(store, one.standing, one.offer),
+                f"{one.trade.id}.{one.offer.name}",
+            )
             needs_consent = action == BulkAction.WITHDRAW and one.standing.is_agreed
             request = request_action(one.trade.id, one.offer.name, one.offer.act)
             due = (
@@ -315,9 +319,6 @@ def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequen
             rows.append(
                 BulkRow(label(one.trade), choice, effect, request, needs_consent, was_off_rules=is_special)
             )
-    for number, row in enumerate(rows):
-        fields = list_rule_breaches(store, reader.rights.institution, row.label.id, row.effect.offer)
-        rows[number] = replace(row, breaches=tuple(map(field_label, fields)))
     return BulkScreen(action, tuple(rows), tuple(left_out), len(names) - len(asked))
 
 

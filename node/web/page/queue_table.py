@@ -21,6 +21,7 @@ from node.core.base.identity import is_same_person
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.break_groups import DAYS
 from node.reporting.breaks.queue_models import QueueCause, QueueFilter, QueueItem, WorkQueue
+from node.reporting.breaks.reasons import Kind
 from node.reporting.breaks.ssi_items import SSI_GROUP
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
@@ -261,6 +262,7 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str, *, is_w
         if item.trade is not None and item.key == item.trade.id:
             usual = _BULK_ACTIONS.get(item.cause, "accept withdraw dispute")
             usual = "affirm dispute" if item.to_affirm else usual
+            usual += " recalculate" if item.group.startswith(Kind.OFF_TARIFF) else ""
             actions += ["withdraw"] if is_waiting else usual.split()
         if item.dismissible:
             actions += ["reinstruct", "keep"] if item.group == SSI_GROUP else ["dismiss"]

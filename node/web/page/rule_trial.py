@@ -1,25 +1,40 @@
-"""Try proposed rules on a relationship's recent trades, for the review. Nothing is changed."""
+"""Try proposed rules on a relationship's open and recent trades, for the review. Nothing is changed."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from decimal import Decimal
-from typing import ClassVar, Final
+from typing import ClassVar, Final, NamedTuple
 
 from canonical.amounts import total
+from canonical.message import Role
 from canonical.release.recalculation import Recalculation
+from canonical.release.tariff_departures import compare_with_tariff
 from canonical.result import TradeStatus
+from canonical.rules import Rules
+from canonical.trade import FundFigures
 from node.core.rules.document import RulesDocument
+from node.pipeline.trade_view.dry_run import calculate_trade
+from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.breaks.recalculations import recalculate_trade
+from node.reporting.breaks.signed_tariff import read_stated_funds
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
 
-FUNDS_MAX: Final = 2_000  # allocations that one page recalculates
+FUNDS_MAX: Final = 2_000  # allocations that one page recalculates, of agreed trades and again of open ones
 _AGREED: Final = frozenset({TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED})
 _INDEX_SECONDS: Final = 2.0
+
+
+class OpenFund(NamedTuple):
+    """A fund of an open trade by the proposed rules, and as each side states it, if it does."""
+
+    proposed: FundFigures
+    broker: FundFigures | None
+    investor: FundFigures | None
 
 
 @dataclass(slots=True)
@@ -27,6 +42,8 @@ class RuleTrial:
     """The effect of rules on recent trades. differing: the latest first, each with the viewer's reference.
 
     charges: what the funds would pay more, by currency. is_complete: all trades of these days were tried.
+    open_differing: the open trades with the funds that would change; without any if the rules cannot
+    calculate the trade, as before it is allocated.
     """
 
     DAYS: ClassVar[int] = 20
@@ -35,6 +52,8 @@ class RuleTrial:
     checked: int = 0
     differing: list[tuple[TradeSummary, str, Recalculation]] = field(default_factory=list)
     charges: dict[str, Decimal] = field(default_factory=dict)
+    open_checked: int = 0
+    open_differing: list[tuple[TradeSummary, str, list[OpenFund]]] = field(default_factory=list)
 
 
 def try_rules(
@@ -46,12 +65,15 @@ def try_rules(
     *,
     funds_max: int = FUNDS_MAX,
 ) -> RuleTrial:
-    """Recalculate the latest agreed trades as if the rules had applied, whatever their first trade date."""
+    """Recalculate open and recent trades as if the rules had applied, whatever their first trade date."""
     days = DateRange(
         today - timedelta(days=RuleTrial.DAYS), today + timedelta(days=1)
     )  # a market may be ahead
     indexed_from = index.catch_up(store, _INDEX_SECONDS).complete_from
     trial = RuleTrial(is_complete=indexed_from is None or indexed_from <= days.first)
+    _try_open_trades(
+        trial, store, _list_open(index, document, firm), document.rules, firm, funds_max=funds_max
+    )
     try:
         for trade in _list_agreed(index, document, firm, days):
             if funds_max <= 0:
@@ -67,6 +89,56 @@ def try_rules(
     return trial
 
 
+def _list_open(index: TradeIndex, document: RulesDocument, firm: str) -> Iterator[TradeSummary]:
+    sides = document.broker, document.investor
+    every = index.list_open(firm)
+    return (one for one in every if (one.broker, one.investor) == sides and one.status not in _AGREED)
+
+
+def _try_open_trades(
+    trial: RuleTrial,
+    store: StoreReader,
+    trades: Iterator[TradeSummary],
+    rules: Rules,
+    firm: str,
+    *,
+    funds_max: int,
+) -> None:
+    for trade in trades:
+        if funds_max <= 0:
+            trial.is_complete = False
+            return
+        funds = _list_open_funds(store, trade, rules, role_in(trade, firm))
+        funds_max -= max(trade.funds_total, len(funds or ()), 1)
+        trial.open_checked += 1
+        if funds or (funds is None and rules.commission):
+            trial.open_differing.append((trade, _find_reference(trade, firm), funds or []))
+
+
+def _list_open_funds(
+    store: StoreReader, trade: TradeSummary, rules: Rules, viewer: Role
+) -> list[OpenFund] | None:
+    """List the funds whose stated or calculated amounts are not the rules'; None if those give none."""
+    proposed = calculate_trade(store.connection, store.register, trade.id, rules=rules)
+    if proposed is None:
+        return None
+    present = calculate_trade(store.connection, store.register, trade.id)
+    unchanged = set(present.funds if present else ())
+    stated = {
+        (role, one.stated.account, one.stated.quantity, one.stated.price): one
+        for role, funds in read_stated_funds(store.connection, trade.id, viewer).items()
+        for one in compare_with_tariff(funds, proposed)
+    }
+    found = list[OpenFund]()
+    for fund in proposed.funds:
+        both = [
+            stated.get((one, fund.account, fund.quantity, fund.price)) for one in (Role.BROKER, Role.INVESTOR)
+        ]
+        if any(one.departs for one in both if one) or not (all(both) or fund in unchanged):
+            found.append(OpenFund(fund, *(one.stated if one else None for one in both)))
+    return found
+
+
 def _list_agreed(
     index: TradeIndex, document: RulesDocument, firm: str, days: DateRange
 ) -> Iterator[TradeSummary]:
@@ -76,10 +148,13 @@ def _list_agreed(
     return (one for one in index.search_all(firm, query) if (one.broker, one.investor) == sides)
 
 
-def _add_difference(trial: RuleTrial, trade: TradeSummary, found: Recalculation, firm: str) -> None:
+def _find_reference(trade: TradeSummary, firm: str) -> str:
     references = trade.broker_references if firm == trade.broker else trade.investor_references
-    reference = next(iter((*references, *trade.broker_references)), trade.id)
-    trial.differing.append((trade, reference, found))
+    return next(iter((*references, *trade.broker_references, *trade.investor_references)), trade.id)
+
+
+def _add_difference(trial: RuleTrial, trade: TradeSummary, found: Recalculation, firm: str) -> None:
+    trial.differing.append((trade, _find_reference(trade, firm), found))
     for fund in found.funds:
         currency = fund.old.net.currency
         trial.charges[currency] = total((trial.charges.get(currency, Decimal(0)), fund.owed))

@@ -30,7 +30,7 @@ from node.reporting.breaks.backlog import is_processing
 from node.reporting.breaks.break_texts import describe_deal
 from node.reporting.breaks.models import Acts, TradeExplanation, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
-from node.reporting.breaks.reasons import Kind
+from node.reporting.breaks.reasons import MISMATCHES
 from node.reporting.inspection.confirmations import list_confirmations, list_confirmed_funds
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
@@ -132,12 +132,21 @@ class TradeScreen:
 
     @property
     def button(self) -> str:
-        """The name of the button that resolves the break; empty if the user has none."""
+        """The name of the button that resolves the break by the tariff; empty if the user has none."""
         why, acts = self.why, self.acts
-        if why is None or why.acts is Acts.THEY or not (why.cause or "").startswith(f"{Kind.DIFFERS}-"):
+        if why is None or why.acts is Acts.THEY or (why.cause or "").partition("-")[0] not in MISMATCHES:
             return ""
-        accepting = (one.offer.act for one in acts.acts if one.offer.act in ACCEPTING)
-        return next(accepting, "correct" if acts.own.funds else "")
+        resolving = (
+            one.offer.text_code
+            for one in acts.acts
+            if one.offer.is_by_tariff or (one.offer.act in ACCEPTING and not one.breaches.departures)
+        )
+        return next(resolving, "correct" if acts.own.funds else "")
+
+    @property
+    def accepts_off_tariff(self) -> bool:
+        """Whether the counterparty's figures can be accepted, but depart from the signed tariff."""
+        return any(one.offer.act in ACCEPTING and one.breaches.departures for one in self.acts.acts)
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -197,9 +206,9 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         shown, trade = _with_last_agreement(store, shown), _with_own_terms(store, trade, reader)
     names = {Role.BROKER: trade.broker, Role.INVESTOR: trade.investor}
     said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
-    calculation = shown.calculation or (
-        calculate_trade(store.connection, store.register, trade.trade) if is_whole else None
-    )
+    calculation = shown.calculation
+    if is_whole and (calculation is None or shown.agreed is None):  # an open trade's rules may have changed
+        calculation = calculate_trade(store.connection, store.register, trade.trade)
     own = trade.broker_references if reader is Role.BROKER else trade.investor_references
     sheets = tuple(compare_funds(shown, calculation, reader))
     settling = list_settlement_statuses(store.connection, rights.institution, trade.trade) if is_whole else ()

@@ -17,6 +17,7 @@ from node.web.trade_actions.pairing import build_pairings
 from node.web.trade_actions.party_state import load_party_state
 from node.web.trade_actions.recalculation import build_recalculations
 from node.web.trade_actions.reinstruction import build_reinstructions, keeps_agreed_figures
+from node.web.trade_actions.tariff_correction import build_tariff_corrections
 
 _WITHOUT_DRY_RUN = (Act.CONSENT, Act.CANCEL, Act.REFUSE, *DECISIONS)
 
@@ -113,11 +114,12 @@ def would_reopen(view: StoreReader, lei: str, offer: TradeAction) -> bool:
 
 
 def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
-    """Build every action that a trade's state allows, except corrections, which need typed figures."""
+    """Build every action that a trade's state allows, except the corrections that need typed figures."""
     if not standing.parties:  # it is cancelled
         return standing.decisions
     return (
         *build_pairings(standing),
+        *build_tariff_corrections(standing),
         *build_actions(standing),
         *standing.decisions,
         *build_reinstructions(standing),
@@ -136,7 +138,7 @@ def _does_its_job(standing: PartyTradeState, offer: TradeAction, result: MatchRu
         return any(half.other == offer.partner.trade for half in result.sides)
     if offer.act is Act.WITHDRAW and standing.is_agreed:
         return result.change is not None and result.change.cancels
-    if offer.act is Act.RETRACT and standing.is_agreed:
+    if offer.is_by_tariff or (offer.act is Act.RETRACT and standing.is_agreed):
         return True
     return not result.agrees  # a trade must not become agreed by a cancellation
 

@@ -5,9 +5,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from decimal import Decimal
 from enum import StrEnum
+from itertools import chain
 from typing import Final, NamedTuple
 
 from canonical.amounts import total
+from canonical.release.tariff_departures import compare_with_tariff
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.consortium.setup.page_settings import Act
@@ -37,7 +39,7 @@ class BulkAction(StrEnum):
     DISPUTE = "dispute"
     CONSENT = "consent"
     REFUSE = "refuse"
-    RECALCULATE = "recalculate"  # also consents, if the counterparty has asked for it first
+    RECALCULATE = "recalculate"  # also consents to that, and corrects an open trade to the tariff
 
 
 _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is available is taken
@@ -49,7 +51,7 @@ _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is avai
     BulkAction.DISPUTE: (Act.DISPUTE,),
     BulkAction.CONSENT: (Act.CONSENT, Act.CANCEL),
     BulkAction.REFUSE: (Act.REFUSE,),
-    BulkAction.RECALCULATE: (Act.RECALCULATE, Act.CONSENT),
+    BulkAction.RECALCULATE: (Act.RECALCULATE, Act.CONSENT, Act.CORRECT),
 }
 
 
@@ -161,7 +163,7 @@ def _review(
 
 def _recalculates(standing: PartyTradeState, offer: TradeAction) -> bool:
     """Return whether an action asks for the recalculation, or consents to that and to nothing else."""
-    if offer.act is Act.RECALCULATE:
+    if offer.act is Act.RECALCULATE or offer.is_by_tariff:
         return True
     if (due := standing.requested_revision) is None or due.is_settled:
         return False
@@ -183,7 +185,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
         Exclusion.SETTLED: recalculates and due is not None and due.is_settled,
         Exclusion.CHANGE_PENDING: bool(standing.asked or standing.requested),
         Exclusion.NOT_POSSIBLE: action is BulkAction.REINSTRUCT,
-        Exclusion.UNCHANGED: recalculates and due is None,
+        Exclusion.UNCHANGED: recalculates and due is None and not _departs(standing),
         Exclusion.NEEDS_AMENDMENT: recalculates,
         Exclusion.NOT_SENT: action is BulkAction.WITHDRAW and not standing.has_sent,
         Exclusion.AGREED: action is not BulkAction.WITHDRAW and standing.is_agreed,
@@ -195,6 +197,14 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
         Exclusion.NO_FIGURES: accepts and not standing.partners and not has_figures,
     }
     return next((why for why, holds in reasons.items() if holds), Exclusion.NOT_POSSIBLE)
+
+
+def _departs(standing: PartyTradeState) -> bool:
+    """Return whether the firm's own amounts in an open trade depart from the signed tariff."""
+    own = chain(*figures_by_account(chain(*standing.said)).values())
+    return standing.tariff is not None and any(
+        one.departs for one in compare_with_tariff(own, standing.tariff)
+    )
 
 
 def total_by_currency(amounts: Iterable[TradeAmount]) -> tuple[CurrencyTotal, ...]:

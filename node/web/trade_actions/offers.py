@@ -16,6 +16,7 @@ from pydantic import ValidationError
 
 from canonical.agreed.record import AgreedTrade
 from canonical.amounts import total
+from canonical.calculation.calculation import Calculation
 from canonical.contracts.facade import account_key
 from canonical.encoding import canonical_bytes, digest
 from canonical.identifiers import Link, Party
@@ -123,6 +124,7 @@ class PartyTradeState:
     outdated: tuple[OutdatedInstruction, ...] = ()
     revision: DueRevision | None = None  # how corrected rules or calendars would change it
     adopted: AgreedTrade | None = None  # the record after consent, if `asked` adopts the calculation
+    tariff: Calculation | None = None  # by the signed tariff, if the party states amounts in an open trade
 
     @property
     def requested_revision(self) -> DueRevision | None:
@@ -175,6 +177,7 @@ class TradeAction:
     revised: AgreedTrade | None = None  # the record after a recalculation
     further: tuple[str, ...] = ()  # marks of the similar trades that its user has declared distinct
     is_by_books: bool = False  # offered only in bulk, and only while the firm's blotter proves it
+    is_by_tariff: bool = False  # a correction to the amounts of the signed tariff
 
     @property
     def name(self) -> str:
@@ -184,6 +187,8 @@ class TradeAction:
     @property
     def text_code(self) -> str:
         """The action's name in the codes of the message catalogue."""
+        if self.is_by_tariff:
+            return "use_tariff"
         return "custodian_reversed" if self.reverses else self.act.value
 
     @property

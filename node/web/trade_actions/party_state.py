@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
 from adapters.clock import current_time
@@ -28,12 +29,13 @@ from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.sides import PendingChange, TradeSide, is_withheld, read_side
 from node.pipeline.trade_view.trade_summary import read_trade
 from node.reporting.breaks.due_revisions import find_due_revision
+from node.reporting.breaks.signed_tariff import calculate_by_tariff
 from node.reporting.breaks.ssi_items import list_unkept
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.decisions import list_decisions
 from node.web.trade_actions.offers import DEFAULT_RULES, LikelyPartner, OwnResponse, PartyTradeState
-from node.web.trade_actions.restatement import Group, Stating
+from node.web.trade_actions.restatement import Group, Stating, figures_by_account
 
 _DISPUTING = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
 _OPEN = (
@@ -65,6 +67,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     sides = _read_sides(view, role, filter(None, (half, other)))
     theirs = next((one for one in (half, paired) if one is not None and one.role is not role), None)
     agreed = find_record(view.connection, stored.summary)
+    has_open_amounts = paired is not None and not half.agreed and figures_by_account(chain(*sides.said))
     return PartyTradeState(
         trade=trade,
         position=max(sides.position, told.last.position if told.last is not None else 0),
@@ -90,6 +93,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         agreed=agreed,
         revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
         adopted=_try_adoption(view, half, change) if change is not None and change.by is not role else None,
+        tariff=calculate_by_tariff(view, stored.summary) if has_open_amounts else None,
         agreed_details=_load_details(view, half, role) if change and change.by is not role else (),
         outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         decisions=tuple(list_decisions(view, institution, trade, agreed)),

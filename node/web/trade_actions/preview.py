@@ -59,7 +59,7 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
         before = _snapshot_before_consent(standing, after)
     elif offer.act in _CORRECTING:
         own = tuple(chain.from_iterable(restate_as_agreed(standing))) or own
-        before, after = (_snapshot(one, with_links=True) for one in (own, _after(standing, offer)))
+        before, after = (_snapshot(one, with_links=True) for one in (own, list_own_after(standing, offer)))
     elif offer.act is Act.REINSTRUCT:
         before, after = (_snapshot_of_details(offer, is_new=one) for one in (False, True))
     elif offer.act is Act.ACCEPT:
@@ -163,7 +163,7 @@ def list_amounts(standing: PartyTradeState, offer: TradeAction) -> tuple[TradeAm
     if offer.act is Act.CONSENT:
         sides = [_applied(standing.heard, standing.asked)]
     elif offer.act in _CORRECTING:
-        sides = [_after(standing, offer)]
+        sides = [list_own_after(standing, offer)]
     elif standing.agreed is not None:
         return _agreed_amounts(standing.agreed)
     elif offer.act is Act.DISPUTE or not standing.has_sent:
@@ -181,7 +181,8 @@ def _agreed_amounts(agreed: AgreedTrade) -> tuple[TradeAmount, ...]:
     )
 
 
-def _after(standing: PartyTradeState, offer: TradeAction) -> tuple[Message, ...]:
+def list_own_after(standing: PartyTradeState, offer: TradeAction) -> tuple[Message, ...]:
+    """Return the firm's messages as a correction or a pairing leaves them."""
     own = restate_as_agreed(standing) or standing.said
     return _applied(tuple(chain.from_iterable(own)), tuple(chain.from_iterable(offer.said)))
 

@@ -1,53 +1,97 @@
-"""Find the counterparty's figures that an action would adopt although they break the agreed rules."""
+"""Find the figures that an action would send or agree to, although they break the agreed rules."""
 
 from collections.abc import Iterator
+from decimal import Decimal
+from itertools import chain
+from typing import Final, NamedTuple
 
 from adapters.clock import current_time
-from node.consortium.network_state.rules_consent import are_rules_signed
-from node.consortium.network_state.rules_history import LATEST
+from canonical.amounts import total
+from canonical.release.tariff_departures import TariffComparison, compare_with_tariff
 from node.consortium.setup.page_settings import Act
-from node.pipeline.trade_view.dry_run import calculate_trade
+from node.pipeline.trade_view.dry_run import try_messages
 from node.reporting.breaks.open_trade_reader import read_open_trade
-from node.reporting.breaks.reasons import CauseFinding, classify_cause, is_wrong
-from node.reporting.breaks.recalculations import recalculate_trade
+from node.reporting.breaks.reasons import CHARGES, CauseFinding, classify_cause, is_wrong
+from node.reporting.breaks.signed_tariff import calculate_alone, calculate_by_tariff, find_signed_tariff
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
-from node.web.trade_actions.offers import ACCEPTING, TradeAction
+from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction
+from node.web.trade_actions.preview import list_own_after
+from node.web.trade_actions.restatement import Calculated, figures_by_account
 
 _BY_RULES = (CauseFinding.OFF_RULES, CauseFinding.FEE_MISSING, CauseFinding.FEE_EXTRA, CauseFinding.EXPLAINED)
+_ADOPTING: Final = (*ACCEPTING, Act.PAIR, Act.CONSENT)
 
 
-def list_rule_breaches(view: StoreReader, lei: str, trade: str, offer: TradeAction) -> tuple[str, ...]:
-    """Name the fields in which the figures that a firm would accept depart from the rules."""
-    is_adopting = offer.act in (*ACCEPTING, Act.PAIR, Act.CONSENT)
-    if not is_adopting or (listed := read_indexed_trade(view.connection, trade, lei)) is None:
+class RuleBreaches(NamedTuple):
+    """An action's breaches of the rules. departures: the funds whose charges are not the signed tariff's.
+
+    adopted: the fields in which it takes over counterparty figures that break the rules.
+    """
+
+    adopted: tuple[str, ...] = ()
+    departures: tuple[TariffComparison, ...] = ()
+
+    @property
+    def fields(self) -> tuple[str, ...]:
+        """All fields that break the rules; empty if the action follows them."""
+        return tuple(dict.fromkeys((*self.adopted, *(one.field for one in self.departures))))
+
+    @property
+    def excess(self) -> Decimal:
+        """The amount that the funds are charged beyond the tariff; negative if they are charged less."""
+        return total(one.excess for one in self.departures)
+
+
+def find_rule_breaches(view: StoreReader, state: PartyTradeState, offer: TradeAction) -> RuleBreaches:
+    """Check the figures that an action leaves a trade with. Every screen and the API show the result."""
+    if offer.act not in (*_ADOPTING, Act.CORRECT):
+        return RuleBreaches()
+    lei = getattr(offer.said[0][0], state.role.value).lei
+    if (trade := read_indexed_trade(view.connection, state.trade, lei)) is None:
+        return RuleBreaches()
+    departures = _list_departures(view, lei, trade, state, offer)
+    if offer.act is Act.CORRECT:
+        return RuleBreaches(departures=departures)
+    fields = (*_iter_diagnosed(view, lei, trade), *(one.field for one in departures))
+    return RuleBreaches(tuple(dict.fromkeys(fields)), departures)
+
+
+def _list_departures(
+    view: StoreReader, lei: str, trade: IndexedTrade, state: PartyTradeState, offer: TradeAction
+) -> tuple[TariffComparison, ...]:
+    """Compare with the tariff after a dry run, since the action may change quantities and prices too."""
+    if find_signed_tariff(view.register, (trade.broker, trade.investor), trade.trade_date) is None:
         return ()
-    found = read_open_trade(view, lei, listed, current_time())
-    causes = (one for each in (found.diagnosis, found.unaffirmed) if each for one in each.causes)
-    fields = [
-        one.field
-        for one in causes
-        if classify_cause(one) in _BY_RULES
-        and is_wrong(one, one.investor if lei == found.broker else one.broker)
-    ]
-    sides, state = (found.broker, found.investor), view.register
-    is_signed = not state.agreed.missing(*sides) and are_rules_signed(state, *sides, found.trade_date, LATEST)
-    if is_signed and state.rules_for(*sides, found.trade_date).commission is not None:
-        fields += _check_commission(view, listed, offer)
-    return tuple(dict.fromkeys(fields))
+    is_request = state.is_agreed and offer.act is Act.CORRECT
+    run = try_messages(view.connection, view.register, lei, offer.said, with_consent=is_request)
+    calculation = calculate_by_tariff(view, trade, run.state)
+    messages = _list_resulting(state, offer)
+    if calculation is not None:
+        funds = offer.funds if state.is_agreed else [fund for one in messages for fund in one.funds]
+        any_price = run.agrees and not state.waits  # it must not show whether typed figures are withheld ones
+        compared = list(compare_with_tariff(funds, calculation, any_price=any_price))
+    else:  # such as the first of several single confirmations
+        alone = ((one.funds, calculate_alone(view, one)) for one in messages)
+        compared = [one for funds, found in alone if found for one in compare_with_tariff(funds, found)]
+    return tuple(one for one in compared if one.departs)
 
 
-def _check_commission(view: StoreReader, trade: IndexedTrade, offer: TradeAction) -> Iterator[str]:
-    """Compare with the signed tariff: the matching diagnoses nothing while only one side has figures."""
-    calculation = calculate_trade(view.connection, view.register, trade.id)
-    due = {(one.account, one.quantity, one.price): one for one in (calculation.funds if calculation else ())}
-    corrected = recalculate_trade(view, trade)  # an agreed trade is calculated by the rules that it keeps
-    parts = corrected.new.parts if corrected is not None and corrected.differs else ()
-    revised = {(one.figures.account, one.figures.quantity, one.figures.commission) for one in parts}
-    if any(
-        due.get((one.account, one.quantity, one.price), one).commission != one.commission
-        and (one.account, one.quantity, one.commission) not in revised
-        for one in offer.funds
-    ):
-        yield "commission"
+def _list_resulting(state: PartyTradeState, offer: TradeAction) -> list[Calculated]:
+    """List the messages whose figures an action settles. In an open trade these include the matched funds."""
+    if state.is_agreed:
+        sides = [state.asked or tuple(chain(*offer.said))]
+    else:
+        sides = [state.heard] if offer.act in ACCEPTING else [list_own_after(state, offer), state.heard]
+    return [one for one in next(filter(figures_by_account, sides), ()) if isinstance(one, Calculated)]
+
+
+def _iter_diagnosed(view: StoreReader, lei: str, trade: IndexedTrade) -> Iterator[str]:
+    """Yield the fields in which the last result blames the counterparty, by rules that still apply."""
+    found = read_open_trade(view, lei, trade, current_time())
+    for one in (cause for each in (found.diagnosis, found.unaffirmed) if each for cause in each.causes):
+        is_current = not (found.tariff.is_outdated and one.field in CHARGES)
+        theirs = one.investor if lei == found.broker else one.broker
+        if is_current and classify_cause(one) in _BY_RULES and is_wrong(one, theirs):
+            yield one.field

@@ -173,3 +173,16 @@ async def test_an_older_network_takes_tariffs_but_no_newer_field_or_past_date(tm
         assert "1 changed 8 bp" in text_of(await press(manager, "review", {"since": "2026-11-24"}))
         assert "0,005" in (await press(manager, "csv", {"1.per_share": "0,005"})).text
         assert "1,,,,,,10 bp," in (await manager.get(f"{EDITOR}/tariffs.csv")).text
+
+
+async def test_the_review_has_open_trades(sides: Sides):
+    await send(sides.scene, "broker", report("B1", order="T1"))
+    await send(sides.scene, "investor", file(block("A1", order="T1", commission="56911")))
+    await send(sides.scene, "broker", execution("14=900 6=2005"))
+    manager = await sign_in(sides.manager, "tanaka")
+    text = text_of(await press(manager, "review")).partition("Open trades")[2]
+    assert "Open: 2. Affected: 2." in text
+    assert re.search(r"A1 .* F1 56,910 56,911 45,528 56,960,080 yen F2 28,455 28,455 22,764 28,480,040", text)
+    assert "It is not fully allocated yet" in text
+    text = text_of(await press(manager, "review", {"1.rate": "10 bp"})).partition("Open trades")[2]
+    assert ("F1 56,910 56,911 56,910" in text, "F2" in text) == (True, False)

@@ -1,0 +1,128 @@
+"""Check an open trade's stated amounts against the tariff that is signed now.
+
+A result's diagnosis cannot tell: it rests on the rules of its time, and looks only at figures that differ.
+"""
+
+import sqlite3
+from datetime import date
+
+from canonical.amounts import total
+from canonical.calculation.calculation import Calculation, calculate
+from canonical.calculation.deal import Deal, deal_of
+from canonical.contracts.state import View
+from canonical.diagnosis.cause import Diagnosis
+from canonical.market import market_of
+from canonical.message import Confirmation, InvestorCalculation, Role
+from canonical.release.tariff_departures import compare_with_tariff
+from canonical.result import Result
+from canonical.rules import Rules
+from canonical.rules.charges import Level
+from canonical.rules.spread import Remainder
+from canonical.trade import BlockFigures, FundFigures
+from node.consortium.network_state.market_rules import read_for_currency
+from node.consortium.network_state.rules_consent import are_rules_signed
+from node.consortium.network_state.rules_history import LATEST
+from node.consortium.network_state.state import NetworkState
+from node.pipeline.trade_view.dry_run import calculate_trade
+from node.pipeline.trade_view.sides import is_withheld, read_side
+from node.pipeline.trade_view.trade_summary import TradeSummary
+from node.reporting.breaks.open_trade import TariffCheck
+from node.reporting.breaks.reasons import CHARGES
+from node.reporting.inspection.store_reader import StoreReader
+
+
+def check_tariff(view: StoreReader, trade: TradeSummary, result: Result) -> TariffCheck:
+    """Find the sides of a break that depart from the tariff, unless its last result tells already."""
+    is_outdated = _have_charges_changed(view.register, trade, result.position)
+    if not (is_outdated or _blames_both(result.diagnosis)):
+        return TariffCheck()
+    if (calculation := calculate_by_tariff(view, trade)) is None:
+        return TariffCheck(is_outdated)
+    departing, following = set[Role](), set[Role]()
+    for role, funds in read_stated_funds(view.connection, trade.id).items():
+        if compared := list(compare_with_tariff(funds, calculation)):
+            (departing if any(one.departs for one in compared) else following).add(role)
+    return TariffCheck(is_outdated, frozenset(departing), frozenset(following))
+
+
+def _have_charges_changed(state: NetworkState, trade: TradeSummary, at: int) -> bool:
+    """Return whether other charges have been signed for a trade since a position, or may have been."""
+    sides, day = (trade.broker, trade.investor), trade.trade_date
+    if state.agreed.find_version(sides, day, at) == state.agreed.find_version(sides, day):
+        return False
+    if state.agreed.missing(*sides):  # commands cannot read signed rules
+        return True
+    old, new = state.rules_for(*sides, day, at), state.rules_for(*sides, day)
+    return any(getattr(old, name) != getattr(new, name) for name in CHARGES)
+
+
+def _blames_both(diagnosis: Diagnosis | None) -> bool:
+    """Return whether the rules reproduce neither side's figure of some charge."""
+    return any(
+        all(
+            not side.conventions or not all(choice.agreed for choice in side.conventions[0].choices)
+            for side in (one.broker, one.investor)
+        )
+        for one in (diagnosis.causes if diagnosis is not None else ())
+        if one.field in CHARGES
+    )
+
+
+def calculate_by_tariff(
+    view: StoreReader, trade: TradeSummary, state: View | None = None
+) -> Calculation | None:
+    """Calculate a trade by the tariff that is signed now, even if it keeps an earlier one; None without one.
+
+    state: of a dry run.
+    """
+    rules = find_signed_tariff(view.register, (trade.broker, trade.investor), trade.trade_date)
+    return rules and calculate_trade(view.connection, view.register, trade.id, rules=rules, state=state)
+
+
+def calculate_alone(view: StoreReader, message: Confirmation | InvestorCalculation) -> Calculation | None:
+    """Calculate one message's funds without their block; None if a charge depends on that."""
+    state, terms, funds = view.register, message.terms, message.funds
+    rules = find_signed_tariff(
+        state, (message.broker.lei or "", message.investor.lei or ""), terms.trade_date
+    )
+    if rules is None or not funds:
+        return None
+    network, price = state.now, funds[0].price
+    rules = read_for_currency(rules, network, terms.trade_date, price.currency)
+    if (market := market_of(network.markets, terms)) is not None:
+        rules = market.rules_on(terms.trade_date, rules, network.calendars)
+    if any(
+        one and one.level is Level.BLOCK for one in (rules.commission, rules.consumption_tax, *rules.fees)
+    ):
+        return None
+    block = BlockFigures(quantity=total(one.quantity for one in funds), price=price)
+    security = terms.security_terms or network.security_terms.get(terms.instrument.isin or "")
+    if not isinstance(deal := deal_of(terms, block, funds, security), Deal):
+        return None
+    found = calculate(deal, rules, Remainder.LARGER_FRACTION, calendars=network.calendars)
+    return found if isinstance(found, Calculation) else None
+
+
+def find_signed_tariff(state: NetworkState, sides: tuple[str, str], day: date) -> Rules | None:
+    """Return the rules of a trade date, if they are readable, signed by both firms, and have a tariff."""
+    if state.agreed.missing(*sides) or (rules := state.rules_for(*sides, day)).commission is None:
+        return None
+    return rules if are_rules_signed(state, *sides, day, LATEST) else None
+
+
+def read_stated_funds(
+    connection: sqlite3.Connection, trade: str, viewer: Role | None = None
+) -> dict[Role, list[FundFigures]]:
+    """Read the amounts that each side states. Withheld ones are left out, except the viewer's own."""
+    first = read_side(connection, trade)
+    return {
+        side.role: [
+            fund
+            for _, messages in side.list_messages()
+            for one in messages
+            if isinstance(one, Confirmation | InvestorCalculation)
+            and (side.role is viewer or not is_withheld(connection, one))
+            for fund in one.funds
+        ]
+        for side in filter(None, (first, first and read_side(connection, first.other)))
+    }
