@@ -49,6 +49,7 @@ from node.pipeline.clients.client import Client, clear_mapping_cache
 from node.pipeline.clients.exposed_clients import load_exposed_clients
 from node.pipeline.clients.settings_files import LoadedSettings, digest_settings_files
 from node.pipeline.inbound.client_changes import Clients, ClientServices
+from node.web.api.service import ApiService
 from node.web.users.checks import find_page_problems
 from node.web.users.files import FOLDER, load_user_settings
 from node.web.users.roster import build_roster
@@ -106,6 +107,7 @@ class SettingsReloader:
         self._files: dict[str, str] = {}
         self._turn = asyncio.Lock()
         serving.paused.update(self._list_paused(serving.clients))  # the node has started without their links
+        self._set_api_clients(settings)
 
     @property
     def settings(self) -> NodeSettings:
@@ -138,6 +140,10 @@ class SettingsReloader:
             raise
         if gone:  # the firm's other node has these deliveries
             await serving.store.write(partial(moved_rows.replace_queue, clients=gone, rows=[]))
+
+    def _set_api_clients(self, settings: NodeSettings) -> None:
+        if isinstance(api := self._serving.doors.get(ApiService.kind), ApiService):
+            api.set_configured(settings.clients)
 
     def _list_paused(self, clients: Clients) -> set[str]:
         moves, sp = self._register.moves, self._settings.sp
@@ -184,6 +190,7 @@ class SettingsReloader:
             else:
                 self._ring.add(read.added_keys)
                 await self._switch(read.clients, self._leaving(read))
+                self._set_api_clients(read.settings)
                 await self._keyrings.refresh()
                 if read.settings.page is not None:
                     await asyncio.to_thread(self._sign_ins.update_roster, read.people)

@@ -9,7 +9,10 @@ import secrets
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from adapters.links.http.call import HttpError, http_error
+
 PREFIX = "yakujo_"
+MOVING_SECONDS = 5  # retry delay while a client's firm moves
 _TOKEN_CHARACTERS_MAX = 256
 
 
@@ -39,7 +42,12 @@ class TokenAuthenticator:
 
     def __init__(self, accounts: Iterable[ApiAccount]) -> None:
         self._known: list[tuple[str, str]] = []
+        self._configured: list[str] = []
         self.change(accounts)
+
+    def set_configured(self, accounts: Iterable[ApiAccount]) -> None:
+        """Set the accounts of all clients' files. Those that `change` leaves out belong to moving firms."""
+        self._configured = [digest for account in accounts for digest in account.digests]
 
     def change(self, accounts: Iterable[ApiAccount]) -> set[str]:
         """Replace the accounts; return the clients that lost a token. Raises ValueError for duplicates."""
@@ -55,11 +63,26 @@ class TokenAuthenticator:
     def authenticate(self, authorization: str) -> str | None:
         """Return the client whose token is in an Authorization header; None if it is unknown.
 
-        Every known token is compared, each in constant time.
+        Every known token is compared, each in constant time. Raises HttpError (503) for a moving firm's.
         """
         scheme, _, token = authorization.partition(" ")
         if scheme.lower() != "bearer" or not token or len(token) > _TOKEN_CHARACTERS_MAX:
             return None
         shown = token_digest(token.strip())
         found = [client for digest, client in self._known if hmac.compare_digest(digest, shown)]
+        if not found and any(hmac.compare_digest(digest, shown) for digest in self._configured):
+            raise _build_moving_error()
         return found[0] if found else None
+
+    def check_served(self, client: str) -> None:
+        """Raise HttpError (503) if a client's access has been closed since it was authenticated."""
+        if all(name != client for _, name in self._known):
+            raise _build_moving_error()
+
+
+def _build_moving_error() -> HttpError:
+    text = (
+        "your firm is moving, or has moved, between the provider's nodes:"
+        " repeat the request, at the new address if the provider has given you one"
+    )
+    return http_error(503, text, headers={"Retry-After": str(MOVING_SECONDS)})

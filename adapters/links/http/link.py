@@ -160,6 +160,7 @@ class HttpLink:
     async def _submit(self, call: HttpRequest) -> HttpResponse:
         if (closed := self._mailbox.closed) is not None:
             raise http_error(503, closed.text, headers={"Retry-After": str(closed.seconds)})
+        self._access.check_served(call.client)  # a move may have begun while the body arrived
         assert self._receive is not None
         digest = hashlib.sha256(call.body).hexdigest()
         origin = f"key:{call.key}" if call.key else ""

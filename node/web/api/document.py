@@ -62,7 +62,7 @@ _REJECTIONS = {
     413: "the body may have at most 2097152 bytes: split it",
     415: "send JSON, with Content-Type: application/json",
     429: "you send more than 50 requests a second: slow down",
-    503: "the server has too many open requests: try again later",
+    503: "the server has too many open requests, or your firm is moving to another node: try again later",
 }
 
 

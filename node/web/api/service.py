@@ -1,7 +1,7 @@
 """The node's API service: the HTTP server, its mailbox and the query threads."""
 
 import asyncio
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from typing import Final
 
@@ -17,7 +17,7 @@ from adapters.links.http.settings import HttpLinkSettings
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.package_data import shared_folder
-from node.consortium.setup.settings import ApiSettings, NodeSettings, SettingsError
+from node.consortium.setup.settings import ApiSettings, ClientSettings, NodeSettings, SettingsError
 from node.core.base.named_tasks import run_together
 from node.core.store.internal_errors import report_request_error
 from node.core.store.store import Store
@@ -128,8 +128,7 @@ async def _write_note(
 
 def http_settings(settings: NodeSettings) -> HttpSettings | None:
     """Build the API server's settings; None if there is no [api]. Raises SettingsError."""
-    api = settings.api
-    tokens = {c.name: c.link.token_sha256 for c in settings.clients if isinstance(c.link, HttpLinkSettings)}
+    api, tokens = settings.api, _list_tokens(settings.clients)
     if api is None:
         if tokens:
             raise SettingsError(
@@ -143,6 +142,10 @@ def http_settings(settings: NodeSettings) -> HttpSettings | None:
     except ValueError as error:
         raise SettingsError(f"[api]: {error}") from error
     return HttpSettings(listening, access, api.limits, BYTES_MAX)
+
+
+def _list_tokens(clients: Iterable[ClientSettings]) -> dict[str, tuple[str, ...]]:
+    return {one.name: one.link.token_sha256 for one in clients if isinstance(one.link, HttpLinkSettings)}
 
 
 def _accounts(tokens: Mapping[str, tuple[str, ...]]) -> list[ApiAccount]:
@@ -193,6 +196,10 @@ class ApiService(Reconfigurable):
                 await run_together((("http mailbox", mailbox.run()), ("http link", self._link.run(receive))))
             finally:
                 self._link = None
+
+    def set_configured(self, clients: Iterable[ClientSettings]) -> None:
+        """Note the tokens in all clients' files, so that a moving firm's is not taken for an unknown one."""
+        self._http.access.set_configured(_accounts(_list_tokens(clients)))
 
     @override
     async def prepare(self, clients: Mapping[str, HttpLinkSettings]) -> Sequence[str]:
