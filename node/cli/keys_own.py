@@ -7,6 +7,7 @@ import typer
 
 from adapters.durable_files import replace_durably
 from adapters.secret_files import read_secret, read_secret_text
+from node.cli.backup import back_up_again
 from node.cli.host_role import refuse_on_standby
 from node.cli.options import (
     HERE,
@@ -67,11 +68,13 @@ def add(
     """Create keys for another firm and add them to the provider's card, so that it can delegate.
 
     Then the firm runs `yakujo firm delegate`, and any member runs `yakujo firm submit`. A running node loads
-    the keys with that delegation, or with `yakujo reload`.
+    the keys with that delegation, or with `yakujo reload`. The command takes a backup, into the directory of
+    the last one.
     """
     refuse_on_standby(folder)
     keys = add_keys(folder, load_owner_settings(folder), institution).delegation_fingerprint(institution)
     make_console().print(f"{folder / CARD_FILE}: keys for {institution}, {keys}")
+    back_up_again(folder)  # a node that is recovered without these keys cannot read the firm's trades
 
 
 def add_keys(folder: Path, settings: NodeSettings, institution: str) -> MemberCard:

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from node.cli.backup import back_up_again
 from node.cli.host_role import refuse_on_standby
 from node.cli.options import HERE, PATIENCE, Folder, load_node_settings
 from node.cli.prose import print_prose
@@ -35,9 +36,10 @@ def move(
     """Move a firm to this node from another node of the same provider.
 
     Both nodes must run, and the firm must have delegated to this one. It brings its trades, instructions,
-    clients, users and approval rules. The command lists the addresses that clients must change. If it is
-    interrupted, run it again. Afterwards run it at the old node too, to put the firm's files aside there.
-    Exit code 1: the move is refused or unfinished.
+    clients, FIX sessions, users and approval rules. The command lists the addresses that clients must change,
+    and takes a backup, into the directory of the last one. If it is interrupted, run it again. Afterwards run
+    it at the old node too, to put the firm's files aside there. Exit code 1: the move is refused or
+    unfinished.
     """
     refuse_on_standby(folder)
     settings = load_node_settings(folder)
@@ -75,6 +77,7 @@ def _bring(folder: Path, settings: NodeSettings, lei: str) -> None:
     _run_in_node(settings, COMPLETE_MOVE, lei)
     _report(load_node_settings(folder), lei, firm.addresses if firm else {})
     locate_fetched(settings, lei).unlink(missing_ok=True)
+    back_up_again(folder)  # earlier backups lack the firm's files
 
 
 def _run_in_node(settings: NodeSettings, word: str, lei: str) -> None:
@@ -96,12 +99,13 @@ def _report(settings: NodeSettings, lei: str, before: dict[str, str]) -> None:
             print(f"  was, at {source}: {before[name]}")
         print(f"  now, at {settings.sp}: {address}")
         if name in links and links[name].has_session_store:
-            print("  The client must reset both sequence numbers to 1.")
+            print("  The session continues: the client need not reset its sequence numbers.")
         elif name in links and links[name].shared_folders:
             print("  If the folders differ, it must collect what is left in the old ones.")
     print()
-    standby = ", and set up its standby again from it" if settings.standby else ""
-    print_prose(f"Take a backup of {settings.sp} now{standby}. Then run this command at {source}.")
+    if settings.standby:
+        print_prose(f"Set up the standby of {settings.sp} again, from a backup since this move.")
+    print_prose(f"Once the clients have the new addresses, run this command at {source}.")
 
 
 def _cancel(settings: NodeSettings, state: NetworkState, lei: str) -> None:
@@ -135,7 +139,6 @@ def _ask_for_delegation(folder: Path, sp: str, lei: str) -> None:
         f"firm submit move.json {folder}",
     ):
         typer.echo(f"  yakujo {command}", err=True)
-    print_prose("Take a backup after the first one, because no earlier backup has the new keys.", stderr=True)
     raise typer.Exit(FOUND)
 
 

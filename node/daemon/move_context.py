@@ -16,6 +16,7 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import Entry
 from node.core.store.internal_errors import raise_if_fatal, report_error
+from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import STORE_FILE, read_store
 from node.daemon.reload import SettingsReloader
 from node.operations.firm_move.channel import MoveChannel, MoveError
@@ -27,6 +28,8 @@ from node.web.uploads import saved_layouts, storage
 from node.web.users.origins import list_origins
 from node.web.users.roster import SIGN_INS
 
+PROTOCOL: Final = [SCHEMA_VERSION, 2]
+"""Both nodes must have the same: rows travel as they are stored. Since 2, FIX sessions move too."""
 WAIT_SECONDS: Final = 600.0
 _LOOK_SECONDS: Final = 0.1
 _Result = TypeVar("_Result")

@@ -11,18 +11,19 @@ from node.consortium.encryption.document_store import load_documents
 from node.consortium.setup.settings import load_settings
 from node.core.store import instruction_table, moved_rows, raw_table
 from node.core.store.archive_table import count_entries
-from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import fetch_all
-from node.daemon.move_context import MoveContext, list_addresses, list_state_files
+from node.daemon.move_context import PROTOCOL, MoveContext, list_addresses, list_state_files
 from node.operations.backup.settings_copy import read_settings_files
 from node.operations.firm_move import inventory
 from node.operations.firm_move.channel import MoveError
 from node.operations.firm_move.firm_settings import FirmSettings, list_firm_files, read_rules
-from node.operations.firm_move.state_files import read_files
+from node.operations.firm_move.state_files import read_pieces
 from node.operations.governance.custodian_notes import build_handover
 from node.pipeline.clients.people_records import is_people_document
 from node.pipeline.clients.settings_files import digest_settings_files, read_loaded_settings
 from node.pipeline.inbound.steps.unapproved_details import read_choice
+from node.pipeline.publishing.recovery_state import read_verdicts_lost
+from node.pipeline.publishing.replicated_files import FilePiece
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.users.roster import Roster
 
@@ -30,7 +31,7 @@ from node.web.users.roster import Roster
 async def respond(node: MoveContext, lei: str, target: str, topic: str, arguments: list[Any]) -> Any:
     """Return a response with the ledger's size, once this node has read as far as the asking one."""
     version, size, *rest = arguments
-    if version != SCHEMA_VERSION:
+    if version != PROTOCOL:
         raise MoveError(f"the node runs another release than {target}: upgrade the older one")
     await node.caught_up.wait()
     await node.wait_for(lambda connection: count_entries(connection) >= size, "the ledger")
@@ -55,6 +56,7 @@ class MoveSource:
             "instructions": lambda view: instruction_table.list_of_firm(view.connection, lei),
             "people": self._export_people,
             "files": self._export_files,
+            "verdicts lost": lambda view: read_verdicts_lost(view.connection),
             "rows": self._export_rows,
             "queue": lambda view: moved_rows.read_queue(view.connection, inventory.list_senders(view, lei)),
         }
@@ -124,11 +126,9 @@ class MoveSource:
     def _has_published(self, connection: sqlite3.Connection, rows: set[tuple[int, bytes]]) -> bool:
         return rows.isdisjoint(self._list_unpublished(connection))
 
-    def _export_files(self, view: StoreReader) -> dict[str, dict[str, bytes]]:
-        """Return the firm's files, without those of FIX sessions, which start afresh."""
-        sessions = {one.name for one in view.settings.clients if one.link.has_session_store}
+    def _export_files(self, view: StoreReader, group: str, after: str, offset: int) -> list[FilePiece]:
         groups = list_state_files(view.settings, self._lei, self._list_logins(view))
-        return {name: read_files(files) for name, files in groups.items() if name not in sessions}
+        return read_pieces(groups[group], after, offset)
 
     def _export_rows(self, view: StoreReader, table: str, after: int) -> tuple[list[moved_rows.Row], int]:
         owners = [self._lei, *inventory.list_senders(view, self._lei)]

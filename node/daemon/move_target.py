@@ -1,8 +1,8 @@
 """The new node's part in a firm's move. It takes each step, and the ledger records how far it has come.
 
 prepare   It gets the firm's history by grants, and loads its settings. The old node still serves the firm.
-pause     The old node closes the links. This node copies its messages and queues. From then on both nodes
-          make the same answers and copies, under the same ids, and neither delivers them.
+pause     The old node closes the links. This node copies its messages, queues and links' state. From then on
+          both nodes make the same answers and copies, under the same ids, and neither delivers them.
 switch    This node decides the instructions. It copies the queues again, for the answers made during
           the first copy, and for the old node's last instructions.
 finish    The old node's delegation ends, and this node opens the links.
@@ -20,6 +20,7 @@ from typing import Any
 
 import cbor2
 
+from adapters.link import ReplicatedFiles
 from node.consortium.encryption.document import DocumentDisclosure, encrypt_document
 from node.consortium.encryption.document_store import has_document
 from node.consortium.network.act import encode_act
@@ -29,15 +30,15 @@ from node.core.base.private_file import write_private
 from node.core.ledger.entry import ActEntry, DayKeysEntry
 from node.core.store import moved_rows
 from node.core.store.archive_table import count_entries
-from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import fetch_all
-from node.daemon.move_context import MoveContext, list_state_files
+from node.daemon.move_context import PROTOCOL, MoveContext, list_state_files
 from node.operations.firm_move import inventory
 from node.operations.firm_move.channel import MoveError, list_siblings
 from node.operations.firm_move.firm_settings import FirmSettings, read_rules
-from node.operations.firm_move.state_files import replace_files
+from node.operations.firm_move.state_files import remove_other_files, write_pieces
 from node.operations.governance.key_grants import announce_day_keys
 from node.pipeline.inbound.steps.unapproved_details import save_choice
+from node.pipeline.publishing.recovery_state import mark_verdicts_lost
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.users.roster import Roster
 
@@ -194,9 +195,7 @@ class MoveTarget:
         firm = await self._check_settings()
         await self._check_due()
         await self._copy_people()
-        files = await self._ask("files")
-        for name, group in list_state_files(self._node.settings, self._lei, firm.logins).items():
-            await asyncio.to_thread(replace_files, group, files.get(name, {}))
+        await self._copy_state(firm)
         # This node's own copies so far would keep their places, ahead of the old node's earlier ones.
         await self._store.write(partial(moved_rows.replace_queue, clients=clients, rows=[]))
         for table in moved_rows.MOVED_TABLES:
@@ -206,6 +205,27 @@ class MoveTarget:
                 rows, after = await self._ask("rows", table, after)
         rows = await self._ask("queue")
         await self._store.write(partial(moved_rows.replace_queue, clients=clients, rows=rows))
+        await self._node.serving.inbound.replication.wait(self._lei)
+
+    async def _copy_state(self, firm: FirmSettings) -> None:
+        """Copy the firm's files, and have its links continue from them as after a takeover."""
+        settings = self._node.settings
+        for name, group in list_state_files(settings, self._lei, firm.logins).items():
+            await self._copy_files(name, group)
+        for client in (one for one in settings.clients if one.institution == self._lei):
+            await asyncio.to_thread(client.link.prepare_move, settings.data_folder / client.link.kind)
+        for name in (*firm.clients, self._lei):  # from the switch on, they must survive this host
+            await self._node.serving.inbound.replication.copy_files(name)
+        # If the old node was recovered without its verdicts, a client may have yet to replay that time.
+        await self._store.write(partial(mark_verdicts_lost, before=await self._ask("verdicts lost")))
+
+    async def _copy_files(self, name: str, group: ReplicatedFiles) -> None:
+        copied, end = set[str](), ("", 0)
+        while received := await self._ask("files", name, *end):
+            pieces = await asyncio.to_thread(write_pieces, group, received)
+            copied.update(one.name for one in pieces)
+            end = pieces[-1].name, pieces[-1].offset + len(pieces[-1].content)
+        await asyncio.to_thread(remove_other_files, group, copied)
 
     async def _check_due(self) -> None:
         """Refuse if this node would send an instruction that the old one has never planned."""
@@ -232,7 +252,7 @@ class MoveTarget:
 
     async def _ask(self, topic: str, *arguments: object) -> Any:
         """Ask the old node. Each node first reads the ledger as far as the other has."""
-        head = (SCHEMA_VERSION, self._store.read(count_entries))
+        head = (PROTOCOL, self._store.read(count_entries))
         response, size = await self._node.channel.ask(self._source, self._lei, topic, *head, *arguments)
 
         def has_read(connection: sqlite3.Connection) -> bool:

@@ -2,8 +2,6 @@
 
 import re
 import shutil
-import subprocess
-import sys
 import tomllib
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -15,6 +13,7 @@ from consortium import BROKER, CONF, MANAGER, done
 from fix_peers import fix_text
 from growing_network import FIRST_TRADE, INSTRUCTION, GrowingNetwork
 from instructed_custodians import status
+from quickfix_client import QuickfixClient
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.consortium.setup.settings import load_settings
@@ -30,10 +29,12 @@ FOUR_EYES = {"institution": MANAGER, "acts": ["accept"], "above": {"JPY": "10000
 class TwoNodes(GrowingNetwork):
     """A lone provider that has upgraded from 0.4.0 and added a node. Clients read both nodes' folders."""
 
-    def set_up(self) -> None:
+    def set_up(self, *, has_api: bool = False) -> None:
         """Start both nodes, each with a page."""
         old, new, invitation = self.folder(OLD), self.folder(NEW), self.root / "invitation.toml"
         edit(old / "node.toml", page={"port": free_ports(1), "approvals": [FOUR_EYES]})
+        if has_api:
+            edit(old / "node.toml", api={"port": free_ports(1)})
         self.start(OLD)
         self.trade()
         done("network", "invite", NEW, old, "--own", "--host", "127.0.0.1", "--output", invitation)
@@ -44,13 +45,15 @@ class TwoNodes(GrowingNetwork):
             page={"port": free_ports(1)},
             provider_bic=read(old / "node.toml")["provider_bic"],
         )
+        if has_api:
+            edit(new / "node.toml", api={"port": free_ports(1)})
         self.daemons[NEW] = Daemon(new)
         self.start(NEW)
         self.daemons[NEW].wait_until_it_runs()
 
     def delegate(self, lei: str, sp: str) -> None:
         """Have a firm sign, as the command asks."""
-        folder, signed = self.folder(sp), self.root / f"{sp}.json"
+        folder, signed = self.folder(sp), self.root / f"{sp}-{lei}.json"
         if sp == NEW:
             assert "yakujo firm delegate" in self.refuse(lei, sp)
             done("keys", "add", folder, "--institution", lei)
@@ -230,7 +233,7 @@ def check_waiting_message_is_refused(network: TwoNodes) -> None:
     until(lambda: count_answers() > 1)
 
 
-def test_a_fix_session_starts_afresh_and_gets_the_answers_that_waited(network: TwoNodes):
+def test_a_fix_client_that_starts_afresh_gets_the_answers_that_waited(network: TwoNodes):
     old, new, port = *map(network.folder, NODES), free_ports(2)
     link = read(CONF / "clients/broker-fix.toml")["link"]
     shutil.copy(CONF / "clients/broker-fix.toml", old / "clients")
@@ -246,33 +249,35 @@ def test_a_fix_session_starts_afresh_and_gets_the_answers_that_waited(network: T
     assert "sp1 still serves the firm" in network.refuse(BROKER, NEW)  # on one machine, the port is taken
     assert "cancelled" in network.move(BROKER, NEW, "--cancel")
     edit(new / "clients/broker-fix.moved", link=link | {"port": port + 1})
-    assert f"127.0.0.1:{port + 1} The client must reset both sequence numbers" in network.move(BROKER, NEW)
+    assert f"127.0.0.1:{port + 1} The session continues" in network.move(BROKER, NEW)
     heard = talk(network.root / "second", port + 1, None, "87=0")
-    assert "|34=2|" in heard[0]
     assert not any("|43=Y|" in one or "|87=3|" in one for one in heard)
 
     network.delegate(BROKER, OLD)
     network.move(BROKER, OLD)
     [again] = talk(network.root / "third", port, number, "87=0")  # a resend gets the present status
-    assert "|34=2|" in again
+    assert "|43=Y|" not in again
     network.trade()
     network.await_instructions()
 
 
 def talk(folder: Path, port: int, number: int | None, awaited: str) -> list[str]:
-    """Log on with sequence number 1, perhaps report a trade, and return the messages up to a field."""
-    folder.mkdir()
-    command, heard = (
-        [sys.executable, Path(__file__).with_name("quickfix_initiator.py"), folder],
-        folder / "heard",
-    )
-    with (
-        heard.open("w") as out,
-        subprocess.Popen([*command, str(port)], stdin=subprocess.PIPE, stdout=out) as engine,
-    ):
+    """Log on with sequence number 1, perhaps report a trade, and return the new messages up to a field.
+
+    The engine leaves without a logout, so the next one may first get its last messages again, with 97=Y.
+    """
+
+    def list_new() -> list[str]:
+        texts = (one.decode().replace("\x01", "|") for one in engine.list_received())
+        return [one for one in texts if "|97=Y|" not in one]
+
+    (engine := QuickfixClient(folder, "BROKER")).start(port)
+    try:
+        until(engine.is_logged_on)
         if number is not None:
-            until(lambda: any(re.search(r": 0*2\b", one.read_text()) for one in folder.glob("*.seqnums")))
-            engine.stdin.write(build_report(number) + b"\n")
-            engine.stdin.flush()
-        until(lambda: f"|{awaited}|" in heard.read_text())
-    return heard.read_text().splitlines()
+            engine.send(build_report(number))
+        until(lambda: any(f"|{awaited}|" in one for one in list_new()))
+    finally:
+        engine.stop()
+    assert engine.list_values(34)[0] == "2"
+    return list_new()

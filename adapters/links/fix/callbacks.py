@@ -10,12 +10,14 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from adapters.clock import current_time
+from adapters.link import RENUMBERED
 from adapters.links.fix.engine_session import EngineSession
 from adapters.links.fix.envelope import unwrap_message
 from adapters.links.fix.field_scanner import ADMINISTRATIVE, TOO_LOW, message_type, tag_value
 from adapters.links.fix.frames import DaemonChannel, FrameKind
 from adapters.links.fix.handover import Handover, ReceiveProgress
 from adapters.links.fix.incoming_buffer import IncomingFixBuffer
+from adapters.links.fix.moved_session import MovedSession
 from adapters.links.fix.possible_resends import PossibleResend, ResendQueue, find_unconfirmed
 from adapters.links.fix.sent_record import SentDeliveryLog, SentNumber
 from adapters.links.fix.store import (
@@ -68,11 +70,18 @@ class SequenceResetPolicy:
         self.expected: int | None = None  # the MsgSeqNum that the client's last Logout asked for
         self._before = NextSequenceNumbers(1, 1)
 
-    def on_logon(self, logon: bytes, now: NextSequenceNumbers) -> NextSequenceNumbers | None:
-        """Return the sequence numbers to set before the engine checks a logon; None to keep them."""
+    def on_logon(
+        self, logon: bytes, now: NextSequenceNumbers, *, has_client_reset: bool = False
+    ) -> NextSequenceNumbers | None:
+        """Return the sequence numbers to set before the engine checks a logon; None to keep them.
+
+        has_client_reset: the numbers reset at this one logon, although the settings do not say so.
+        """
         expected, self.expected = self.expected, None
         receiving, self._before = self._before.receiving, now
-        if self._is_agreed and tag_value(logon, 34) == "1":
+        if not self._is_agreed:
+            self.restarts = has_client_reset
+        elif tag_value(logon, 34) == "1":
             self.restarts = True
         if expected is None or self.restarts or tag_value(logon, 141) == "Y":
             return None
@@ -112,6 +121,7 @@ class FixSessionState:
         self._power_cut = PowerCutRecovery(state_dir, settings.name)
         self._power_cut.skip_numbers()
         self._given_up = 0
+        self.move = MovedSession(state_dir, settings.name)
         self.counting = SequenceResetPolicy(restarts="logon" in settings.reset_on)
 
     def on_shutdown(self) -> None:
@@ -144,6 +154,7 @@ class FixSessionState:
         if lost:
             self.resends.add(lost)
         self._unsure, self._repeated = [], lost
+        self.move.record_logon()
 
     def _not_taken(self, expected: int) -> Iterator[PossibleResend]:
         """Yield the messages missed by a client that rejected our number and expects `expected`."""
@@ -215,7 +226,9 @@ class DaemonBridge:
     def on_business_message(self, book: FixSessionState, number: int, parsed: Callable[[], str]) -> None:
         """Pass an accepted business message to the daemon; on return the engine counts it as received."""
         raw = book.incoming.take(number) or unwrap_message(to_raw_bytes(parsed()))
-        origin = f"{book.settings.name}/{book.epoch()}/{number}"
+        epoch = book.epoch()
+        ending = RENUMBERED if book.move.is_renumbered_replay(raw, epoch) else ""
+        origin = f"{book.settings.name}/{epoch}/{number}{ending}"
         self.handover.send(book.received, number, raw, client=book.client, origin=origin)
 
     def on_admin_message(self, book: FixSessionState, number: int, expected: int) -> None:

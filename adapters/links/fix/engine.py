@@ -148,17 +148,25 @@ class EngineProcess:
             self._to_send.put(lambda: self._by_client[book.client].reject(raw))
 
     def _logs_on(self, book: FixSessionState, raw: bytes) -> None:
-        """Screen the peer and adjust sequence numbers before the engine validates a Logon."""
+        """Screen the peer and adjust sequence numbers before the engine validates a message."""
         session = self._by_client.get(book.client)
-        if session is None or book.settings.role != "acceptor":
+        if session is None:
             return
-        live = session.lookup()
-        if not live.isLoggedOn():
+        live, is_acceptor = session.lookup(), book.settings.role == "acceptor"
+        if is_acceptor and not live.isLoggedOn():
             self._orders[book.client].screen_peer(is_stranger=not is_from_proxy(raw, self._password))
-        if message_type(raw) != b"A":
+        kind = message_type(raw)
+        if kind == b"2" and live.isLoggedOn() and book.move.has_reset_earlier(raw, book.epoch()):
+            self._orders[book.client].follow_client_reset()
+        if kind != b"A":
             return
         now = NextSequenceNumbers(int(live.getExpectedSenderNum()), int(live.getExpectedTargetNum()))
-        numbers = book.counting.on_logon(raw, now)
+        has_client_reset = book.move.has_client_reset(raw, now.receiving)
+        if not is_acceptor:
+            if has_client_reset:
+                self._orders[book.client].follow_client_reset()
+            return
+        numbers = book.counting.on_logon(raw, now, has_client_reset=has_client_reset)
         live.setResetOnLogon(book.counting.restarts)
         if numbers is not None:
             live.setNextSenderMsgSeqNum(numbers.sending)

@@ -11,6 +11,7 @@ ends where its length says, if a separator stands there. Where a tag stands twic
 
 import re
 from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -105,6 +106,16 @@ def sequence_number(message: bytes) -> int | None:
     """Return the MsgSeqNum (34) of a raw FIX message; None if it has none."""
     found = next((field.value for field in session_fields(message) if field.tag == b"34"), b"")
     return int(found) if re.fullmatch(rb"\d{1,18}", found) else None
+
+
+def read_first_sending(message: bytes) -> datetime | None:
+    """Return OrigSendingTime (122) of a message with PossDupFlag (43); 1970 if it is unreadable."""
+    if b"\x0143=Y\x01" not in message or tag_value(message, 43) != "Y":
+        return None
+    try:
+        return datetime.strptime(tag_value(message, 122)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
+    except ValueError:
+        return datetime.fromtimestamp(0, UTC)
 
 
 def has_valid_checksum(message: bytes) -> bool:

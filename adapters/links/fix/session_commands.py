@@ -81,6 +81,14 @@ class SessionCommands:
             self._is_shut = False
             self._let_in()
 
+    def follow_client_reset(self) -> None:
+        """Drop the connection to a client that has reset its numbers, and begin the next one at 1.
+
+        A Logout would use up a number of the client's, and 141=Y would discard what it has queued.
+        """
+        self._session.lookup().disconnect()
+        self._reset_store()
+
     def execute(self, word: str, number: int) -> str:
         """Execute the command `word` and return its result text. Raises CommandRejectedError."""
         commands: dict[str, Callable[[], str]] = {
@@ -213,13 +221,16 @@ class SessionCommands:
 
     def _restart_numbers(self) -> int:
         """Reset the numbers while the client is away; return how many messages will be resent."""
-        book, live = self._book, self._session.lookup()
-        lost = book.list_unconfirmed()
+        repeated = self._reset_store()
+        if self._book.settings.role == "initiator":  # until the next Logon, 141=Y makes the client reset too
+            self._session.lookup().setResetOnLogon(True)
+        return repeated
+
+    def _reset_store(self) -> int:
+        lost = self._book.list_unconfirmed()
         if lost:
-            book.resends.add(lost)
-        live.reset()
-        if book.settings.role == "initiator":
-            live.setResetOnLogon(True)  # until the next Logon: tag 141 makes the client reset too
+            self._book.resends.add(lost)
+        self._session.lookup().reset()
         return len(lost)
 
     def _let_in(self) -> None:

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import UTC, date, datetime, time
+from datetime import date, datetime, time
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
@@ -13,7 +13,8 @@ from typing_extensions import override
 from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.link import ReplicatedFiles
 from adapters.links.fix.access_settings import FixAccessSettings
-from adapters.links.fix.field_scanner import DataFields, tag_value
+from adapters.links.fix.field_scanner import DataFields, read_first_sending
+from adapters.links.fix.moved_session import MOVED, record_move
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule, Weekday
 from adapters.links.fix.store import STORED, PowerCutRecovery, locate_store, restore_backup_epoch
 from adapters.links.fix.store_size import measure_overgrown_store
@@ -144,7 +145,7 @@ class FixLinkSettings(FixAccessSettings):
     @override
     def replicated_files(self, client: str, state: Path) -> ReplicatedFiles:
         """Return the session's store. A number counts as used only if its message is copied too."""
-        parts = ("session", STORED, "taken", "again", "seqnums", "sent", "header", "body")
+        parts = ("session", MOVED, STORED, "taken", "again", "seqnums", "sent", "header", "body")
         folder = locate_store(Path(), self.sender_comp_id)
         patterns = tuple(str(folder / f"{self.name}.{part}") for part in parts)
         return ReplicatedFiles(state, patterns, logs=(".sent", ".header", ".body"))
@@ -153,6 +154,12 @@ class FixLinkSettings(FixAccessSettings):
     def prepare_takeover(self, state: Path) -> None:
         """Skip the outgoing numbers that the former host may have used last."""
         PowerCutRecovery(locate_store(state, self.sender_comp_id), self.name).record_lost_host()
+
+    @override
+    def prepare_move(self, state: Path) -> None:
+        """Continue the session as after a takeover, and let its client restart the numbers instead."""
+        self.prepare_takeover(state)
+        record_move(locate_store(state, self.sender_comp_id), self.name)
 
     @override
     def list_state_findings(self, client: str, state: Path) -> tuple[CodedText, ...]:
@@ -177,13 +184,8 @@ class FixLinkSettings(FixAccessSettings):
 
     @override
     def find_first_sending(self, raw: bytes) -> datetime | None:
-        """Return OrigSendingTime (122) of a message with PossDupFlag (43); 1970 if it is unreadable."""
-        if b"\x0143=Y\x01" not in raw or tag_value(raw, 43) != "Y":
-            return None
-        try:
-            return datetime.strptime(tag_value(raw, 122)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
-        except ValueError:
-            return datetime.fromtimestamp(0, UTC)
+        """Return OrigSendingTime (122) of a message with PossDupFlag (43)."""
+        return read_first_sending(raw)
 
     @property
     def hours(self) -> FixSchedule | None:

@@ -175,7 +175,7 @@ class MessageProcessor:
         if isinstance(item, SentItem) and raw.id not in self._retried:
             if (outcomes := self._resends.answer(connection, client, raw.id, number, item)) is not None:
                 return self._keep_taken(connection, raw, outcomes)
-            if raw.id not in self._known and is_verdict_lost(connection, client.settings.link, raw.raw):
+            if raw.id not in self._known and is_verdict_lost(connection, client.settings.link, raw):
                 hold_for_operator(connection, client, raw, item.source)
                 return ANSWERED
         if self.gate.is_concerned(connection, client, item) and self._accepts():

@@ -1,4 +1,4 @@
-"""Hold a message that a link replays after a recovery, if its first verdict is lost.
+"""Hold a message that a link replays after a recovery or a move, if its first verdict is lost.
 
 The lost host may have rejected it, and its sender may then have sent the trade again under a new reference.
 If the cause of the rejection is gone by now, reading the message again would instruct that trade twice. The
@@ -7,13 +7,15 @@ dismisses the message. A replay whose verdict is known never comes here: its ori
 
 For example, A1 was rejected for an unknown fund, and sent again as A2 once the fund was added. A replay of A1
 would now be accepted beside A2.
+
+A move carries all verdicts. But if the session's numbers then restart, a replay no longer has its origin.
 """
 
 import sqlite3
 from collections.abc import Iterable
 from typing import Final
 
-from adapters.link import LinkSettings
+from adapters.link import RENUMBERED, LinkSettings
 from adapters.messages import CodedText
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.settings import ClientSettings
@@ -28,10 +30,14 @@ from node.pipeline.publishing.recovery_state import read_verdicts_lost
 _REFERENCE_CHARACTERS_MAX: Final = 100
 
 
-def is_verdict_lost(connection: sqlite3.Connection, link: LinkSettings, raw: bytes) -> bool:
-    """Return whether a link replays these bytes from a time of which the node lacks the verdicts."""
-    sent = link.find_first_sending(raw)
-    return sent is not None and max(to_microseconds(sent), 0) < read_verdicts_lost(connection)
+def is_verdict_lost(connection: sqlite3.Connection, link: LinkSettings, raw: StoredArrival) -> bool:
+    """Return whether a link replays an arrival from a time of which the node lacks the verdicts."""
+    if (sent := link.find_first_sending(raw.raw)) is None:
+        return False
+    if max(to_microseconds(sent), 0) < read_verdicts_lost(connection):
+        return True
+    _, origin, *_ = raw_table.read_receipt(connection, raw.id)
+    return bool(origin.endswith(RENUMBERED))
 
 
 def hold_for_operator(
@@ -58,5 +64,5 @@ def requeue_held(connection: sqlite3.Connection, clients: Iterable[ClientSetting
     if since := read_verdicts_lost(connection):
         links = {client.name: client.link for client in clients}
         for raw in raw_table.list_without_verdict(connection, since):
-            if raw.client in links and is_verdict_lost(connection, links[raw.client], raw.raw):
+            if raw.client in links and is_verdict_lost(connection, links[raw.client], raw):
                 raw_table.read_again(connection, raw.id)

@@ -17,6 +17,7 @@ from scene import Node, Scene, in_folder, running, until
 from shredded_days import OLD, shred, traded
 
 from adapters.clock import current_time
+from adapters.link import RENUMBERED
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.core.base.requests import queue_request
 from node.core.keys.keyring import KeyRing
@@ -160,6 +161,22 @@ async def test_a_replay_without_a_verdict_waits_for_the_operator(scene, tmp_path
         await command(DISMISS, find_held("B-1"))
         await command(RELEASE, find_held("B-3"))
         assert (on_ledger(scene), node.alarms()) == (["B-2", "B-3", "B-4"], {})
+
+
+async def test_a_replay_under_new_numbers_waits_unless_it_was_accepted(scene):
+    async with running(scene):
+        await scene.sp1.arrives("broker", for_new_fund("B-1"), "1")
+        await scene.settled()
+        declare_fund(scene.sp2, "F9")
+        await scene.settled()
+        await scene.sp1.arrives("broker", for_new_fund("B-2"), "2")
+        await scene.settled()
+        for number in "12":
+            await scene.sp1.arrives("broker", replay(f"B-{number}"), number + RENUMBERED)
+        await scene.sp1.arrives("broker", replay("B-3"), "3")
+        await scene.settled()
+        assert (on_ledger(scene), set(scene.sp1.alarms())) == (["B-2", "B-3"], {"replayed/broker"})
+        assert scene.sp1.rows("SELECT instr(reason, 'B-1') > 0 FROM set_aside") == [(1,)]
 
 
 async def test_a_client_whose_folders_are_lost_gets_its_answers_again(scene, tmp_path):
