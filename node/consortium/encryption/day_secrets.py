@@ -213,7 +213,7 @@ class DaySecrets:
         register = self._register
         if not self.awaits_first(*sides) or any(register.shredded.get(lei) for lei in sides):
             return False
-        absences = {providers for providers in register.iter_providers(*sides) if self._sp not in providers}
+        absences = {others for others in register.beginnings.iter_providers(*sides) if self._sp not in others}
         return not any(register.beginnings.served_from_start(sp, *sides) for one in absences for sp in one)
 
     def create_missing_entries(self, lei: str, day: date) -> list[KeyEntry]:

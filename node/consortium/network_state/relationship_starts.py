@@ -1,6 +1,6 @@
 """Tracking which SPs could read a relationship from its first message on; part of the network state."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator, Sequence
 
 from node.consortium.network.network_file import Delegation, Network
 
@@ -9,9 +9,15 @@ DelegationAt = Callable[[str, str, int], Delegation | None]
 
 
 class RelationshipStarts:
-    """A record of each institution's first delegation, and of the position where each relationship began."""
+    """A record of each institution's first delegation, and of the position where each relationship began.
 
-    def __init__(self, genesis: Network, delegation: DelegationAt) -> None:
+    history: the state's own list of each network, with the position that set it.
+    """
+
+    def __init__(
+        self, genesis: Network, delegation: DelegationAt, history: Sequence[tuple[int, Network]]
+    ) -> None:
+        self._history = history
         self._genesis = genesis
         self._delegation = delegation
         self._first: dict[str, Delegation] = {}
@@ -26,9 +32,13 @@ class RelationshipStarts:
         """Set, or replace, the ledger position at which two institutions began their relationship."""
         self._begun[broker, investor] = position
 
-    def get_position(self, broker: str, investor: str) -> int:
-        """Return the ledger position at which a relationship began; -1 if it came with its parties."""
-        return self._begun.get((broker, investor), -1)
+    def iter_providers(self, broker: str, investor: str) -> Iterator[frozenset[str]]:
+        """Yield the SPs that acted for either party of a relationship, after each act since it began."""
+        begun = self._begun.get((broker, investor), -1)
+        for position, network in self._history:
+            parties = [network.by_lei[lei] for lei in (broker, investor) if lei in network.by_lei]
+            if position >= begun and len(parties) > 1:
+                yield frozenset(one.sp for party in parties for one in party.delegations)
 
     def served_from_start(
         self, sp: str, broker: str, investor: str, held: Collection[str] | None = None

@@ -7,7 +7,7 @@ act is stored with its reason and changes nothing.
 import datetime
 import hashlib
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from copy import deepcopy
 from dataclasses import replace
 from operator import itemgetter
@@ -112,11 +112,11 @@ class NetworkState:
         self._past_keys = PastKeys(genesis)
         self.owners: Mapping[str, str] = self._past_keys.owners  # of each node that was ever added
         self._announced = AnnouncedKeys(genesis)
-        self.beginnings = RelationshipStarts(genesis, self.delegation)
+        self._history: list[tuple[int, Network]] = [(-1, genesis)]
+        self.beginnings = RelationshipStarts(genesis, self.delegation, self._history)
         self.departures, self.moves = Departures(genesis), FirmMoves()
         self._digest: bytes | None = None
         self.encoder = StateEncoder()
-        self._history: list[tuple[int, Network]] = [(-1, genesis)]
         self.calendar_history = [(-1, genesis.calendars)]  # each with the position that set them
         self._security_list, self._fund_list = SecurityListIndex(), FundListIndex()
         self.cross_reference = CrossReference()
@@ -213,14 +213,6 @@ class NetworkState:
         """Return whether an SP acted for one of `leis` at every count of acts from `first` to `last`."""
         either = frozenset(leis)
         return all(network.served_by(sp) & either for _, network in self._history[first : last + 1])
-
-    def iter_providers(self, broker: str, investor: str) -> Iterator[frozenset[str]]:
-        """Yield the SPs that acted for either party of a relationship, after each act since it began."""
-        begun = self.beginnings.get_position(broker, investor)
-        for position, network in self._history:
-            parties = [network.by_lei[lei] for lei in (broker, investor) if lei in network.by_lei]
-            if position >= begun and len(parties) > 1:
-                yield frozenset(one.sp for party in parties for one in party.delegations)
 
     def reader_keys(self, broker: str, investor: str, day: datetime.date) -> list[MLKEM768X25519PublicKey]:
         """Return the public keys to which a relationship's day secret is encrypted, one per delegation."""

@@ -205,9 +205,9 @@ def _compare_revocation(firm: Institution, sp: str) -> Comparison:
     found = [Difference(change="removed", subject=firm.name, value=f"provider {sp}")]
     if others := [one.sp for one in firm.delegations if one.sp != sp]:
         warning = (
-            f"After this, {sp} cannot grant the past days and rules of {firm.name}, without which a later "
-            f"provider matches none of its trades. Unless {' or '.join(others)} has them, first run "
-            f"`yakujo keys grant --institution {firm.lei} --sp {others[0]}` at {sp}."
+            f"A later provider matches no trade of {firm.name} without its past days and rules. If "
+            f"{' or '.join(others)} lacks them, {sp} must run `yakujo keys grant --institution {firm.lei} "
+            f"--sp {others[0]}`, which needs this delegation."
         )
         return Comparison(found, warning=warning)
     consequence = (

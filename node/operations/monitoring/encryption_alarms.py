@@ -15,7 +15,7 @@ from node.core.store.alarms import active_alarms, is_alarm_active, sync_alarms
 from node.core.store.store import read_setting
 from node.pipeline.publishing.outbox import list_first_rows
 
-PREFIX: Final = "encryption/"
+PREFIX = "encryption/"
 BLOCKS_MIN: Final = 5  # own blocks that pass a row; a secret needs one, or a few if acts come between
 
 

@@ -61,6 +61,7 @@ from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 
 LANGUAGE_SECONDS = 365 * 24 * 3_600
+_MEGABYTE = 1_000_000
 _STATIC = Path(__file__).parent / "static"
 _TYPES = {".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 
@@ -265,7 +266,7 @@ _FILE_LIMITS: Mapping[str, int] = {
 
 def _format_size(size: int) -> str:
     """Round a limit down, so that a file of the stated size is accepted."""
-    return f"{size // 1_000_000} MB" if size >= 1_000_000 else f"{size // 1_000} kB"  # noqa: PLR2004
+    return f"{size // _MEGABYTE} MB" if size >= _MEGABYTE else f"{size // 1_000} kB"
 
 
 def _with_etag(reply: HttpResponse, known: str) -> HttpResponse:

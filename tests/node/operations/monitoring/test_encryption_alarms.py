@@ -93,7 +93,7 @@ async def test_past_days_wait_for_a_grant_and_the_remedy_works_after_a_revocatio
         await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1))
         with seen(scene.sp2) as view:
             preview = preview_change(view, [Revoke(institution=INVESTOR, number=2, sp="sp2")])
-        assert f"first run {GRANT} at sp2" in preview.consequences[0]
+        assert f"sp2 must run {GRANT}" in preview.consequences[0]
         await say(scene, scene.sp2, revoke("sp2", 2))
         if first == "firm":
             await scene.sp3.arrives("investor", file(block("A-1", order="B-1")))
