@@ -7,7 +7,9 @@ from decimal import Decimal
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.decrypted_table import list_recent_currencies
-from node.core.store.store import STORE_FILE, read_store
+from node.core.store.file import connect_for_reading
+from node.core.store.migrations import FIRST_VERSION
+from node.core.store.store import STORE_FILE
 
 _SUBMISSIONS_MAX = 20_000  # searched for currencies
 _NAMED_MAX = 5
@@ -28,7 +30,7 @@ def find_bare_limits(settings: NodeSettings, network: Network) -> Iterator[str]:
 def _describe_currencies(settings: NodeSettings, network: Network, institution: str) -> str:
     """Say why a firm seems to use several currencies; empty if it does not."""
     if (path := settings.data_folder / STORE_FILE).exists():
-        with closing(read_store(path)) as connection:
+        with closing(connect_for_reading(path, FIRST_VERSION)) as connection:
             currencies = list_recent_currencies(connection, institution, _SUBMISSIONS_MAX)
         if len(currencies) > 1:
             return f"the firm has trades in {', '.join(currencies[:_NAMED_MAX])}"

@@ -20,7 +20,7 @@ from node.consortium.nats.route_certificates import list_cluster_hosts, route_fi
 from node.consortium.nats.server import NatsServerError, find_nats_binary
 from node.consortium.network.loader import NetworkError, load_network
 from node.consortium.network.network_file import Network
-from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.replay import check_same_network, replay_acts
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.key_protection import load_key_protection
@@ -39,9 +39,10 @@ from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.base.cpu_quota import default_process_count
 from node.core.base.output_model import OutputModel
 from node.core.keys.files import KeyFileError, load_keys, load_next_key
-from node.core.store.file import StoreDowngradedError, StoreOutdatedError
+from node.core.store.file import StoreOutdatedError, connect_for_reading
+from node.core.store.migrations import FIRST_VERSION
 from node.core.store.sqlite_version import SqliteTooOldError, require_sqlite
-from node.core.store.store import STORE_FILE, StoreError, read_store
+from node.core.store.store import STORE_FILE, StoreError, fetch_all
 from node.core.store.write_lock import has_reset_bug
 from node.daemon.approval_limits import find_bare_limits
 from node.daemon.example_values import find_example_values
@@ -109,12 +110,8 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
         rest = [*_without_secret(settings), *_ports(settings), *_catch_os_error("data", _disk(settings))]
         return [*checks, _error("network", f"{error}. Keys and clients cannot be checked until then"), *rest]
     try:
-        register = load_known_state(settings, network)
-    except StoreDowngradedError as error:
-        return [*checks, _error("data", error)]
-    except StoreOutdatedError as error:  # the network's membership is in the store
-        rest = [*await _ledger(settings, network), *_ports(settings), *_disk(settings)]
-        return [*checks, _warning("data", f"{error}; keys and clients cannot be checked until then"), *rest]
+        register = load_known_state(settings, network, FIRST_VERSION)
+        checks += _check_store_version(settings)
     except (StoreError, NetworkError) as error:
         return [*checks, _error("data", error)]
     checks += _check_markets(register.now)
@@ -193,7 +190,7 @@ def check_processors(settings: NodeSettings, there: int) -> PreflightCheck:
 
 def _describe_network(settings: NodeSettings, network: Network) -> PreflightCheck:
     try:
-        members = _many(len(load_known_state(settings, network).now.members), "member")
+        members = _many(len(load_known_state(settings, network, FIRST_VERSION).now.members), "member")
     except (StoreError, NetworkError):  # reported by the check of the data
         members = _many(len(network.members), "founding member")
     return _ok("network", f"{network.name}, {members}, id {network.id.hex()}")
@@ -232,15 +229,29 @@ def _check_markets(network: Network) -> Iterator[PreflightCheck]:
         )
 
 
-def load_known_state(settings: NodeSettings, network: Network) -> NetworkState:
-    """Load the network state from the store, or return the founding state if there is no store."""
-    path = settings.data_folder / STORE_FILE
-    if not path.exists():
-        return NetworkState(network)
-    with closing(read_store(path)) as connection:
-        state = load_network_state(connection, network)
-        refresh_rows(connection, state.fund_rows)
-        return state
+def load_known_state(settings: NodeSettings, network: Network, oldest: int | None = None) -> NetworkState:
+    """Load members, firms and funds from the store, or return the founding state if there is no store.
+
+    oldest: the oldest store version to accept; by default this release's. No migration changes these rows.
+    """
+    path, state = settings.data_folder / STORE_FILE, NetworkState(network)
+    if path.exists():
+        with closing(connect_for_reading(path, oldest)) as connection:
+            check_same_network(connection, network)
+            replay_acts(state, connection)
+            if fetch_all(connection, "SELECT 1 FROM sqlite_master WHERE name = 'fund'"):  # since 0.5.0
+                refresh_rows(connection, state.fund_rows)
+    return state
+
+
+def _check_store_version(settings: NodeSettings) -> Iterator[PreflightCheck]:
+    """Warn that the next start migrates the store, because going back is free only until then."""
+    if (path := settings.data_folder / STORE_FILE).exists():
+        try:
+            connect_for_reading(path).close()
+        except StoreOutdatedError:
+            text = "To migrate it, start the node with `yakujo run`; first resolve the other findings"
+            yield _warning("data", f"{path} is the store of an earlier release. {text}")
 
 
 def _check_custodians(settings: NodeSettings, state: NetworkState) -> list[str]:

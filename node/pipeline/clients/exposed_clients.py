@@ -7,11 +7,13 @@ addresses, and only those are served unprotected, until their settings protect t
 import json
 import sqlite3
 from collections.abc import Iterable
+from contextlib import closing
 from pathlib import Path
 
 from node.consortium.setup.settings import ClientSettings, SettingsError
-from node.core.store.file import StoreOutdatedError
-from node.core.store.store import STORE_FILE, read_setting, read_store, save_setting, settings_matching
+from node.core.store.file import connect_for_reading
+from node.core.store.migrations import FIRST_VERSION
+from node.core.store.store import STORE_FILE, read_setting, save_setting, settings_matching
 
 _NOTED = "exposed_clients"
 
@@ -42,14 +44,8 @@ def read_exposed_clients(data_folder: Path) -> ExposedClients:
     path = data_folder / STORE_FILE
     if not path.exists():
         return ExposedClients(frozenset())
-    try:
-        connection = read_store(path)
-    except StoreOutdatedError:
-        return ExposedClients(None)
-    try:
+    with closing(connect_for_reading(path, FIRST_VERSION)) as connection:
         return load_exposed_clients(connection)
-    finally:
-        connection.close()
 
 
 def record_exposed_clients(connection: sqlite3.Connection, clients: Iterable[ClientSettings]) -> None:

@@ -1,0 +1,55 @@
+"""`yakujo check` reports on the keys and clients of an earlier release's node, before the migration."""
+
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from released_nodes import RELEASED, unpacked, with_free_ports
+from released_settlement import MANAGER
+from running_node import as_data
+
+
+def list_findings(node: Path, verdict: str) -> list[tuple[str, str]]:
+    return [(one["subject"], one["text"]) for one in as_data("check", node) if one["verdict"] == verdict]
+
+
+def read_files(node: Path) -> dict[Path, bytes]:
+    """SQLite leaves an empty log and its index beside any store that it has read."""
+    files = (one for one in node.rglob("*") if one.is_file() and not one.name.endswith("-shm"))
+    return {one: one.read_bytes() for one in files if one.stat().st_size}
+
+
+@pytest.mark.parametrize("archive", sorted(RELEASED.glob("*/node.tar.xz")), ids=lambda path: path.parent.name)
+def test_each_release_has_its_keys_and_clients_checked(archive: Path, tmp_path: Path):
+    node = unpacked(archive, tmp_path) / "node"
+    with_free_ports([node])
+    client = node / "clients/broker-files.toml"
+    client.write_text(client.read_text().replace('mappings = "fix44"', 'mappings = "fix99"'))
+    before = read_files(node)
+    [(subject, text)] = list_findings(node, "error")
+    assert (subject, "fix99" in text) == ("client broker-files", True)
+    assert {"keys", "markets", "client manager-cp932"} <= dict(list_findings(node, "ok")).keys()
+    assert read_files(node) == before
+    (node / "keys/sp.key").unlink()
+    assert "keys" in dict(list_findings(node, "error"))
+
+
+def test_a_running_node_of_an_earlier_release_is_checked_with_its_ledger(tmp_path: Path):
+    """Only the store knows the guest, whose client would otherwise belong to no firm."""
+    node = unpacked(RELEASED / "99d0822/provider.tar.xz", tmp_path) / "node/sp1"
+    with_free_ports([node])
+    mapping = node / "mappings/numbered/trades.toml"
+    mapping.write_text(
+        mapping.read_text().replace("[table.answers]", '[table.answers]\n"action_code:R" = "cancel"')
+    )
+    with (node / "node.toml").open("a") as file:
+        file.write(f'\n[[page.approvals]]\ninstitution = "{MANAGER}"\nacts = ["correct"]\nabove = 5\n')
+    (node / "node.toml").write_text((node / "node.toml").read_text().replace("approvals = []\n", ""))
+    with closing(sqlite3.connect(node / "data/yakujo.db")) as writer:
+        writer.execute("BEGIN IMMEDIATE")
+        warnings = dict(list_findings(node, "warning"))
+        assert list_findings(node, "error") == []
+        assert writer.execute("PRAGMA user_version").fetchone() == (19,)
+    assert "guessed the action codes R = cancel" in warnings["client numbered"]
+    assert "earlier release" in warnings["data"]
