@@ -1,9 +1,11 @@
 """`yakujo backup`: take, list and restore encrypted incremental backups of settings, keys and store."""
 
+import fcntl
 import logging
+import sqlite3
 import sys
-from collections.abc import Sequence
-from contextlib import closing, nullcontext
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager, nullcontext
 from datetime import datetime
 from pathlib import Path
 from shlex import quote
@@ -12,7 +14,6 @@ from typing import Annotated
 import structlog
 import typer
 
-from adapters.errors import YakujoError
 from adapters.secret_files import read_secret
 from adapters.toml_text import parse_toml
 from node.cli.market_clock import MarketClock
@@ -28,13 +29,15 @@ from node.cli.options import (
 from node.cli.progress_bar import progress_bar
 from node.cli.prose import print_prose
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
-from node.consortium.setup.settings import SettingsError
+from node.consortium.setup.settings import NodeSettings, SettingsError, load_without_clients
 from node.core.base.exit_codes import FOUND
 from node.core.base.output_model import OutputModel
 from node.core.keys.grantee import load_grantee
-from node.core.store.store import STORE_FILE, read_store
+from node.core.store.store import STORE_FILE, StoreError, read_store
+from node.operations.backup.basis import record_basis
 from node.operations.backup.create import BackupManifest, BackupReport, read_manifest, take_backup
 from node.operations.backup.day_copies import restore_days
+from node.operations.backup.follow_up import take_follow_up, wait_for_turn
 from node.operations.backup.restore import BackupRestoreReport, restore_node_folder
 from node.operations.backup.vault import Vault, VaultError, decrypt_vault_key, read_vault_header
 from node.operations.governance.key_grants import load_grantee_keys
@@ -99,9 +102,11 @@ def take_backup_command(
         )
     card = load_grantee_keys(reader).lasting if reader is not None else None
     settings = load_node_settings(folder)
+    data = settings.data_folder
     # --keep marks a scheduled backup
-    noted = record_backup_failure(settings.data_folder) if keep is not None else nullcontext()
-    with noted, progress_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
+    noted = record_backup_failure(data) if keep is not None else nullcontext()
+    turn = wait_for_turn(data, fcntl.LOCK_SH, _print_waiting) if data.exists() else nullcontext()
+    with noted, turn, progress_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
         taken = take_backup(settings, folder.absolute(), target, card, keep=keep, progress=progress)
     if as_json:
         print_json(taken)
@@ -197,19 +202,58 @@ def restore_days_command(
     raise typer.Exit(FOUND if done.faults else 0)
 
 
-def back_up_again(folder: Path) -> None:
-    """Take a backup into the directory of the last one, or ask for it. Reports on standard error."""
-    settings = load_node_settings(folder)
-    if (last := read_last_backup(settings.data_folder)) is None:
-        print_prose("Take a backup now: a recovery needs the members' addresses.", stderr=True)
+def back_up_again(folder: Path, reason: str = "a recovery needs this change") -> None:
+    """Take a backup into the directory of the last one, or ask for it. Reports on standard error.
+
+    reason: why the operator should take one, where backups are not set up. A failure raises nothing, because
+    the command itself has done its work.
+    """
+    sys.stdout.flush()  # the command's own result comes first
+    data_folder = load_without_clients(folder / NODE_FILE).data_folder
+    if (last := read_last_backup(data_folder)) is None:
+        print_prose(f"Take a backup now: {reason}.", stderr=True)
         return
+    with progress_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
+        report = take_follow_up(folder, data_folder, last.directory, _print_waiting, progress)
+    print_prose(report.text, stderr=True)
+
+
+@contextmanager
+def back_up_once_decided(
+    folder: Path, count_open: Callable[[sqlite3.Connection], int], reason: str
+) -> Iterator[None]:
+    """Wrap an operator's decision, and take a backup if it closes the last of the open questions."""
+
+    def count() -> int:
+        path = load_without_clients(folder / NODE_FILE).data_folder / STORE_FILE
+        with closing(read_store(path)) as connection:
+            return count_open(connection)
+
     try:
-        with record_backup_failure(settings.data_folder):
-            taken = take_backup(settings, folder.absolute(), last.directory, None)
-    except (YakujoError, OSError) as error:
-        print_prose(f"The backup into {last.directory} has failed: {error}. Take one now.", stderr=True)
-    else:
-        print_prose(f"Took the backup {taken.backup} into {last.directory}.", stderr=True)
+        before = count()
+    except StoreError:  # no node runs, and the command says so
+        before = 0
+    try:
+        yield
+    except typer.Exit:
+        if before and not count():
+            back_up_again(folder, reason)
+        raise
+
+
+def back_up_at_start(settings: NodeSettings) -> str:
+    """Have a stopped node take a backup once it runs again; return the sentence that tells the operator.
+
+    A backup from before that start would become the newest, although the repair may still be redone.
+    """
+    record_basis(settings.data_folder, None)
+    if (last := read_last_backup(settings.data_folder)) is None:
+        return "Take a backup once the node runs: a later recovery needs its present state."
+    return f"Once it runs, the node takes a backup into {last.directory}."
+
+
+def _print_waiting() -> None:
+    print_prose("Waiting for another backup of this node to finish.", stderr=True)
 
 
 def _span(days: Sequence[str]) -> str:

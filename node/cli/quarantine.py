@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from adapters.formats.delimited.rows import FileRejectedError
+from node.cli.backup import back_up_again
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, Folder, ask_if_missing, load_node_settings, make_console
 from node.cli.plain_table import print_wide_table
@@ -39,7 +40,7 @@ References = Annotated[
 Person = Annotated[str | None, typer.Option(metavar="NAME", help="The full name of the person who confirms.")]
 
 _COLUMNS = ("held instruction", "fund", "ISIN", "side", "quantity", "amount", "settles", "own account")
-_ENDED = "The quarantine has ended. Take a backup. `yakujo trade breaks` lists what other checks still hold."
+_ENDED = "The quarantine has ended. `yakujo trade breaks` lists what other checks still hold."
 
 
 def quarantine(
@@ -66,17 +67,19 @@ def quarantine(
     with open_reader(settings) as view:
         with lock_key_folder(settings.keys_folder):  # so that two commands do not lose each other's steps
             state = read_quarantine(settings.data_folder)
-            if state is not None and not state.has_ended and is_confirming:
+            was_open = state is not None and not state.has_ended
+            if state is not None and was_open and is_confirming:
                 for step, names in steps.items():
                     state = confirm_steps(settings, state, person or "", step, names)
                 if custodian and references:
                     state = _compare(view, state, custodian, references)
                 write_quarantine(settings.data_folder, state)
-        if state is None or state.has_ended:
-            print_prose(_ENDED if state else "There is no quarantine.")
-            return
-        _print_steps(view, state, quote(str(folder)))
-    raise typer.Exit(0 if is_confirming else FOUND)
+        if state is not None and not state.has_ended:
+            _print_steps(view, state, quote(str(folder)))
+            raise typer.Exit(0 if is_confirming else FOUND)
+    print_prose(_ENDED if state else "There is no quarantine.")
+    if was_open:
+        back_up_again(folder, "no earlier one has the confirmed steps")
 
 
 def _compare(view: StoreReader, state: Quarantine, custodian: str, file: Path) -> Quarantine:

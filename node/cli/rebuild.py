@@ -8,7 +8,9 @@ import typer
 from pydantic import BaseModel, ConfigDict
 from rich.table import Table
 
+from node.cli.backup import back_up_at_start
 from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.cli.prose import print_prose
 from node.consortium.network.loader import load_network
 from node.consortium.setup.settings import EmbeddedLedger, NodeSettings, SettingsError
 from node.operations.proofs.check import join_names
@@ -119,6 +121,8 @@ def rebuild(
         print_json(done)
     else:
         _print(done, following)
+    if to_apply is not None:
+        print_prose(back_up_at_start(settings), stderr=as_json)
 
 
 def _warn_of_lost_archive() -> None:

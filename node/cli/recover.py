@@ -7,7 +7,8 @@ from typing import Annotated
 
 import typer
 
-from node.cli.backup import open_vault
+from adapters.errors import YakujoError
+from node.cli.backup import back_up_at_start, open_vault
 from node.cli.options import HERE, Folder, PassphraseFile, make_console
 from node.cli.progress_bar import progress_bar
 from node.cli.prose import print_prose
@@ -20,12 +21,13 @@ from node.core.base.logs import LogLevel, configure_logging
 from node.daemon.catch_up import check_can_catch_up
 from node.daemon.recovery import NodeRecovery
 from node.daemon.stream_search import StreamSearch
-from node.operations.backup.restore import discard_restored, is_unfinished, restore_node_folder
+from node.operations.backup.restore import adopt_vault, discard_restored, is_unfinished, restore_node_folder
 from node.operations.firm_move.outdated_backup import list_missing_firms
 from node.operations.proofs.check import join_names
 from node.operations.recovery.generation import nodes_at, read_generation
 from node.operations.recovery.restore import StoreRestoreReport
 from node.pipeline.settlement.quarantine import is_quarantined
+from node.reporting.inspection.mirror_status import read_last_backup
 from node.reporting.inspection.possible_loss import exclude_from_loss, narrow_possible_loss
 from node.reporting.inspection.store_reader import load_current_state
 
@@ -61,6 +63,7 @@ def recover(
     configure_logging(level=LogLevel.ERROR)
     _restore_folder(folder, backups, key, passphrase_file)
     recovery = NodeRecovery(folder, print_prose)
+    next_backup = back_up_at_start(recovery.settings)
     recovery.open_mirror(mirror)
     restored, settings, name = recovery.prepare_store(), recovery.settings, quote(str(folder))
     if restored is not None:
@@ -79,8 +82,9 @@ def recover(
         print_prose("Messages may be lost, also those with a receipt. All clients must resend theirs.")
     elif restored is not None and restored.possible_loss is not None and not lacks_firms:
         print_prose("The ledger has all that the links had acknowledged. Clients need not resend or reset.")
-    print_prose("Next, start the node, and take a backup:")
+    print_prose("Next, start the node:")
     print(f"  yakujo run {name}")
+    print_prose(next_backup)
     if is_quarantined(settings.data_folder):
         print_prose(f"It runs in quarantine: `yakujo node quarantine {name}` lists what people must confirm.")
     is_partial = restored is not None and restored.salvaged is not None and not restored.salvaged.is_whole
@@ -108,10 +112,13 @@ def _review_moves(settings: NodeSettings, name: str) -> bool:
 def _restore_folder(folder: Path, backups: Path | None, key: Path | None, passphrase: Path | None) -> None:
     """Write the newest backup into the folder, unless that already has a node."""
     if (folder / NODE_FILE).exists() and not is_unfinished(folder):
-        if is_running(load_without_clients(folder / NODE_FILE).data_folder):
+        settings = load_without_clients(folder / NODE_FILE)
+        if is_running(settings.data_folder):
             raise SettingsError(f"the node in {folder} is running: stop it first")
         if backups is not None:
             print_prose(f"{folder} has a node already, so no backup is restored.")
+        if backups is not None and key is not None and read_last_backup(settings.data_folder) is None:
+            _reconnect_backups(settings, backups, key, passphrase)
         return
     if backups is None or key is None:
         raise SettingsError(f"{folder} has no complete node: name its backups with --backups and --key")
@@ -123,6 +130,14 @@ def _restore_folder(folder: Path, backups: Path | None, key: Path | None, passph
     print_prose(f"Restored the backup {done.backup}, which ends at block {done.sequence:,}.")
     for line in (*done.changed, *done.findings):
         print_prose(line)
+
+
+def _reconnect_backups(settings: NodeSettings, backups: Path, key: Path, passphrase: Path | None) -> None:
+    """Let a node that has lost its data folder add to its backups again. The recovery does not need them."""
+    try:
+        adopt_vault(settings, open_vault(backups, key, passphrase))
+    except (YakujoError, OSError) as error:
+        print_prose(f"The node cannot add backups to {backups}: {error}.", stderr=True)
 
 
 def _ask_about_image(

@@ -1,16 +1,21 @@
 """`yakujo client resend`: deliver answers to a client again."""
 
+import sqlite3
 from datetime import datetime, time
+from functools import partial
 from typing import Annotated
 from zoneinfo import ZoneInfo
 
 import typer
 
 from adapters.clock import current_time
+from node.cli.backup import back_up_once_decided
 from node.cli.options import HERE, AsJson, ClientArgument, Folder, load_node_settings
 from node.cli.reload import run_operator_order
 from node.consortium.network.loader import load_network
+from node.core.store.attempt_table import list_held
 from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, OperatorCommand
+from node.pipeline.publishing.recovery_state import has_complete_records
 
 
 def resend(
@@ -57,4 +62,13 @@ def resend(
     order = OperatorCommand(
         word=ARRIVED if arrived else DELIVER_AGAIN, client=client, number=first, reference=reference
     )
-    run_operator_order(folder, order, as_json=as_json)
+    doubts = partial(_count_doubts, client=client, reference=reference)
+    with back_up_once_decided(folder, doubts, "otherwise a recovery asks about this delivery again"):
+        run_operator_order(folder, order, as_json=as_json)
+
+
+def _count_doubts(connection: sqlite3.Connection, client: str, reference: str) -> int:
+    """Count the deliveries in doubt whose resolution only a backup would keep."""
+    if has_complete_records(connection):
+        return 0
+    return sum(one.reference == reference for one in list_held(connection, client))

@@ -12,7 +12,9 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from rich.table import Table
 
 from adapters.clock import monotonic
+from node.cli.backup import back_up_at_start
 from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.cli.prose import print_prose
 from node.consortium.network.loader import load_network
 from node.consortium.setup.key_protection import load_key_protection
 from node.consortium.setup.settings import NodeSettings
@@ -105,6 +107,7 @@ def restore(
     settings = load_node_settings(folder)
     if catch_up:
         check_can_catch_up(settings)
+    next_backup = back_up_at_start(settings)
     if rejoin:
         _prepare_rejoin(settings, make_console(stderr=as_json))
     done = restore_node_store(settings, full=full or rejoin, lost_days=[day.date() for day in lost_day or ()])
@@ -124,6 +127,7 @@ def restore(
         make_console().print(
             "Next: `yakujo run`: the node gets the ledger from the other members, then serves its clients."
         )
+    print_prose(next_backup, stderr=as_json)
     loss = narrow_possible_loss(settings) if done.possible_loss and catch_up else done.possible_loss
     if loss is not None:
         print_possible_loss(settings, loss, has_read=catch_up, stderr=as_json)
@@ -160,7 +164,7 @@ def _prepare_rejoin(settings: NodeSettings, console: Console) -> None:
     found = prepare_rejoin(settings, load_network(settings.network_file), ring)
     console.print(f"Relationships that rejoin: {found.relationships:,}.")
     console.print(f"Messages that the node will submit again: {found.messages:,}.")
-    console.print("Make a new backup afterwards: the keys folder has changed.")
+    console.print("The keys folder has changed: replace your copies of it.")
 
 
 def _catch_up_from_backup(

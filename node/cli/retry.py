@@ -1,10 +1,12 @@
 """`yakujo node retry`: list or retry work that was set aside after an internal error."""
 
+import sqlite3
 from datetime import datetime
 from typing import Annotated
 
 import typer
 
+from node.cli.backup import back_up_once_decided
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, print_json
 from node.cli.plain_table import escape_controls
 from node.cli.reload import run_operator_order
@@ -12,7 +14,7 @@ from node.cli.today import make_narrow_console
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.exit_codes import FOUND
 from node.core.base.output_model import OutputModel
-from node.core.store.set_aside import WorkKind, list_failed
+from node.core.store.set_aside import REPLAYED, WorkKind, list_failed
 from node.daemon.operator_commands import DISMISS, RELEASE, RETRY, OperatorCommand
 from node.reporting.inspection.store_reader import open_reader
 
@@ -73,7 +75,14 @@ def retry(
     order = OperatorCommand(
         word=DISMISS if dismiss else RELEASE if release else RETRY, reference=dismiss or release
     )
-    run_operator_order(folder, order, as_json=as_json, nothing=NOTHING)
+    with back_up_once_decided(
+        folder, _count_replayed, "otherwise a recovery asks about these messages again"
+    ):
+        run_operator_order(folder, order, as_json=as_json, nothing=NOTHING)
+
+
+def _count_replayed(connection: sqlite3.Connection) -> int:
+    return sum(one.item.detail == REPLAYED for one in list_failed(connection))
 
 
 def _print_list(folder: Folder, *, as_json: bool) -> None:

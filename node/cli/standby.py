@@ -105,5 +105,6 @@ def takeover(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     From the takeover on, no block of the other host counts. This host starts to serve clients once that
     host's lease has expired, within 17 seconds. If the other host runs or returns, it becomes the standby. To
     fail back, run the command there. Exit code 1: the takeover is rejected, or not yet on the ledger.
+    The host then takes a backup, into the directory of its last one or of the one that it was set up from.
     """
     run_operator_order(folder, OperatorCommand(word=TAKE_OVER), as_json=as_json)

@@ -13,6 +13,7 @@ from node.cli.prose import print_prose
 from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
 from node.consortium.setup.cards import load_card, validate_sp_name
 
+_BACKUP_REASON = "a recovery needs the members' addresses"
 Card = Annotated[Path, typer.Argument(metavar="CARD", help="The provider's card, SP.member.toml.")]
 
 
@@ -37,13 +38,13 @@ def admit(
     act = AdmitMember(member=candidate.member)
     if candidate.address and (text := repeat_admission(folder, act, candidate.address)) and not as_json:
         print_prose(text)
-        back_up_again(folder)
+        back_up_again(folder, _BACKUP_REASON)
         return
     prepare_admission(folder, act, candidate.address, 0 if no_wait else wait)
     try:
         submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
     except typer.Exit:
-        back_up_again(folder)  # an older backup would not know whom to ask for the ledger
+        back_up_again(folder, _BACKUP_REASON)
         raise
 
 

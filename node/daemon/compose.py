@@ -31,6 +31,7 @@ from node.core.store.file import StoreFullError
 from node.core.store.internal_errors import collect_reports, keep_running
 from node.core.store.store import STORE_FILE, Store
 from node.daemon.book_updates import list_book_tasks
+from node.daemon.due_backups import take_due_backups
 from node.daemon.host_roles import HostRoles
 from node.daemon.lease_renewal import LeaseRenewer
 from node.daemon.link_alarms import watch_links
@@ -476,10 +477,12 @@ def _access(
     caught_up: asyncio.Event,
     changed: asyncio.Event,
 ) -> Iterator[NamedTask]:
-    """Yield the tasks that keep the page's users, the ledger's replicas and the encrypted routes current."""
+    """Yield the tasks that keep the page's users, the replicas, the backups and the routes current."""
     if settings.page is not None:
         yield "people", publish_people(settings, state, store, caught_up, changed)
     if guarded is not None:
         yield "growth", guarded.growth.run(state, store, caught_up)
+        backups = partial(take_due_backups, settings, state, store, caught_up)
+        yield "backups", keep_running(settings.data_folder, "backups", backups)
     if guarded is not None and guarded.routes is not None:
         yield "routes", guarded.routes.run(state, store, caught_up)

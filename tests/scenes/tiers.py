@@ -58,6 +58,7 @@ RELEASE_PARTS = {
         "whole/test_drill_*.py",
         "whole/test_*_many.py",
         "whole/test_added_node_*.py",
+        "whole/test_follow_up_backups.py::test_the_node_backs_up_a_new_mirror_and_each_recovery",
         "whole/test_growing.py",
         "whole/test_host_loss.py",
         "whole/test_joining.py",

@@ -37,7 +37,8 @@ def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: Exit
     network, random = FixFounder(tmp_path, stack, has_mirror=True), Random(1)
     rehearsal = yakujo("recover", tmp_path / "second", *network.recovery()[2:])
     assert (rehearsal.returncode, "the old node is still running" in rehearsal.stderr) == (2, True)
-    for number in range(LOSSES):  # always from the first backup
+    shutil.copytree(tmp_path / "backups", tmp_path / "first backups")
+    for number in range(LOSSES):
         done("page", "add", f"leaver{number}", network.node, "--full-name", "A B", "--institution", MANAGER)
         done("reload", network.node)
         traffic = threading.Thread(target=network.send, args=(40, 0.1))
@@ -47,6 +48,8 @@ def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: Exit
         time.sleep(random.uniform(0, 1))
         network.lose_host()
         traffic.join()
+        shutil.rmtree(tmp_path / "backups")  # always from the first backup
+        shutil.copytree(tmp_path / "first backups", tmp_path / "backups")
         if number % 2:
             interrupt_recovery(
                 network, ("network.toml", "data/from-backup.json", "generation.toml")[number % 3]
@@ -216,7 +219,13 @@ def end_quarantine_after_resend(network: Founder) -> None:
         f"{reference} {held[account]} {quantity} {amount} {'-'.join(day)} {account}\n"
         for reference, *day, quantity, account, amount in received
     )
-    assert "has ended" in confirm(network, pairs).stdout
+    ended = confirm(network, pairs)
+    assert (ended.returncode, "has ended" in ended.stdout, "Took the backup" in ended.stderr) == (
+        0,
+        True,
+        True,
+    )
+    assert yakujo("quarantine", network.node).stderr == ""
     network.check_each_is_instructed_once()
     assert "alarm_quarantine" not in network.findings()
 

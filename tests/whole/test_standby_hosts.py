@@ -133,6 +133,7 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
                 for pid in frozen:
                     os.kill(pid, signal.SIGSTOP)
                 before = answers(a)
+                assert "backup_taken" not in b.logged()
                 until(lambda: yakujo("takeover", b.folder).returncode == 0 or host_of(b)["epoch"] == 2)
                 consortium.allocate("sp2", 1)
                 b.wait_until_it_runs()
@@ -148,6 +149,7 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
             until(lambda: host_of(a)["role"] == "standby" and consortium.statuses("sp1") == found_at(b))
             assert (answers(a), is_ready(ports["a"])) == (before, False)
             until(lambda: host_of(a)["active_host"] == "b")
+            until(lambda: '"backup_taken"' in b.logged())
         finally:
             b.end()
     for sp in SERVED:

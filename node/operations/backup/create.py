@@ -13,6 +13,8 @@ from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from adapters.clock import current_time, monotonic
 from adapters.folder_record import RECORD_FILE
+from node.consortium.network.loader import NetworkError, load_network
+from node.consortium.network_state.replay import load_network_state
 from node.consortium.securities.cross_reference import SECURITIES_FILE, copy_cross_reference
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.settings import NodeSettings
@@ -21,6 +23,7 @@ from node.core.base.private_file import chown_to_folder_owner
 from node.core.store.connections import connect
 from node.core.store.locator import LOCATOR_FILE
 from node.core.store.store import STORE_FILE, read_store
+from node.operations.backup.basis import BackupBasis, describe_basis, record_basis
 from node.operations.backup.day_copies import copy_days_to_vault
 from node.operations.backup.locator_copies import back_up_locator
 from node.operations.backup.vault import (
@@ -31,10 +34,12 @@ from node.operations.backup.vault import (
     create_vault,
     read_vault_header,
 )
+from node.operations.recovery.generation import GenerationError
 from node.pipeline.clients.links import list_state_files
 from node.pipeline.clients.settings_files import files_named_in, named_files
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.quarantine import QUARANTINE_FILE
+from node.reporting.inspection.failed_backups import clear_backup_failure
 from node.reporting.inspection.mirror_status import record_backup
 
 COPY, LOCK = "backup-copy.db", "backup-lock"
@@ -104,9 +109,26 @@ def take_backup(
     if not settings.data_folder.exists():
         raise VaultError(f"{folder} has no store yet: start the node once with `yakujo run`")
     with _alone(settings.data_folder / LOCK):
-        taken = _take(settings, folder, _vault(settings, target, reader), keep, progress, began)
+        vault = _vault(settings, target, reader)
+        basis = _read_present_basis(settings)  # before the snapshot, so that a later change is noticed
+        taken = _take(settings, folder, vault, keep, progress, began)
         record_backup(settings, target)
+        record_basis(settings.data_folder, basis)
+        clear_backup_failure(settings.data_folder)
         return taken
+
+
+def _read_present_basis(settings: NodeSettings) -> BackupBasis | None:
+    try:
+        network = load_network(settings.network_file)
+        with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
+            nodes = [one.sp for one in load_network_state(connection, network).now.nodes]
+            return describe_basis(connection, settings, network, nodes)
+    except (
+        NetworkError,
+        GenerationError,
+    ):  # the node's start reports these, and its store still needs a backup
+        return None
 
 
 def _take(
@@ -184,7 +206,8 @@ def _vault(settings: NodeSettings, target: Path, reader: MLKEM768X25519PublicKey
     if card is None:
         if reader is None:
             raise VaultError(
-                f"{target} is not a backup vault yet: name who can restore from it, with --reader"
+                f"{target} is not a backup vault yet: mount it, or name who can restore from it,"
+                " with --reader"
             )
         _, key = create_vault(target, reader)
         vault = Vault(target, key)

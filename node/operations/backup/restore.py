@@ -19,7 +19,7 @@ from node.consortium.setup.data_folder import LOCK_FILE, save_archive_folder
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.consortium.setup.settings import NodeSettings, load_settings
 from node.core.base.output_model import OutputModel
-from node.core.base.private_file import name_file_in_errors, write_private
+from node.core.base.private_file import make_private_folder, name_file_in_errors, write_private
 from node.core.store.archived_days import ArchivedDayError, ArchivedDayReader
 from node.core.store.connections import connect
 from node.core.store.file import STORE_FILE, StoreDamagedError
@@ -86,6 +86,18 @@ def restore_node_folder(
         changed=changed,
         days_written=tuple(days.days),
     )
+
+
+def adopt_vault(settings: NodeSettings, vault: Vault) -> None:
+    """Have a node add its backups to a vault that holds its earlier ones. Raises VaultError."""
+    newest = [read_manifest(vault, name) for name in vault.list_backups()[-1:]]
+    files = (file for one in newest if one.sp == settings.sp for file in one.files)
+    networks = [b"".join(map(vault.get, file.pieces)) for file in files if file.path == NETWORK_FILE]
+    if networks != [settings.network_file.read_bytes()]:
+        raise VaultError(f"its newest backup is not of {settings.sp} in this network")
+    make_private_folder(settings.data_folder)
+    vault.save_key(settings.data_folder)
+    record_backup(settings, vault.folder)
 
 
 def is_unfinished(folder: Path) -> bool:

@@ -1,5 +1,6 @@
 """Record a failed backup for `yakujo status`, since nobody watches scheduled backups."""
 
+import errno
 import json
 import sqlite3
 from collections.abc import Iterator
@@ -18,17 +19,31 @@ _FILE = "backup-failed.json"
 
 @contextmanager
 def record_backup_failure(data_folder: Path) -> Iterator[None]:
-    """Wrap a backup: record its error in the data folder, or clear the record on success."""
+    """Wrap a backup, and record its error in the data folder."""
     try:
         yield
     except (YakujoError, OSError, sqlite3.Error) as error:
-        why = str(error)
-        if isinstance(error, OSError) and error.filename:
-            why = f"{error.filename}: {error.strerror}"
-        told = {"at": current_time().isoformat(), "why": why}
-        with suppress(OSError):  # the error itself matters more
-            write_private(data_folder / _FILE, json.dumps(told).encode())
+        save_backup_failure(data_folder, describe_backup_error(error))
         raise
+
+
+def describe_backup_error(error: Exception) -> str:
+    """Say why a backup has failed."""
+    if not isinstance(error, OSError) or not error.filename:
+        return str(error)
+    hint = " (a service needs the directory in ReadWritePaths)" if error.errno == errno.EROFS else ""
+    return f"{error.filename}: {error.strerror}{hint}"
+
+
+def save_backup_failure(data_folder: Path, reason: str) -> None:
+    """Record that a backup has just failed."""
+    told = {"at": current_time().isoformat(), "why": reason}
+    with suppress(OSError):  # the error itself matters more
+        write_private(data_folder / _FILE, json.dumps(told).encode())
+
+
+def clear_backup_failure(data_folder: Path) -> None:
+    """Delete the record of a failure, once a backup has succeeded."""
     with suppress(PermissionError):
         (data_folder / _FILE).unlink(missing_ok=True)
 

@@ -30,10 +30,14 @@ def find_mirror(settings: NodeSettings) -> Path | None:
     return settings.mirror_folder if settings.standby is None or settings.standby.primary else None
 
 
+def name_usable_mirror(settings: NodeSettings) -> str | None:
+    """Return the mirror that a backup of these settings and keys could open."""
+    return _name_mirror(settings) if (settings.keys_folder / MIRROR_SECRET_FILE).exists() else None
+
+
 def record_backup(settings: NodeSettings, directory: Path) -> None:
     """Record a backup that has just been taken."""
-    has_secret = (settings.keys_folder / MIRROR_SECRET_FILE).exists()
-    last = LastBackup(directory=directory.absolute(), mirror=_name_mirror(settings) if has_secret else None)
+    last = LastBackup(directory=directory.absolute(), mirror=name_usable_mirror(settings))
     write_private(settings.data_folder / _LAST_BACKUP_FILE, last.model_dump_json().encode())
 
 
