@@ -193,7 +193,8 @@ async def trades_on(scene: Scene, node: Node, before: list[list[tuple[Any, ...]]
     texts = b"".join(content for _, content in contents(node)[0])
     assert (b"INVESTORS-1" in texts, b"INVESTORS-2" in texts) == (False, True)
     assert node.rows("SELECT COUNT(*) FROM raw WHERE sealed_key IS NOT NULL") == [(0,)]
-    assert node.alarms() == {}
+    [aside] = node.folder.glob("damaged-*")  # the restore has moved it aside, with the day in it
+    assert list(node.alarms()) == [f"not destroyed/files/{INVESTOR}/{aside.name}"]
 
 
 @pytest.mark.heavy
