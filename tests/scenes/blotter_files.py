@@ -11,10 +11,10 @@ from node.web.uploads.blotter_upload import preview_blotter
 
 
 def read_blotter(
-    view: StoreReader, lei: str, file: bytes, *, some_funds: bool = False, **answers: str
+    view: StoreReader, lei: str, file: bytes, *, some_funds: bool = False, received=None, **answers: str
 ) -> Blotter:
     """Read a file, and confirm what is proposed. answers: the others, by their topic."""
-    origin = BlotterOrigin(file="books", received=current_time(), some_funds=some_funds)
+    origin = BlotterOrigin(file="books", received=received or current_time(), some_funds=some_funds)
     while True:
         preview, blotter = preview_blotter(view, lei, origin, file)
         if blotter is not None:

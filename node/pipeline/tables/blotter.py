@@ -15,8 +15,8 @@ from canonical.message import Role
 from node.pipeline.tables import meanings
 from node.pipeline.tables.blotter_gaps import ROW_TRUNCATED, check_pages, find_truncated_row
 from node.pipeline.tables.blotter_history import select_standing
-from node.pipeline.tables.book_rows import BookBlock, BookRow
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.book_rows import BookBlock, BookRow, EndedRow
+from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -51,6 +51,8 @@ class BlotterTable(NamedTuple):
 
     read: all rows with counterparties on the network. others: the number of rows with each other one.
     named: the counterparty and fund of every row, also of a cancelled one.
+    ended: the rows that it cancels or renumbers, which an earlier file may have had.
+    last_booked: the latest trade date of a row that is no cancellation.
     """
 
     rows: dict[int, list[BookRow]]
@@ -59,6 +61,8 @@ class BlotterTable(NamedTuple):
     read: list[Row]
     others: Counter[str]
     named: set[tuple[str, str]]
+    ended: list[EndedRow]
+    last_booked: date
 
 
 def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
@@ -95,7 +99,8 @@ def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
     ended = (one for one in read if one.values[ACTION] == CANCEL or one.is_reversal)
     for row in (one for one in ended if one.values.keys() >= {*_REQUIRED}):
         named.update((one.block.counterparty, one.fund) for one in _build_rows(layout, row, funds))
-    return BlotterTable(rows, days, errors, read, others, named)
+    last = max([last, *_list_days([one for one in outside if not one.errors])])
+    return BlotterTable(rows, days, errors, read, others, named, list(_iter_ended(layout, read, funds)), last)
 
 
 def _get_text(layout: Layout, source: GridRow, meaning: str) -> str:
@@ -172,6 +177,21 @@ def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow
             line=locate_line("", row.line)[1] or 0,
             is_quoted_in_percent=row.price_unit == PERCENT,
         )
+
+
+def _iter_ended(layout: Layout, rows: Sequence[Row], funds: _FundCodes) -> Iterator[EndedRow]:
+    """Yield each cancelled row, and the earlier number of each amended one."""
+    for row in (one for one in rows if not one.errors):
+        values, is_cancelled = row.values, row.values[ACTION] == CANCEL
+        if not is_cancelled and EARLIER not in values:
+            continue
+        number = next(filter(None, map(values.get, (EARLIER, REFERENCE, meanings.ALLOCATION_ID))), "")
+        if values.keys() >= {*_REQUIRED} and (shares := list(_build_rows(layout, row, funds))):
+            for one in shares:
+                yield EndedRow(number, one.block.trade_date, one.fund, one if is_cancelled else None)
+        else:
+            fund = funds[values.get(COUNTERPARTY, ""), values[ACCOUNT]] if ACCOUNT in values else ""
+            yield EndedRow(number, values.get(TRADE_DATE), fund)
 
 
 def _find_counterparty(layout: Layout, row: Row) -> str:

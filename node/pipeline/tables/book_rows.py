@@ -27,3 +27,18 @@ class BookRow(NamedTuple):
     reference: str
     line: int = 0
     is_quoted_in_percent: bool = False  # in the file; `price` is always for one unit
+    file: str = ""  # set if a later file has added the row to its date's blotter
+
+
+class EndedRow(NamedTuple):
+    """A row that a file cancels, or replaces under another number. row: its figures, if they are stated."""
+
+    number: str
+    trade_date: date | None
+    fund: str
+    row: BookRow | None = None
+
+    def names(self, row: BookRow) -> bool:
+        """Return whether a row has this number, and this date and fund as far as they are stated."""
+        is_on_date = self.trade_date in (None, row.block.trade_date)
+        return row.reference == self.number and is_on_date and self.fund in ("", row.fund)

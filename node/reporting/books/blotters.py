@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import Final
 
 from pydantic import BaseModel
@@ -12,7 +13,7 @@ from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOri
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.tables.blotter import BlotterTable
 from node.pipeline.tables.blotter_gaps import PAGE_MISSING, ROW_TRUNCATED
-from node.pipeline.tables.book_rows import BookBlock, BookRow
+from node.pipeline.tables.book_rows import BookBlock, BookRow, EndedRow
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -26,7 +27,7 @@ from node.pipeline.tables.link_file import (
     list_headings,
 )
 from node.pipeline.tables.master_data import build_lookup
-from node.pipeline.tables.meanings import ACCOUNT, is_quantity
+from node.pipeline.tables.meanings import ACCOUNT, REFERENCE, TRADE_DATE, is_quantity
 from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.standing_answers import StandingAnswers
 from node.pipeline.tables.terms import OFF_NETWORK
@@ -42,8 +43,10 @@ _ANY_SECURITY: Final = ""
 class Blotter(BaseModel):
     """A firm's statement: "this is all that we have on these days". funds, counterparties: None for all.
 
-    differing: the blocks that differed at its first comparison; None before that.
+    differing: the blocks whose agreed trades differed at its first comparison; None before that.
     doubtful: the securities in which an unread row may reverse, cancel or amend a row that was read.
+    adds_rows: its link adds rows of earlier dates to their blotters. late_rows, ended_rows: those still to be
+    added or removed there. restated: the blocks that later files have changed here, with the last one's time.
     """
 
     summary: BlotterSummary
@@ -52,6 +55,10 @@ class Blotter(BaseModel):
     counterparties: frozenset[str] | None = None
     differing: frozenset[BookBlock] | None = None
     doubtful: frozenset[str] = frozenset()
+    adds_rows: bool = False
+    late_rows: list[BookRow] = []
+    ended_rows: list[EndedRow] = []
+    restated: list[tuple[BookBlock, datetime]] = []
 
     def may_overstate(self, block: BookBlock) -> bool:
         """Return whether an unread row may take back some of a block's rows."""
@@ -110,7 +117,35 @@ def read_link_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: 
             if (one.topic, row.values[ACTION]) != ("minus", CANCEL):  # the sign of a reversal is not read
                 asked.append(build_question_problem(one, row.line))
                 read.rows.pop(row.line, None)
-    return build_blotter(origin, link.layout, read, asked)
+    blotter = build_blotter(origin, link.layout, read, asked)
+    return _set_aside_late_rows(blotter, read) if settings.blotter.earlier_dates == "add" else blotter
+
+
+def _set_aside_late_rows(blotter: Blotter, read: BlotterTable) -> Blotter:
+    """Make a blotter speak only for its latest trade date. `add_late_rows` applies the rest."""
+    day, summary = read.last_booked, blotter.summary
+    rows = [one for one in blotter.rows if one.block.trade_date == day]
+    own = {row.values.get(REFERENCE) for row in read.read if row.values.get(TRADE_DATE) == day}
+    facts = {
+        "days": tuple(one for one in summary.days if one == day),
+        "rows": len({one.line for one in rows}),
+    }
+    return blotter.model_copy(
+        update={
+            "summary": summary.model_copy(update=facts),
+            "rows": rows,
+            "adds_rows": True,
+            "late_rows": [
+                one._replace(file=summary.file) for one in blotter.rows if one.block.trade_date != day
+            ],
+            # A cancellation without a date means a row of this file, if that has its number.
+            "ended_rows": [
+                one
+                for one in read.ended
+                if one.trade_date != day and (one.trade_date or one.number not in own)
+            ],
+        }
+    )
 
 
 def build_blotter(

@@ -9,25 +9,36 @@ from canonical.release.finding import DUPLICATE
 from node.consortium.network_state.market_rules import clock_for_security
 from node.reporting.books.results import BooksResult, load_result
 from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.book_models import BookDifference, BookDifferenceKind, BooksState, BooksStatus
+from node.reporting.breaks.book_models import (
+    BookDifference,
+    BookDifferenceKind,
+    BooksState,
+    BooksStatus,
+    DifferingFund,
+    TradeLineState,
+)
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
-from node.reporting.breaks.models import WaitsFor, Words
+from node.reporting.breaks.models import Acts, TradeExplanation, WaitsFor, Words
 from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_items import list_settlement_waits
 from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
+from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 
 PATH: Final = "/compare"
 DUPLICATE_GROUP: Final = f"settlement-{DUPLICATE}"
+_FUNDS_NAMED: Final = 3
+_QUEUED: Final = (TradeLineState.HELD, TradeLineState.UNCANCELLED)
+_ONE_SIDED: Final = (BookDifferenceKind.NOT_BOOKED, BookDifferenceKind.NOT_AGREED)
 
 
 def add_book_items(
     builder: QueueItemBuilder, index: TradeIndex, items: dict[str, QueueItem], failing: Sequence[IndexedTrade]
 ) -> BooksStatus | None:
-    """Add each difference to its trade's item, or as a new one. Return None for a firm without blotters."""
+    """Add each difference to the queue. Return None for a firm without blotters."""
     found = load_result(builder.view, builder.institution)
     result = found or BooksResult(status=BooksStatus(state=BooksState.MISSING))
     status = result.status
@@ -36,20 +47,17 @@ def add_book_items(
         status = status.model_copy(update={"state": state, "missing": missing})
     elif found is None:
         return None
-    differing = {line.trade for one in result.differences for line in one.trades}
-    waits = (
-        list_settlement_waits(builder, (one for one in failing if one.id in differing)) if differing else ()
-    )
-    candidates = {one.key: one for one in reversed([*waits])} | items
-    queued = {(one.waits_for, one.trade.id): key for key, one in candidates.items() if one.trade}
     added, names = list(_list_file_items(builder, status)), SecurityNames(builder.view.register)
+    queued = _index_settlement_items(builder, items, failing, result.differences)
     for one in result.differences:
-        places = (
-            (party, line.trade or "") for party in (WaitsFor.US, WaitsFor.CUSTODIAN) for line in one.trades
+        # A held or outdated instruction is resolved in its trade's own item. Any other difference gets one.
+        trades = (
+            [line.trade for line in one.trades] if all(line.state in _QUEUED for line in one.trades) else []
         )
-        if key := next((queued.pop(place) for place in places if place in queued), None):
+        places = ((party, trade) for party in (WaitsFor.US, WaitsFor.CUSTODIAN) for trade in trades)
+        if item := next((queued.pop(place) for place in places if place in queued), None):
             update = {"books": one, "waits_for": WaitsFor.US}  # a difference always needs the firm
-            items[key] = _with_note(candidates[key], describe_difference(one)).model_copy(update=update)
+            items[item.key] = _with_note(item, describe_difference(one)).model_copy(update=update)
         else:
             added.append(_build_item(builder, names, status, one))
     releasable = set(status.releasable)
@@ -61,14 +69,71 @@ def add_book_items(
     return status
 
 
+def _index_settlement_items(
+    builder: QueueItemBuilder,
+    items: dict[str, QueueItem],
+    failing: Sequence[IndexedTrade],
+    differences: Sequence[BookDifference],
+) -> dict[tuple[WaitsFor, str | None], QueueItem]:
+    """Return the differing trades' settlement items, by who must act and by trade."""
+    differing = {line.trade for one in differences for line in one.trades}
+    waits = (
+        list_settlement_waits(builder, (one for one in failing if one.id in differing)) if differing else ()
+    )
+    found = {one.key: one for one in reversed([*waits])} | items
+    return {
+        (one.waits_for, one.trade.id): one
+        for one in found.values()
+        if one.trade and one.cause is QueueCause.SETTLEMENT
+    }
+
+
+def add_book_differences(view: StoreReader, lei: str, why: TradeExplanation) -> TradeExplanation:
+    """Put a trade's differences from the firm's books before whatever else its explanation says."""
+    result = load_result(view, lei)
+    found = (
+        [one for one in result.differences if any(line.trade == why.trade for line in one.trades)]
+        if result
+        else []
+    )
+    dismissed = filter_dismissed(view.connection, lei, (one.key for one in found))
+    if not (found := [one for one in found if one.key not in dismissed]):
+        return why
+    texts, outcome = [*map(describe_difference, found)], why.outcome
+    texts += [] if outcome.waits_for is WaitsFor.NOBODY else [why.reason]
+    outcome = outcome.model_copy(update={"book_differences": tuple(one.key for one in found)})
+    if outcome.waits_for is not WaitsFor.US:
+        outcome = outcome.model_copy(update={"waits_for": WaitsFor.US, "turn": words("outcome_turn_you")})
+        why = why.model_copy(
+            update={"acts": Acts.YOU, "whose": words("party_you"), "step": words("books_step_trade")}
+        )
+    return why.model_copy(update={"reason": join_words("join_sentences", texts), "outcome": outcome})
+
+
 def describe_difference(one: BookDifference) -> Words:
-    """Say in one sentence what differs."""
+    """Say what differs, with the first funds and their amounts."""
+    sentences = [_describe_fund(one, fund) for fund in one.funds[:_FUNDS_NAMED]]
+    if more := len(one.funds[_FUNDS_NAMED:]) + one.more_funds:
+        sentences.append(words("revision_note_more", count=more))
+    if one.kind is BookDifferenceKind.NOT_BOOKED:
+        sentences.insert(0, words(f"books_unbooked_{one.trades[0].state}"))
+    elif one.kind is BookDifferenceKind.NOT_AGREED:
+        sentences.insert(0, words("books_not_agreed"))
+    return join_words("join_sentences", sentences)
+
+
+def _describe_fund(one: BookDifference, fund: DifferingFund) -> Words:
     is_text = one.field in ("currency", "settlement_date")
-    booked, traded = (value if is_text else grouped(value) for value in (one.in_books, one.in_trades))
-    is_outdated_figure = one.kind is BookDifferenceKind.UNCANCELLED and one.field != "quantity"
-    code = "books_outdated_figure" if is_outdated_figure else f"books_kind_{one.kind}"
-    text = words(code, field=field_name(one.field), booked=booked, traded=traded)
-    return words("books_about", subject=one.account, text=text) if one.account else text
+    booked, traded = (value if is_text else grouped(value) for value in (fund.in_books, fund.in_trades))
+    if one.kind is BookDifferenceKind.UNCANCELLED:
+        code = "books_kind_uncancelled" if one.field == "quantity" else "books_outdated_figure"
+    elif one.kind not in _ONE_SIDED and any(line.state is TradeLineState.OPEN for line in one.trades):
+        code = "books_open_figure"
+    else:
+        code = f"books_kind_{one.kind}"
+    amount = f"{grouped(fund.amount)} {fund.currency}"
+    text = words(code, field=field_name(one.field), booked=booked, traded=traded, amount=amount)
+    return words("books_about", subject=fund.account, text=text) if fund.account else text
 
 
 def _find_missing(builder: QueueItemBuilder, index: TradeIndex, status: BooksStatus) -> date | None:
@@ -146,11 +211,13 @@ def _build_item(
         key=one.key,
         dismissible=one.key,
         group=f"books-{one.kind}",
-        reference=first.reference or f"{blotter.file}:{first.line}",
+        reference=first.reference or f"{first.file or blotter.file}:{first.line}",
         day=one.trade_date,
         title=title,
         step=words("books_step" if trade else "books_step_unsent"),
         trade=trade,
+        amount=one.amount if trade else None,
+        currency=one.currency if trade else None,
         books=one,
         link=f"{PATH}?difference={one.key}",
     )

@@ -1,149 +1,222 @@
 """Compare a firm's booked rows of one block with its trades. Pure.
 
-Books and trades share no key: a firm may book by fill, or under numbers of its own. So both sides are added
-up for each fund. Quantities must be equal. An amount may differ by two minor units for each row, because each
-fill is rounded by itself, plus the tolerance within which the two firms have agreed to match.
+Equal rows and trades are paired off first. The rest is added up for each fund, because books and trades need
+share no key: a firm may book by fill, or under numbers of its own.
 """
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from datetime import date
+from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from canonical.amounts import plain, total
-from canonical.currencies import MINOR_UNITS
+from canonical.amounts import plain
 from node.pipeline.tables.book_rows import BookRow
+from node.reporting.books.figures import (
+    FigureMismatch,
+    TradedShare,
+    compare_figures,
+    sum_gross,
+    sum_quantities,
+)
+from node.reporting.books.pairing import Remainder, group_by_trade, pair_by_number, pair_off
 from node.reporting.breaks.book_models import BookDifferenceKind as Kind
-from node.reporting.breaks.book_models import TradeLineState
-
-ROUNDING_UNITS: Final = 2
-PRICE_ROUNDING_MAX: Final = Decimal("0.00005")  # of the price
-_PRICE_DECIMALS_MIN: Final = 2
-_PARTS_OF_NET: Final = ("gross", "commission", "consumption_tax", "fees", "accrued")
-_ZERO: Final = Decimal(0)
-
-
-class TradedShare(NamedTuple):
-    """A fund's share of a trade. since: its first message, in microseconds. tolerance: of its net amount."""
-
-    row: BookRow
-    trade: str
-    state: TradeLineState
-    since: int = 0
-    tolerance: Decimal = _ZERO
+from node.reporting.breaks.book_models import TradeLineState as State
 
 
 class FundMismatch(NamedTuple):
-    """The first difference of a fund, with the value of each side."""
+    """A difference in one fund, with only the rows and lines that have no equal."""
 
-    kind: Kind
-    field: str
-    in_books: str
-    in_trades: str
+    fund: str
+    figure: FigureMismatch
+    rows: Sequence[BookRow]
+    lines: Sequence[TradedShare]
 
 
 def compare_block(
     rows: Sequence[BookRow], lines: Sequence[TradedShare], *, is_complete: bool
-) -> dict[str, FundMismatch]:
-    """Return the differences by fund. Books that name no funds are compared as a whole, under "".
+) -> list[FundMismatch]:
+    """Return the differences. Books that name no funds are compared as a whole, under the fund "".
 
     is_complete: every row was read. Otherwise an unread row may hold what the books seem to lack.
     """
-    has_funds = all(one.fund for one in rows)
-    booked, traded = defaultdict[str, list[BookRow]](list), defaultdict[str, list[TradedShare]](list)
+    if all(one.fund for one in rows):
+        found = _compare_funds(rows, lines)
+    else:
+        found = _compare_remainder("", rows, lines, _pair_off(rows, lines))
+    return [one for one in found if is_complete or sum_quantities(one.rows) >= _sum_lines(one.lines)]
+
+
+def _compare_funds(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[FundMismatch]:
+    """Compare each fund. An open trade that is not allocated yet may equal the rows of any funds."""
+    rows, unallocated = pair_by_number(rows, [one for one in lines if not one.row.fund])
+    booked, traded = _group_by_fund(rows), defaultdict[str, list[TradedShare]](list)
+    for line in (one for one in lines if one.row.fund):
+        traded[line.row.fund].append(line)
+    left = {fund: _pair_off(booked[fund], traded[fund]) for fund in sorted({*booked, *traded})}
+    unsettled = [fund for fund, one in left.items() if compare_figures(*one)] if unallocated else []
+    spare, unallocated = pair_off([row for fund in unsettled for row in left[fund].rows], unallocated)
+    spare_rows = _group_by_fund(spare)
+    left |= {fund: left[fund]._replace(rows=spare_rows[fund]) for fund in unsettled}
+    found = [
+        one
+        for fund, rest in left.items()
+        for one in _compare_remainder(fund, booked[fund], traded[fund], rest)
+    ]
+    return _compare_unallocated(found, unallocated) if unallocated else found
+
+
+def _group_by_fund(rows: Iterable[BookRow]) -> defaultdict[str, list[BookRow]]:
+    found = defaultdict[str, list[BookRow]](list)
     for row in rows:
-        booked[row.fund if has_funds else ""].append(row)
-    for line in (one for one in lines if one.state is not TradeLineState.OPEN):
-        traded[line.row.fund if has_funds else ""].append(line)
-    return {
-        fund: found
-        for fund in sorted({*booked, *traded})
-        if (found := _compare_fund(booked[fund], traded[fund], is_complete=is_complete))
-    }
-
-
-def _compare_fund(
-    rows: Sequence[BookRow], lines: Sequence[TradedShare], *, is_complete: bool
-) -> FundMismatch | None:
-    ours = [one.row for one in lines]
-    booked, traded = (total(one.quantity for one in side) for side in (rows, ours))
-    if booked < traded and not is_complete:
-        return None
-    if any(one.state is TradeLineState.UNCANCELLED for one in lines):  # even if the sums happen to be equal
-        return _compare_outdated(rows, lines)
-    if booked != traded:
-        kind = Kind.QUANTITY if rows and ours else Kind.NOT_AGREED if rows else Kind.NOT_BOOKED
-        return FundMismatch(kind, "quantity", plain(booked), plain(traded))
-    tolerance = total(one.tolerance for one in lines)
-    return next(_compare_terms(rows, ours), None) or next(_compare_money(rows, ours, tolerance), None)
-
-
-def _compare_outdated(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> FundMismatch:
-    """Compare the books with what can settle now. A held replacement cannot settle beside the old one."""
-    live = [one.row for one in lines if one.state is not TradeLineState.HELD]
-    booked, traded = (total(one.quantity for one in side) for side in (rows, live))
-    found = FundMismatch(Kind.QUANTITY, "quantity", plain(booked), plain(traded))
-    if rows and booked == traded:
-        found = next(_compare_terms(rows, live), None) or next(_compare_money(rows, live, _ZERO), found)
-    return found._replace(kind=Kind.UNCANCELLED)
-
-
-def _compare_terms(rows: Sequence[BookRow], ours: Sequence[BookRow]) -> Iterator[FundMismatch]:
-    """Compare the quantity in each currency and on each date. A row without a date fits any."""
-    for kind in (Kind.CURRENCY, Kind.SETTLEMENT_DATE):
-        booked, traded = (_add_up_by(kind.value, side) for side in (rows, ours))
-        if any(quantity > traded.get(value, _ZERO) for value, quantity in booked.items()):
-            first, second = (", ".join(sorted(map(str, side))) for side in (booked, traded))
-            yield FundMismatch(kind, kind.value, first, second)
-
-
-def _add_up_by(field: str, rows: Sequence[BookRow]) -> dict[str | date, Decimal]:
-    found = defaultdict[str | date, Decimal](Decimal)
-    for row in rows:
-        if value := getattr(row, field):
-            found[value] += row.quantity
+        found[row.fund].append(row)
     return found
 
 
-def _compare_money(
-    rows: Sequence[BookRow], ours: Sequence[BookRow], tolerance: Decimal
-) -> Iterator[FundMismatch]:
-    """Compare the net amount, which is what settles. Without it, compare the price and each stated part.
+def _pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> Remainder:
+    """Pair off equal rows and trades. An outdated instruction always remains.
 
-    A cell that is empty in only some of the rows counts as zero, so that it cannot hide the others.
+    So does a held trade beside it: it cannot settle, and its row shows how the old instruction differs.
     """
-    for currency in sorted({one.currency for one in rows}):
-        booked, traded = ([one for one in side if one.currency == currency] for side in (rows, ours))
-        rounding = Decimal(ROUNDING_UNITS * max(len(booked), len(traded)))
-        allowed = rounding.scaleb(-MINOR_UNITS.get(currency, 0)) + tolerance
-        has_net = any("net" in one.amounts for one in booked)
-        if not has_net:
-            yield from _compare_prices(booked, traded, tolerance)
-        for name in (*(("net",) if has_net else _PARTS_OF_NET), "settlement_amount"):
-            if any(name in one.amounts for one in booked) and all(name in one.amounts for one in traded):
-                stated, agreed = _add_up(booked, name), _add_up(traded, name)
-                tax = _add_up(traded, "consumption_tax") if name == "commission" else _ZERO  # may be included
-                if min(abs(stated - agreed), abs(stated - agreed - tax)) > allowed:
-                    yield FundMismatch(Kind.AMOUNT, name, plain(stated), plain(agreed))
+    states = {one.state for one in lines}
+    kept = (State.UNCANCELLED, State.HELD) if State.UNCANCELLED in states else ()
+    left = pair_off(rows, [one for one in lines if one.state not in kept])
+    return Remainder(left.rows, [*left.lines, *(one for one in lines if one.state in kept)])
 
 
-def _add_up(rows: Sequence[BookRow], name: str) -> Decimal:
-    return total(one.amounts.get(name, _ZERO) for one in rows)
+def _compare_remainder(
+    fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShare], left: Remainder
+) -> list[FundMismatch]:
+    """Compare what remains of a fund's rows and lines."""
+    if any(one.state is State.UNCANCELLED for one in left.lines):
+        return _compare_outdated(fund, left)
+    found = _compare_sums(fund, *left)
+    if not any(one.rows and one.lines for one in found):
+        return found
+    # A paired row may have been one fill of a larger trade, or have evened out the rounding of the others.
+    wholes = (one for one in (lines, _list_expected(lines)) if all("net" in line.row.amounts for line in one))
+    return found if all(compare_figures(rows, one) for one in wholes) else []
 
 
-def _compare_prices(
-    rows: Sequence[BookRow], ours: Sequence[BookRow], tolerance: Decimal
-) -> Iterator[FundMismatch]:
-    """Compare average prices. Either may be rounded, which changes it by less than its last digit."""
-    quantity = total(one.quantity for one in rows)
-    booked, traded = (total(one.quantity * one.price for one in side) / quantity for side in (rows, ours))
-    decimals = min(max(len(plain(one.price).partition(".")[2]) for one in side) for side in (rows, ours))
-    rounding = min(Decimal(1).scaleb(-max(decimals, _PRICE_DECIMALS_MIN)), traded * PRICE_ROUNDING_MAX)
-    gap = abs(booked - traded)
-    if gap >= rounding and gap * quantity > tolerance:
-        if all(one.is_quoted_in_percent for one in rows):
-            booked, traded = booked * 100, traded * 100
-        yield FundMismatch(
-            Kind.PRICE, "price", plain(Decimal(f"{booked:.8f}")), plain(Decimal(f"{traded:.8f}"))
+def _compare_sums(fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[FundMismatch]:
+    """Compare unpaired rows with the trades that they most likely stand for."""
+    if not rows:
+        return list(_list_unbooked(fund, _list_expected(lines)))
+    nearest = _select_nearest(rows, lines)
+    if (figure := compare_figures(rows, nearest)) is None:
+        return []
+    # Rows with a trade's reference are about that trade, so the other trades are judged without them.
+    numbered = {one.reference for one in rows} & {one.row.reference for one in lines} - {""}
+    if numbered and len(group_by_trade(lines)) > 1:
+        return _compare_by_number(fund, rows, lines, numbered)
+    # The books are short by exactly one trade, in quantity and in value: that trade is not booked.
+    surplus, gross = _measure_surplus(rows, nearest)
+    if missing := _find_trade(nearest, -surplus, -gross):
+        others = [one for one in nearest if one.trade != missing[0].trade]
+        rest = compare_figures(rows, others)
+        if rest is None or _measure_surplus(rows, others) == (0, 0):
+            return [
+                *_list_unbooked(fund, missing),
+                *([FundMismatch(fund, rest, rows, others)] if rest else []),
+            ]
+    # The books exceed the trades by exactly one row that they have twice: that row is not agreed.
+    if (at := _find_repeated_row(rows, surplus)) and not compare_figures(
+        [*rows[:at], *rows[at + 1 :]], nearest
+    ):
+        figure = FigureMismatch(Kind.NOT_AGREED, "quantity", plain(surplus), "0")
+        return [FundMismatch(fund, figure, [rows[at]], ())]
+    return [FundMismatch(fund, figure, rows, nearest)]
+
+
+def _select_nearest(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[TradedShare]:
+    """Return the trades that the blotter must have, with none, one or all others: whatever fits best."""
+    expected, optional = _list_expected(lines), [one for one in lines if not one.is_expected]
+    fitting = _find_trade(optional, *_measure_surplus(rows, expected))
+    return min(
+        (expected, [*expected, *fitting], [*expected, *optional]),
+        key=lambda one: (abs(sum_quantities(rows) - _sum_lines(one)), bool(compare_figures(rows, one))),
+    )
+
+
+def _compare_by_number(
+    fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShare], numbered: set[str]
+) -> list[FundMismatch]:
+    """Compare the rows and trades of each of these references by themselves, and then all others."""
+    booked, traded = defaultdict[str, list[BookRow]](list), defaultdict[str, list[TradedShare]](list)
+    for row in rows:
+        booked[row.reference if row.reference in numbered else ""].append(row)
+    for line in lines:
+        traded[line.row.reference if line.row.reference in numbered else ""].append(line)
+    figures = {one: compare_figures(booked[one], traded[one]) for one in sorted(numbered)}
+    found = [FundMismatch(fund, figure, booked[at], traded[at]) for at, figure in figures.items() if figure]
+    return [*found, *_compare_sums(fund, booked[""], traded[""])]
+
+
+def _measure_surplus(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> tuple[Decimal, Decimal]:
+    """Return by how much the rows exceed the lines, in quantity and in gross amount."""
+    return sum_quantities(rows) - _sum_lines(lines), sum_gross(rows) - sum_gross(one.row for one in lines)
+
+
+def _list_unbooked(fund: str, lines: Sequence[TradedShare]) -> Iterator[FundMismatch]:
+    for trade in group_by_trade(lines):
+        figure = FigureMismatch(Kind.NOT_BOOKED, "quantity", "0", plain(_sum_lines(trade)))
+        yield FundMismatch(fund, figure, (), trade)
+
+
+def _find_trade(lines: Sequence[TradedShare], quantity: Decimal, gross: Decimal) -> list[TradedShare]:
+    """Return the trade with this quantity whose gross amount is nearest; of equal ones, the last."""
+    fitting = [one for one in group_by_trade(lines) if _sum_lines(one) == quantity]
+    return min(
+        reversed(fitting), key=lambda trade: abs(sum_gross(one.row for one in trade) - gross), default=[]
+    )
+
+
+def _find_repeated_row(rows: Sequence[BookRow], quantity: Decimal) -> int | None:
+    """Return the place of the first row with this quantity that repeats an earlier row."""
+    first = dict[tuple[str, Decimal], int]()
+    fitting = ((at, row) for at, row in enumerate(rows) if row.quantity == quantity)
+    return next((at for at, row in fitting if first.setdefault((row.fund, row.price), at) != at), None)
+
+
+def _compare_outdated(fund: str, left: Remainder) -> list[FundMismatch]:
+    """Compare the books with the outdated instructions. They are a difference even if the sums are equal."""
+    outdated = [one for one in left.lines if one.state is State.UNCANCELLED]
+    held = [one for one in left.lines if one.state is State.HELD]
+    rows, found = left.rows, list[FundMismatch]()
+    # Any further trade is a difference of its own, with the rows that are not the held replacements'.
+    if further := [one for one in left.lines if one.state not in (State.UNCANCELLED, State.HELD)]:
+        rest = pair_off(rows, held).rows
+        taken = set(map(id, rest))
+        rows, found = [one for one in rows if id(one) not in taken], _compare_sums(fund, rest, further)
+    quantities = plain(sum_quantities(rows)), plain(_sum_lines(outdated))
+    figure = compare_figures(rows, outdated) or FigureMismatch(Kind.QUANTITY, "quantity", *quantities)
+    return [*found, FundMismatch(fund, figure._replace(kind=Kind.UNCANCELLED), rows, [*outdated, *held])]
+
+
+def _compare_unallocated(found: list[FundMismatch], unallocated: Sequence[TradedShare]) -> list[FundMismatch]:
+    """Compare the unpaired open trades without funds with what the funds' books have in excess."""
+    excess, others = list[FundMismatch](), list[FundMismatch]()
+    for one in found:
+        is_excess = one.figure.kind is not Kind.UNCANCELLED and sum_quantities(one.rows) > _sum_lines(
+            one.lines
         )
+        (excess if is_excess else others).append(one)
+    rows, lines = [row for one in excess for row in one.rows], [line for one in excess for line in one.lines]
+    joined = _compare_sums("", rows, [*lines, *unallocated])
+    if not any(one.rows and one.lines for one in joined):
+        return [*others, *(one._replace(fund=_get_only_fund(one)) for one in joined)]
+    # The rows still differ, so each fund keeps its difference, and shows the open trades that it may be.
+    shown = [line for one in joined for line in one.lines if not line.row.fund]
+    return [*others, *(one._replace(lines=[*one.lines, *shown]) for one in excess)]
+
+
+def _get_only_fund(one: FundMismatch) -> str:
+    funds = {row.fund for row in (*one.rows, *(line.row for line in one.lines))}
+    return funds.pop() if len(funds) == 1 else ""
+
+
+def _list_expected(lines: Iterable[TradedShare]) -> list[TradedShare]:
+    return [one for one in lines if one.is_expected]
+
+
+def _sum_lines(lines: Iterable[TradedShare]) -> Decimal:
+    return sum_quantities(one.row for one in lines)

@@ -7,7 +7,7 @@ looks at the blotters and trades that have come since.
 import sqlite3
 from collections.abc import Callable
 from contextlib import closing
-from datetime import date
+from datetime import date, datetime
 from functools import lru_cache
 from typing import Final
 
@@ -31,6 +31,10 @@ class BooksResult(BaseModel):
     status: BooksStatus = BooksStatus(state=BooksState.COMPARING)
     differences: tuple[BookDifference, ...] = ()
     proved: dict[str, tuple[date, str]] = {}
+
+
+class _StatusOnly(BaseModel):
+    status: BooksStatus
 
 
 def load_result(view: StoreReader, lei: str) -> BooksResult | None:
@@ -62,11 +66,21 @@ def is_proved_by_books(view: StoreReader, lei: str, question: str) -> bool:
 
 @lru_cache(maxsize=32)
 def parse_result(content: bytes) -> BooksResult:
-    """Parse a result. One that is missing or damaged is being worked out again."""
+    """Parse a result. One that is missing, damaged or of an earlier release is being worked out again."""
     try:
         return BooksResult.model_validate_json(content)
     except ValidationError:
-        return BooksResult()
+        return BooksResult(
+            status=BooksStatus(state=BooksState.COMPARING, last_agreed=_read_last_agreed(content))
+        )
+
+
+def _read_last_agreed(content: bytes) -> datetime | None:
+    """Read the one fact of a result that a new comparison cannot work out again."""
+    try:
+        return _StatusOnly.model_validate_json(content).status.last_agreed
+    except ValidationError:
+        return None
 
 
 def _list_blotters(folder: BlotterFolder) -> set[str]:

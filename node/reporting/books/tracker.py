@@ -4,15 +4,12 @@ from collections import Counter, defaultdict
 from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
-from decimal import Decimal
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 
-from canonical.amounts import plain
 from canonical.release.finding import DUPLICATE
-from canonical.trade import Side
 from node.core.rules.document import RulesDocument
 from node.pipeline.clients.blotter_folder import DRAFT, FOLDER, READ, UNREAD, BlotterFolder, BlotterOrigin
 from node.pipeline.tables.book_rows import BookBlock, BookRow
@@ -22,26 +19,21 @@ from node.pipeline.trade_notes.clearance import find_trade, list_open_requests
 from node.pipeline.trade_view.own_terms import ARE_AGREED, role_in
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot, has_marks
 from node.reporting.books.blotters import Blotter, build_unread, read_link_blotter
-from node.reporting.books.comparison import FundMismatch, TradedShare, compare_block
+from node.reporting.books.comparison import FundMismatch, compare_block
+from node.reporting.books.differences import AT_REST, build_difference, group_mismatches, rank_group
+from node.reporting.books.figures import TradedShare, sum_quantities
+from node.reporting.books.late_rows import add_late_rows
 from node.reporting.books.results import MARKS, RESULT, BooksResult, parse_result
 from node.reporting.books.trade_lines import ComparedMarks, TradeLineReader, iter_changed_trades
-from node.reporting.breaks.book_models import (
-    BookDifference,
-    BooksState,
-    BooksStatus,
-    ComparedLine,
-    TradeLineState,
-)
-from node.reporting.breaks.dismissals import build_item_key
+from node.reporting.breaks.book_models import BooksState, BooksStatus, TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.trades import IndexedTrade
 
 DIFFERENCES_MAX: Final = 1_000  # listed at a time; all are counted
-LINES_MAX: Final = 20  # of each side of a difference
 KEPT: Final = timedelta(days=7)
 KEPT_WITH_DIFFERENCES: Final = timedelta(days=31)
 _INDEX_SECONDS: Final = 600.0
-_AT_REST: Final = (TradeLineState.AGREED, TradeLineState.INSTRUCTED)
 _TRACKERS: Final = dict[Path, "BooksTracker"]()
 
 
@@ -70,7 +62,7 @@ class _BlockResult(NamedTuple):
     blotter: str
     rows: Sequence[BookRow]
     lines: Sequence[TradedShare]
-    funds: Mapping[str, FundMismatch]
+    funds: Sequence[FundMismatch]
 
 
 class BooksTracker:
@@ -83,6 +75,8 @@ class BooksTracker:
         self._lines = dict[BookBlock, dict[str, list[TradedShare]]]()  # by trade
         self._blocks = dict[str, set[BookBlock]]()  # by trade
         self._open = dict[BookBlock, list[TradedShare]]()
+        self._open_trades = dict[IndexedTrade, list[TradedShare]]()
+        self._restated = dict[tuple[str, BookBlock], datetime]()
         self._results = dict[BookBlock, list[_BlockResult]]()
         self._days = set[date]()
         self._marks: ComparedMarks | None = None
@@ -102,7 +96,8 @@ class BooksTracker:
                 del self._results[block]
         for name, blotter in self._blotters.items():
             if blotter.differing is None and name in self._folder.list_names(READ):
-                blotter.differing = frozenset(at for at, one in self._list_differing() if one.blotter == name)
+                own = ((at, one) for at, each in self._results.items() for one in each if one.blotter == name)
+                blotter.differing = frozenset(at for at, one in own if _is_undecided(one))
                 blotter.save(self._folder)
         assert self._marks is not None
         for file, record in ((RESULT, self._summarize(view)), (MARKS, self._marks)):
@@ -129,8 +124,10 @@ class BooksTracker:
     def _load_blotters(self, now: datetime, received: Container[str]) -> bool:
         """Load the blotters in force, and delete the others. Return whether anything has changed."""
         found, differing = dict[str, Blotter](), {one.blotter for _, one in self._list_differing()}
-        for name in (one for one in reversed(self._folder.list_names(READ)) if one in received):
-            blotter = self._blotters.get(name) or self._load(name, now)
+        names = (one for one in self._folder.list_names(READ) if one in received)
+        loaded = {name: self._blotters.get(name) or self._load(name, now) for name in names}
+        has_late_rows = self._add_late_rows(loaded)
+        for name, blotter in reversed(loaded.items()):
             is_done = found and name in self._blotters and name not in differing
             age = now - blotter.summary.received
             if age > (KEPT if is_done else KEPT_WITH_DIFFERENCES) or blotter.is_replaced_by(
@@ -139,13 +136,28 @@ class BooksTracker:
                 self._folder.delete(name, READ)
             else:
                 found[name] = blotter
-        if found.keys() == self._blotters.keys():
+        if found.keys() == self._blotters.keys() and not has_late_rows:
             return False
         self._blotters, self._rows = found, {}
+        self._restated = {(name, block): at for name, one in found.items() for block, at in one.restated}
         for name, blotter in found.items():
             for row in (one for one in blotter.rows if self._find_blotter(one) == name):
                 self._rows.setdefault(row.block, {}).setdefault(name, []).append(row)
         return True
+
+    def _add_late_rows(self, loaded: dict[str, Blotter]) -> bool:
+        """Apply new blotters' late rows, the oldest blotter first. Return whether there were any."""
+        late = [(name, one) for name, one in loaded.items() if one.late_rows or one.ended_rows]
+        for name, blotter in late:
+            earlier = [one for at, one in reversed(loaded.items()) if at < name]
+            for one in (
+                *add_late_rows(blotter, earlier),
+                blotter,
+            ):  # after a crash, the rows replace themselves
+                one.save(self._folder)
+            if not blotter.summary.days and not blotter.summary.unread_count:  # it only cancelled rows
+                self._folder.delete(loaded.pop(name).summary.id, READ)
+        return bool(late)
 
     def _load(self, name: str, now: datetime) -> Blotter:
         try:
@@ -155,15 +167,18 @@ class BooksTracker:
             return Blotter(summary=summary.model_copy(update={"id": name}))
 
     def _find_blotter(self, row: BookRow) -> str:
-        """Return the latest blotter that speaks for a row; empty if none does."""
-        return next((name for name, one in self._blotters.items() if one.covers(row)), "")
+        """Return the latest blotter that speaks for a row, else one with late rows of its date, or ""."""
+        day, blotters = row.block.trade_date, self._blotters.items()
+        found = next((name for name, one in blotters if one.covers(row)), "")
+        return found or next((name for name, one in blotters if day in one.summary.partial_days), "")
 
     def _read_trades(self, view: StoreReader, index: TradeIndex) -> set[BookBlock]:
         """Read the trades of new days, and those that have changed. Return their blocks."""
-        store, days = view.connection, {day for one in self._blotters.values() for day in one.summary.days}
+        store, summaries = view.connection, [one.summary for one in self._blotters.values()]
+        days = {day for one in summaries for day in (*one.days, *one.partial_days)}
         # The end of a hold leaves no mark, so those trades are read each time.
         unsettled = (line for each in self._results.values() for one in each for line in one.lines)
-        names = {one.trade for one in unsettled if one.state not in _AT_REST} & self._blocks.keys()
+        names = {one.trade for one in unsettled if one.state not in AT_REST} & self._blocks.keys()
         if not days or self._marks is None or not has_marks(store, self._marks.known):
             names, self._days = set(self._blocks), set()
         else:
@@ -198,11 +213,14 @@ class BooksTracker:
     def _read_open(self, view: StoreReader, index: TradeIndex, reader: TradeLineReader) -> set[BookBlock]:
         with index.with_pending(view, 1.0):
             listed = [one for one in index.list_open(self._lei) if one.trade_date in self._days]
+        self._open_trades = {
+            trade: self._open_trades.get(trade) or reader.read_open(trade)
+            for trade in listed
+            if trade.status not in ARE_AGREED and trade.rejected_by is not role_in(trade, self._lei)
+        }
         before, self._open = self._open, {}
-        for trade in listed:
-            if trade.status not in ARE_AGREED and trade.rejected_by is not role_in(trade, self._lei):
-                line = reader.describe_open(trade)
-                self._open.setdefault(line.row.block, []).append(line)
+        for line in (one for each in self._open_trades.values() for one in each):
+            self._open.setdefault(line.row.block, []).append(line)
         return {one for one in (*before, *self._open) if before.get(one) != self._open.get(one)}
 
     def _compare(self, block: BookBlock) -> Iterator[_BlockResult]:
@@ -211,11 +229,16 @@ class BooksTracker:
         for line in (one for each in self._lines.get(block, {}).values() for one in each):
             traded[self._find_blotter(line.row)].append(line)
         unagreed = self._open.get(block, [])
-        for name in sorted({*booked, *traded} or {self._find_blotter(one.row) for one in unagreed}):
-            rows, lines = booked.get(name, []), [*traded[name], *unagreed]
-            state, funds = (
-                _judge(self._blotters[name], block, rows, lines) if name else (BooksState.PARTIAL, {})
-            )
+        owners = [self._find_blotter(one.row) for one in unagreed]
+        for name in sorted({*booked, *traded, *filter(None, owners)} or {*owners}):
+            rows, lines = booked.get(name, []), list(traded[name])
+            for line, owner in zip(unagreed, owners, strict=True):
+                lines.append(line._replace(is_expected=line.is_expected and owner == name))
+            state, funds = BooksState.PARTIAL, list[FundMismatch]()
+            if name:
+                state, funds = _judge(
+                    self._blotters[name], block, rows, lines, self._restated.get((name, block))
+                )
             if state is not BooksState.AGREES:
                 yield _BlockResult(state, name, rows, lines, funds)
 
@@ -225,7 +248,12 @@ class BooksTracker:
         ]
 
     def _summarize(self, view: StoreReader) -> BooksResult:
-        summaries, differing = [one.summary for one in self._blotters.values()], self._list_differing()
+        summaries = [one.summary for one in self._blotters.values()]
+        differing = [
+            (at, one.blotter, funds)
+            for at, one in self._list_differing()
+            for funds in group_mismatches(one.funds)
+        ]
         latest, results = summaries[0], [(at, one) for at, each in self._results.items() for one in each]
         states = {BooksState.AGREES, *(one.state for at, one in results if at.trade_date in latest.days)}
         states |= {BooksState.DIFFERS} if differing else set()
@@ -241,19 +269,19 @@ class BooksTracker:
             blotters=tuple(one.model_copy(update={"changed": changed[one.id]}) for one in summaries),
             releasable=tuple(sorted(set(proved.values()))),
         )
-        # A block with trades can move wrong money, so it is listed before one that is only in the books.
-        differing.sort(key=lambda one: (not one[1].lines, -one[0].trade_date.toordinal(), one[0]))
+        differing.sort(key=lambda one: (rank_group(one[2]), -one[0].trade_date.toordinal(), one[0]))
         blocks = {question: min(self._blocks[trade]) for question, trade in proved.items()}
         return BooksResult(
             status=status,
-            differences=tuple(_describe(*one) for one in differing[:DIFFERENCES_MAX]),
+            differences=tuple(build_difference(*one) for one in differing[:DIFFERENCES_MAX]),
             proved={question: (one.trade_date, one.security) for question, one in blocks.items()},
         )
 
     def _iter_proved(self, view: StoreReader) -> Iterator[tuple[str, str]]:
         """Yield question and trade where the books have both a possible duplicate and the earlier trade."""
-        if any(not one.summary.days for one in self._blotters.values()):
-            return  # the unread file may correct any other
+        blotters = self._blotters.values()
+        if any(not one.summary.days or (one.adds_rows and one.summary.unread_count) for one in blotters):
+            return  # the unread file or row may correct any other blotter
         for one in list_open_requests(view.connection, self._lei, since=min(self._days)):
             if one.question == DUPLICATE and one.earlier and not one.kept:
                 trade, earlier = (find_trade(view.connection, one, name) for name in (one.trade, one.earlier))
@@ -264,12 +292,16 @@ class BooksTracker:
     def _is_proof(self, block: BookBlock) -> bool:
         """Return whether complete blotters equal a block's live and held instructions together.
 
-        An open or changing trade spoils the proof: the books' second trade may be that one.
+        An open or changing trade spoils the proof: the books' second trade may be that one. So does an added
+        row, unless all rows have numbers: it may be the amendment of a known row.
         """
+        rows = [one for each in self._rows.get(block, {}).values() for one in each]
+        if any(one.file for one in rows) and not all(one.reference for one in rows):
+            return False
         results = self._results.get(block, ())
         is_equal = all(one.state is BooksState.PENDING for one in results)
         return is_equal and all(
-            line.state in (*_AT_REST, TradeLineState.HELD) for one in results for line in one.lines
+            line.state in (*AT_REST, TradeLineState.HELD) for one in results for line in one.lines
         )
 
 
@@ -278,57 +310,37 @@ def _build_failed(origin: BlotterOrigin) -> Blotter:
 
 
 def _judge(
-    blotter: Blotter, block: BookBlock, rows: Sequence[BookRow], lines: Sequence[TradedShare]
-) -> tuple[BooksState, dict[str, FundMismatch]]:
-    """Compare a block. A blotter cannot know of later trades and changes, so those are no differences."""
-    is_complete, received = not blotter.summary.unread_count, blotter.summary.received.timestamp() * 1_000_000
+    blotter: Blotter,
+    block: BookBlock,
+    rows: Sequence[BookRow],
+    lines: Sequence[TradedShare],
+    restated: datetime | None,
+) -> tuple[BooksState, list[FundMismatch]]:
+    """Compare a block. A blotter cannot know of later trades and changes, so those are no differences.
+
+    restated: when a later file last changed the block's rows.
+    """
+    is_complete = not blotter.summary.unread_count
     if not is_complete and blotter.may_overstate(block):
-        return BooksState.INCOMPLETE, {}
-    if funds := compare_block(rows, lines, is_complete=is_complete):
-        was_equal = blotter.differing is not None and block not in blotter.differing
-        known = [one for one in lines if one.since <= received]
-        is_later = was_equal or not compare_block(rows, known, is_complete=is_complete)
-        return BooksState.OUTDATED if is_later else BooksState.DIFFERS, funds
+        return BooksState.INCOMPLETE, []
+    is_whole_day = block.trade_date in blotter.summary.days
+    received = (restated or blotter.summary.received).timestamp() * 1_000_000
+    known = [
+        one._replace(is_expected=one.is_expected and is_whole_day and one.since <= received) for one in lines
+    ]
+    if funds := compare_block(rows, known, is_complete=is_complete):
+        was_equal = restated is None and blotter.differing is not None and block not in blotter.differing
+        return BooksState.OUTDATED if was_equal else BooksState.DIFFERS, funds
+    agreed = [one._replace(is_expected=one.state is not TradeLineState.OPEN) for one in lines]
+    if agreed != known and compare_block(rows, agreed, is_complete=is_complete):
+        return BooksState.OUTDATED if is_whole_day else BooksState.PARTIAL, []
     if not is_complete:
-        return BooksState.INCOMPLETE, {}
-    return BooksState.AGREES if all(one.state in _AT_REST for one in lines) else BooksState.PENDING, {}
+        return BooksState.INCOMPLETE, []
+    return BooksState.AGREES if all(one.state in AT_REST for one in lines) else BooksState.PENDING, []
 
 
-def _describe(block: BookBlock, found: _BlockResult) -> BookDifference:
-    """Describe a difference. Its first trade is the likeliest to need a person: unfinished, or the latest."""
-    (account, first), shown = next(iter(found.funds.items())), {"", *found.funds}
-    rows = [one for one in found.rows if not account or one.fund in shown]
-    lines = [one for one in found.lines if not account or one.row.fund in shown]
-    lines.sort(key=lambda one: (one.state in _AT_REST, -one.since, one.trade))
-    return BookDifference(
-        key=build_item_key(
-            "books", *map(str, block), *(" ".join((at, *one)) for at, one in found.funds.items())
-        ),
-        blotter=found.blotter,
-        trade_date=block.trade_date,
-        counterparty_lei=block.counterparty,
-        side=Side(block.side),
-        isin=block.security,
-        account=account,
-        rows=tuple(map(_describe_line, rows[:LINES_MAX])),
-        trades=tuple(_describe_line(one.row, one.trade, one.state) for one in lines[:LINES_MAX]),
-        more_lines=len(rows[LINES_MAX:]) + len(lines[LINES_MAX:]),
-        **first._asdict(),
-    )
-
-
-def _describe_line(
-    row: BookRow, trade: str | None = None, state: TradeLineState | None = None
-) -> ComparedLine:
-    return ComparedLine(
-        reference=row.reference,
-        account=row.fund,
-        quantity=plain(row.quantity),
-        price=plain(Decimal(f"{row.price:.10f}")),
-        currency=row.currency,
-        settlement_date=row.settlement_date,
-        amounts={name: plain(one) for name, one in row.amounts.items()},
-        line=row.line or None,
-        trade=trade,
-        state=state,
-    )
+def _is_undecided(result: _BlockResult) -> bool:
+    """Return whether a block differs, or has rows whose trade may yet be agreed with other figures."""
+    agreed = [one for one in result.lines if one.state is not TradeLineState.OPEN]
+    awaits_trade = sum_quantities(result.rows) > sum_quantities(one.row for one in agreed)
+    return result.state is BooksState.DIFFERS or awaits_trade

@@ -23,10 +23,11 @@ from node.pipeline.settlement.decisions import is_uncancelled
 from node.pipeline.settlement.fund_status import is_live_or_settled
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.tables.book_rows import BookBlock, BookRow
-from node.pipeline.trade_view.own_terms import find_record
+from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
-from node.reporting.books.comparison import TradedShare
+from node.reporting.books.figures import TradedShare
+from node.reporting.books.open_lines import read_open_rows
 from node.reporting.breaks.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index_entry import LedgerTimeCache
@@ -82,12 +83,25 @@ class TradeLineReader:
             lines.append(TradedShare(row, name, TradeLineState.UNCANCELLED))
         return lines
 
-    def describe_open(self, trade: TradeSummary) -> TradedShare:
-        """Return the block of a trade that is not agreed, as the firm's lists show it."""
+    def read_open(self, trade: TradeSummary) -> list[TradedShare]:
+        """Return the funds of an open trade. The books must have it if the firm has sent it."""
         other, reference = self._name(trade)
         block = BookBlock(trade.trade_date, other, trade.side.value, trade.isin or trade.japan_code or "")
         figures = (trade.quantity or _ZERO, trade.price or _ZERO, trade.currency or "", trade.settlement_date)
-        return TradedShare(BookRow(block, "", *figures, {}, reference), trade.id, TradeLineState.OPEN)
+        role, since = role_in(trade, self._lei), self._times.at(trade.opened)
+        rows = read_open_rows(
+            self._view.connection, trade.id, BookRow(block, "", *figures, {}, reference), role
+        )
+        return [
+            TradedShare(
+                one,
+                trade.id,
+                TradeLineState.OPEN,
+                since,
+                is_expected=role in trade.spoke and bool(one.quantity),
+            )
+            for one in rows
+        ]
 
     def _name(self, trade: TradeSummary) -> tuple[str, str]:
         """Return a trade's counterparty and its reference, the firm's own if it has one."""

@@ -1,5 +1,6 @@
 """The result of comparing a firm's blotters with its trades, as the page and the API show it."""
 
+from collections.abc import Iterable
 from datetime import date, datetime
 from enum import StrEnum
 
@@ -37,7 +38,7 @@ class BookDifferenceKind(StrEnum):
 class TradeLineState(StrEnum):
     """How far a fund's share of a trade has come."""
 
-    OPEN = "open"  # not agreed, and so in no sum
+    OPEN = "open"  # not agreed
     AGREED = "agreed"  # the firm instructs it by other means
     CHANGING = "changing"
     HELD = "held"  # not sent, or rejected by the custodian
@@ -46,7 +47,10 @@ class TradeLineState(StrEnum):
 
 
 class ComparedLine(OutputModel):
-    """A blotter's row, with its `line`, or a fund of a trade, with `trade` and `state`. amounts: by name."""
+    """A blotter's row, with its `line`, or a fund of a trade, with `trade` and `state`. amounts: by name.
+
+    file: set if a later file has added the row to its date's blotter.
+    """
 
     reference: str
     account: str
@@ -56,14 +60,27 @@ class ComparedLine(OutputModel):
     settlement_date: date | None
     amounts: dict[str, str]
     line: int | None = None
+    file: str | None = None
     trade: str | None = None
     state: TradeLineState | None = None
 
 
-class BookDifference(OutputModel):
-    """A difference in one security, side, counterparty and trade date, with the differing funds' lines.
+class DifferingFund(OutputModel):
+    """A fund's two values of a difference's `field`. amount: as in the difference, for this fund."""
 
-    account, field, in_books, in_trades: the first such fund, and its two values. blotter: the blotter's id.
+    account: str
+    in_books: str
+    in_trades: str
+    amount: str
+    currency: str
+
+
+class BookDifference(OutputModel):
+    """A difference in one security, side, counterparty and trade date, with the lines that have no equal.
+
+    funds: those that differ in the same way. account, in_books, in_trades: those of the first.
+    amount: the net amount of the trades, or else of the rows; quantity times price where there is none.
+    blotter: the blotter's id.
     """
 
     key: str
@@ -80,6 +97,22 @@ class BookDifference(OutputModel):
     rows: tuple[ComparedLine, ...]
     trades: tuple[ComparedLine, ...]
     more_lines: int
+    funds: tuple[DifferingFund, ...]
+    more_funds: int
+    amount: str
+    currency: str
+
+    @property
+    def rank(self) -> int:
+        """The difference's place in the work queue; the lowest comes first."""
+        return rank_difference(self.kind, (one.state for one in self.trades))
+
+
+def rank_difference(kind: BookDifferenceKind, states: Iterable[TradeLineState | None]) -> int:
+    """Rank a difference by the money that it can move: first a trade that settles, but is not booked."""
+    if set(states) <= {TradeLineState.OPEN, TradeLineState.HELD}:
+        return 2
+    return 0 if kind is BookDifferenceKind.NOT_BOOKED else 1
 
 
 class UnreadRow(OutputModel):
@@ -94,6 +127,7 @@ class BlotterSummary(OutputModel):
 
     other_counterparties: the number of rows with each firm that is not on the network.
     has_amounts: every row has a net amount. changed: how many blocks have changed since it was received.
+    partial_days: earlier dates without a blotter, of which it has only late rows.
     """
 
     id: str
@@ -107,6 +141,7 @@ class BlotterSummary(OutputModel):
     unread_count: int = 0
     other_counterparties: dict[str, int]
     changed: int = 0
+    partial_days: tuple[date, ...] = ()
 
 
 class BooksStatus(OutputModel):

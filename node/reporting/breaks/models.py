@@ -227,13 +227,17 @@ class AgreedTerms(OutputModel):
 
 
 class FirmOutcome(OutputModel):
-    """A trade's outcome for one firm. turn: who acts next, in words. due: by when. Both None if nobody."""
+    """A trade's outcome for one firm. turn: who acts next, in words. due: by when. Both None if nobody.
+
+    book_differences: the keys of the trade's differences from the firm's blotter, as in the work queue.
+    """
 
     waits_for: WaitsFor
     turn: Words | None
     due: datetime | None
     agreed: AgreedTerms | None
     settlement: SettlementSummary
+    book_differences: tuple[str, ...] | None = None
 
 
 class TradeExplanation(OutputModel):

@@ -111,7 +111,7 @@ class QueueItem(OutputModel):
 
     group: shared by items with the same explanation. title: what is wrong. step: what to do. note: more
     about it, such as the accepted trades of its file. day: the trade date, or else the day on which it arose.
-    amount, currency: quantity times price of the trade, or of its rejected funds.
+    amount, currency: quantity times price of the trade, or of its rejected funds; for `books`, its own.
     figure: the first mismatch. more_figures: how many
     others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
     reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
@@ -173,7 +173,7 @@ class Backlog(OutputModel):
 
 
 class WorkQueue(OutputModel):
-    """A firm's work queue: by deadline, then currency code, then the largest amount first.
+    """A firm's work queue: differences from its books first, then by deadline, currency and largest amount.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
     the `offset` of the following items; None at the end. complete: false while archived days are being read.
@@ -216,11 +216,15 @@ class QueueFilter(OutputModel):
 
 
 def sort_items(items: Iterable[QueueItem]) -> tuple[QueueItem, ...]:
-    """Sort by deadline, then by currency and the largest amount. Items without an amount come last."""
+    """Sort by deadline, then by currency and the largest amount. Items without an amount come last.
+
+    Differences from the books come before all others: no other check sees them.
+    """
     return tuple(
         sorted(
             items,
             key=lambda one: (
+                (0, one.books.rank) if one.books else (1, 0),
                 one.deadline,
                 one.amount is None,
                 one.currency or "",

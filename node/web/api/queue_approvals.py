@@ -8,6 +8,7 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserAction
+from node.reporting.books.book_items import add_book_differences
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.day_summary import explain_trade
 from node.reporting.breaks.models import TradeExplanation
@@ -76,7 +77,8 @@ def explain_with_approvals(
     def list_items(builder: QueueItemBuilder, trade: str) -> Iterator[QueueItem]:
         return _list_trade_items(builder, list_proposals(view, lei, trade=trade), {})
 
-    return explain_trade(view, lei, reference, at, list_items)
+    why = explain_trade(view, lei, reference, at, list_items)
+    return why and add_book_differences(view, lei, why)
 
 
 def _list_trade_items(

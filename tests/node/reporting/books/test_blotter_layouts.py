@@ -12,7 +12,8 @@ from network_setup import BROKER, INVESTOR
 from scene import running
 
 from node.pipeline.clients.blotter_folder import BlotterFolder
-from node.reporting.books.comparison import TradedShare, compare_block
+from node.reporting.books.comparison import compare_block
+from node.reporting.books.figures import TradedShare
 from node.reporting.books.results import load_result
 from node.reporting.breaks.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
@@ -59,7 +60,7 @@ NET, ACTION = ("Net Amount", "400220"), ("Trade Ref,Action", "T9,NEW")
         (NET, ["F1,50,2000,100112", "F1,50,2000,100112"], "agrees"),
         (NET, ["F1,50,2000,900000", "F1,50,2000,"], "amount"),
         (NET, ["F1,101,2000,200220"], "quantity"),
-        (NET, ["F2,100,2000,200220"], "not_booked"),
+        (NET, ["F2,100,2000,200220"], "not_booked not_agreed"),
         (NET, [], "not_booked"),
         (("Commission", "200"), ["F1,100,2000,250"], "amount"),
         (("Commission", "200"), ["F1,100,2000.01,200"], "price"),
@@ -110,7 +111,7 @@ BOOKED, REVERSED = "F1,100,2000,200220", "F1,-100,2000,-200220"
         ([BOOKED, "F1,100,2000,200990", "F1,-100,2000,-200990"], "reverses", "agrees"),
         (["F1,200,2000,400440", REVERSED], "reverses", "incomplete"),
         ([BOOKED, BOOKED, REVERSED], "skip", "incomplete"),
-        ([BOOKED, BOOKED, "F1,100,x,200220"], "", "quantity"),
+        ([BOOKED, BOOKED, "F1,100,x,200220"], "", "not_agreed"),
     ],
 )
 async def test_a_negative_row_reverses_an_equal_row_or_proves_no_surplus(view, rows, answer, expected):
@@ -165,8 +166,8 @@ async def test_shares_beside_a_bond_need_no_answer_and_totals_may_be_by_currency
 async def test_a_bonds_price_difference_is_in_percent(view):
     bond = read_blotter(view, INVESTOR, f"{MIXED}93815.25".encode()).rows[0]._replace(amounts={})
     agreed = TradedShare(bond._replace(price=Decimal("0.98")), "T1", TradeLineState.AGREED)
-    found = compare_block([bond], [agreed], is_complete=True)["F1"]
-    assert (found.in_books, found.in_trades) == ("98.515625", "98")
+    [found] = compare_block([bond], [agreed], is_complete=True)
+    assert (found.figure.in_books, found.figure.in_trades) == ("98.515625", "98")
 
 
 async def test_a_japanese_list_of_blocks_agrees_and_the_broker_at_the_same_provider_sees_nothing(view):

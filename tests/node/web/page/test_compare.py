@@ -156,12 +156,12 @@ async def test_a_difference_on_the_page_has_both_sides_and_ends_when_the_trade_c
     fills = (books.row(1001, 200), books.row(1004, 400), books.row(5, broker="Far < East"))
     await confirmed(clerk, (await clerk.drop("/compare", "books.csv", books.file(*fills))).to, party="other")
     [item] = (await books.expect("differs"))["items"]
-    assert item["title"]["en"] == f"{books.fund}: Your books have 1,200, but 600 are agreed."
+    assert item["title"]["en"].endswith(f"In your books, but not agreed. {books.fund}: 600 for 601,800 JPY.")
     assert [[one["quantity"] for one in item["books"][side]] for side in ("rows", "trades")] == [
-        ["600", "200", "400"],
-        ["600"],
+        ["200", "400"],
+        [],
     ]
-    assert f"J{name}" in (await clerk.get(item["link"])).text
+    assert f"J{name}" not in (await clerk.get(item["link"])).text  # it equals its row
     await books.see("Far &lt; East", "/compare")
     await books.agree(1003, allocates=True)
     assert (await books.expect("agrees"))["items"] == []
@@ -205,7 +205,7 @@ async def test_only_a_complete_and_equal_blotter_releases_in_bulk_also_at_the_ap
     second, before = books.rows.pop(), books.count_instructions()
     assert not await books.review(name)
     [item] = (await books.send("differs"))["items"]
-    assert (item["group"], item["books"]["kind"]) == ("settlement-possible_duplicate", "quantity")
+    assert (item["group"], item["books"]["kind"]) == ("settlement-possible_duplicate", "not_booked")
     for state, rows in (("differs", [books.row(1004)]), ("incomplete", [second, books.row("x")])):
         await books.send(state, *rows)
         assert not await books.review(name)
