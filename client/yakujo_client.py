@@ -756,6 +756,7 @@ class BlotterSummary(TypedDict):
 
     other_counterparties: the number of rows with each firm that is not on the network.
     has_amounts: every row has a net amount. changed: how many blocks have changed since it was received.
+    partial_days: earlier dates without a blotter, of which it has only late rows.
     """
 
     id: str
@@ -769,6 +770,7 @@ class BlotterSummary(TypedDict):
     unread_count: int
     other_counterparties: dict[str, int]
     changed: int
+    partial_days: list[str]
 
 
 class BondCompared(TypedDict):
@@ -794,9 +796,11 @@ class BondTerms(TypedDict):
 
 
 class BookDifference(TypedDict):
-    """A difference in one security, side, counterparty and trade date, with the differing funds' lines.
+    """A difference in one security, side, counterparty and trade date, with the lines that have no equal.
 
-    account, field, in_books, in_trades: the first such fund, and its two values. blotter: the blotter's id.
+    funds: those that differ in the same way. account, in_books, in_trades: those of the first.
+    amount: the net amount of the trades, or else of the rows; quantity times price where there is none.
+    blotter: the blotter's id.
     """
 
     key: str
@@ -813,6 +817,10 @@ class BookDifference(TypedDict):
     rows: list[ComparedLine]
     trades: list[ComparedLine]
     more_lines: int
+    funds: list[DifferingFund]
+    more_funds: int
+    amount: str
+    currency: str
 
 
 class BooksStatus(TypedDict):
@@ -1069,7 +1077,10 @@ class ComparedFund(TypedDict):
 
 
 class ComparedLine(TypedDict):
-    """A blotter's row, with its `line`, or a fund of a trade, with `trade` and `state`. amounts: by name."""
+    """A blotter's row, with its `line`, or a fund of a trade, with `trade` and `state`. amounts: by name.
+
+    file: set if a later file has added the row to its date's blotter.
+    """
 
     reference: str
     account: str
@@ -1079,6 +1090,7 @@ class ComparedLine(TypedDict):
     settlement_date: NotRequired[str]
     amounts: dict[str, str]
     line: NotRequired[int]
+    file: NotRequired[str]
     trade: NotRequired[str]
     state: NotRequired[TradeLineState]
 
@@ -1229,6 +1241,16 @@ class Difference(TypedDict):
     refused_by: NotRequired[Awaited]
     tolerance: NotRequired[Tolerance]
     within: bool
+
+
+class DifferingFund(TypedDict):
+    """A fund's two values of a difference's `field`. amount: as in the difference, for this fund."""
+
+    account: str
+    in_books: str
+    in_trades: str
+    amount: str
+    currency: str
 
 
 class ExchangeRate(TypedDict):
@@ -1432,13 +1454,17 @@ class FirmGuests(TypedDict):
 
 
 class FirmOutcome(TypedDict):
-    """A trade's outcome for one firm. turn: who acts next, in words. due: by when. Both None if nobody."""
+    """A trade's outcome for one firm. turn: who acts next, in words. due: by when. Both None if nobody.
+
+    book_differences: the keys of the trade's differences from the firm's blotter, as in the work queue.
+    """
 
     waits_for: WaitsFor
     turn: NotRequired[Words]
     due: NotRequired[str]
     agreed: NotRequired[AgreedTerms]
     settlement: SettlementSummary
+    book_differences: NotRequired[list[str]]
 
 
 class FirmPeople(TypedDict):
@@ -2121,7 +2147,7 @@ class QueueItem(TypedDict):
 
     group: shared by items with the same explanation. title: what is wrong. step: what to do. note: more
     about it, such as the accepted trades of its file. day: the trade date, or else the day on which it arose.
-    amount, currency: quantity times price of the trade, or of its rejected funds.
+    amount, currency: quantity times price of the trade, or of its rejected funds; for `books`, its own.
     figure: the first mismatch. more_figures: how many
     others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
     reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
@@ -3423,7 +3449,7 @@ class Words(TypedDict):
 
 
 class WorkQueue(TypedDict):
-    """A firm's work queue: by deadline, then currency code, then the largest amount first.
+    """A firm's work queue: differences from its books first, then by deadline, currency and largest amount.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
     the `offset` of the following items; None at the end. complete: false while archived days are being read.

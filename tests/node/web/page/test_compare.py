@@ -13,6 +13,7 @@ import pytest_asyncio
 from acting_firms import firms
 from amended_trades import figures, report
 from api_routes import call_operation
+from chromium import barriers, chromium, signed_in
 from custodians import custodian_settings
 from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, client, founded
@@ -232,6 +233,27 @@ async def test_only_a_complete_and_equal_blotter_releases_in_bulk_also_at_the_ap
     await books.expect("agrees")
     await books.scene.settled()
     assert books.count_instructions() == before + 2
+
+
+async def test_an_unbooked_instruction_is_first_on_today_and_on_its_trade_in_a_browser(books, tmp_path):
+    await books.agree(1000, allocates=True)
+    name, unbooked = await books.agree(1100, allocates=True), books.rows.pop()
+    await books.send("differs", books.row(1200, 700).replace("Buy", "Sell"))
+    books.rows.append(unbooked)
+    text = f"Instructed, but not in your books. {books.fund}: 600 for 660,726 JPY."
+    await books.firm.page.look()
+    async with chromium() as browser, signed_in(browser, books.firm.page, "tanaka", locale="en") as tab:
+        await tab.screenshot(path=tmp_path / "today.png")
+        assert text in await tab.locator("table.queue tbody tr").first.inner_text()
+        await tab.locator("table.queue a.go").first.click()
+        await tab.wait_for_url("**/compare?difference=*")
+        await tab.screenshot(path=tmp_path / "compare.png")
+        assert await tab.locator(".book-difference tbody tr").count() == 1
+        await tab.get_by_role("link", name=f"J{name}").click()
+        await tab.wait_for_url("**/trades/*")
+        await tab.screenshot(path=tmp_path / "trade.png")
+        assert text in await tab.locator(".why.ours").inner_text()
+        assert await barriers(tab) == []
 
 
 async def test_only_a_client_that_sends_tables_can_send_blotters(scene):
