@@ -35,6 +35,7 @@ comes to it.
 3. **Compare them with the rules** that both sides have signed: they say who is right. Your service provider
    can print them (`yakujo rules show`), and the [API](api.md#query) has them.
 4. **The side that is wrong** replaces its message. [Each format](../guide/3-connect.md) says how.
+   After a [corrected tariff](revisions.md#trades-that-are-open-at-the-correction), both may be wrong.
 
 ## Who has to act
 

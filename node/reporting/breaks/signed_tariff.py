@@ -9,7 +9,6 @@ from datetime import date
 from canonical.amounts import total
 from canonical.calculation.calculation import Calculation, calculate
 from canonical.calculation.deal import Deal, deal_of
-from canonical.contracts.state import View
 from canonical.diagnosis.cause import Diagnosis
 from canonical.market import market_of
 from canonical.message import Confirmation, InvestorCalculation, Role
@@ -23,7 +22,7 @@ from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.rules_history import LATEST
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.trade_view.dry_run import calculate_trade
+from node.pipeline.trade_view.dry_run import MatchRun, calculate_trade
 from node.pipeline.trade_view.sides import is_withheld, read_side
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.breaks.open_trade import TariffCheck
@@ -69,13 +68,14 @@ def _blames_both(diagnosis: Diagnosis | None) -> bool:
 
 
 def calculate_by_tariff(
-    view: StoreReader, trade: TradeSummary, state: View | None = None
+    view: StoreReader, trade: TradeSummary, after: MatchRun | None = None
 ) -> Calculation | None:
     """Calculate a trade by the tariff that is signed now, even if it keeps an earlier one; None without one.
 
-    state: of a dry run.
+    after: a dry run, whose messages then count.
     """
     rules = find_signed_tariff(view.register, (trade.broker, trade.investor), trade.trade_date)
+    state = after.state if after is not None else None
     return rules and calculate_trade(view.connection, view.register, trade.id, rules=rules, state=state)
 
 

@@ -122,11 +122,14 @@ def _list_open_funds(
     proposed = calculate_trade(store.connection, store.register, trade.id, rules=rules)
     if proposed is None:
         return None
+    visible = read_stated_funds(store.connection, trade.id, viewer)
+    if proposed.totals.accrued and proposed.days_accrued is None and not any(visible.values()):
+        return None  # the interest is taken from figures that are withheld from the viewer
     present = calculate_trade(store.connection, store.register, trade.id)
     unchanged = set(present.funds if present else ())
     stated = {
         (role, one.stated.account, one.stated.quantity, one.stated.price): one
-        for role, funds in read_stated_funds(store.connection, trade.id, viewer).items()
+        for role, funds in visible.items()
         for one in compare_with_tariff(funds, proposed)
     }
     found = list[OpenFund]()

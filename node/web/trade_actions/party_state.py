@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from adapters.clock import current_time
 from canonical.agreed.record import AgreedTrade
+from canonical.calculation.calculation import Calculation
 from canonical.contracts.facade import account_key
 from canonical.identifiers import Party
 from canonical.message import CalculationRequest, Kind, Message, Role
@@ -27,7 +28,7 @@ from node.pipeline.trade_view.dry_run import build_consent, try_messages
 from node.pipeline.trade_view.own_terms import find_record
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.sides import PendingChange, TradeSide, is_withheld, read_side
-from node.pipeline.trade_view.trade_summary import read_trade
+from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.breaks.due_revisions import find_due_revision
 from node.reporting.breaks.signed_tariff import calculate_by_tariff
 from node.reporting.breaks.ssi_items import list_unkept
@@ -63,11 +64,9 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     meant = find_near_match(view.connection, half.id) if is_alone else None
     other = read_side(view.connection, meant.trade) if meant is not None else paired
     is_only_own = told.last is None and half.role is role and meant is None
-    change = half.find_change()
-    sides = _read_sides(view, role, filter(None, (half, other)))
+    change, sides = half.find_change(), _read_sides(view, role, filter(None, (half, other)))
     theirs = next((one for one in (half, paired) if one is not None and one.role is not role), None)
     agreed = find_record(view.connection, stored.summary)
-    has_open_amounts = paired is not None and not half.agreed and figures_by_account(chain(*sides.said))
     return PartyTradeState(
         trade=trade,
         position=max(sides.position, told.last.position if told.last is not None else 0),
@@ -93,7 +92,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         agreed=agreed,
         revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
         adopted=_try_adoption(view, half, change) if change is not None and change.by is not role else None,
-        tariff=calculate_by_tariff(view, stored.summary) if has_open_amounts else None,
+        tariff=_load_tariff(view, stored.summary, sides.said) if paired and not half.agreed else None,
         agreed_details=_load_details(view, half, role) if change and change.by is not role else (),
         outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         decisions=tuple(list_decisions(view, institution, trade, agreed)),
@@ -105,6 +104,11 @@ def _load_cancelled(view: StoreReader, lei: str, state: PartyTradeState) -> Part
     """Complete the state of a cancelled trade whose instructions may still be live; else return None."""
     decisions = tuple(list_decisions(view, lei, state.trade, None))
     return replace(state, is_open=False, decisions=decisions) if decisions else None
+
+
+def _load_tariff(view: StoreReader, trade: TradeSummary, said: Sequence[Group]) -> Calculation | None:
+    """Calculate an open trade by the signed tariff, if the party states amounts that may depart from it."""
+    return calculate_by_tariff(view, trade) if figures_by_account(chain(*said)) else None
 
 
 def _try_adoption(view: StoreReader, half: TradeSide, change: PendingChange) -> AgreedTrade | None:

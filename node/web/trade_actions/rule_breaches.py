@@ -66,7 +66,7 @@ def _list_departures(
         return ()
     is_request = state.is_agreed and offer.act is Act.CORRECT
     run = try_messages(view.connection, view.register, lei, offer.said, with_consent=is_request)
-    calculation = calculate_by_tariff(view, trade, run.state)
+    calculation = calculate_by_tariff(view, trade, run)
     messages = _list_resulting(state, offer)
     if calculation is not None:
         funds = offer.funds if state.is_agreed else [fund for one in messages for fund in one.funds]

@@ -11,7 +11,7 @@ from datetime import date
 import messages as samples
 import pytest
 from acting_firms import firms
-from amended_trades import answer, cancel, figures, report, single
+from amended_trades import answer, cancel, figures, notice, report, single
 from api_routes import call_operation
 from chromium import barriers, chromium, signed_in
 from corrected_tariffs import AT_8, AT_10, case, nets, owed, plain, scene
@@ -207,6 +207,26 @@ async def test_an_affirmation_and_its_approval_warn(case):
         assert WARNING in plain((await firm.approver.get(f"/trades/{case.name}")).text)
         review = (await firm.approver.post("/bulk", action="approve", trade=case.name)).text
         assert (WARNING in plain(review), is_ticked(review)) == (True, False)
+
+
+async def test_the_tariffs_amounts_need_approval_and_agree_with_a_calculated_broker(case):
+    await case.sign("0.001")
+    await case.read_custodians()
+    stated = figures(case.allocated, with_commissions(case, 56911, 28455), **case.terms)
+    await case.play(notice(case.sent, **case.terms), stated)
+    case.name, firm = case.firms[BROKER].trade(case.sent).trade, case.firms[INVESTOR]
+    await correct(case)
+    assert "your amounts depart from the corrected tariff" in await read_page(case, INVESTOR)
+    with firm.requiring("correct"):
+        await firm.press(case.name, USE_TARIFF)
+        assert firm.status(case.name) == "MISM"
+        review = (await firm.approver.post("/bulk", action="approve", trade=case.name)).text
+        assert is_ticked(review)
+        await firm.approver.post(
+            "/bulk/send", action="approve", chosen=re.search(r'"chosen" value="([^"]+)', review)[1]
+        )
+    await case.scene.settled()
+    assert list(map(nets, await case.read_custodians())) == [CORRECTED, CORRECTED]
 
 
 async def test_a_single_confirmation_is_checked(case):
