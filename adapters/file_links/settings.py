@@ -2,6 +2,7 @@
 
 import re
 from fnmatch import fnmatchcase
+from pathlib import Path
 from typing import Annotated, Final
 
 from pydantic import AfterValidator, Field
@@ -95,3 +96,12 @@ class FileTransferSettings(FileLinkSettings):
         names = " or ".join(self.patterns)
         size = f" of up to {self.bytes_max:,} bytes" if "bytes_max" in self.model_fields_set else ""
         return f"files {names}{size}"
+
+    @property
+    def pickup_folder(self) -> Path | None:
+        """The folder on this machine from which the client collects its answers, if any."""
+        return None
+
+    def list_own_folders(self, home: Path) -> tuple[Path, ...]:  # noqa: ARG002 - most belong to the node
+        """List the folders in which the node, not the firm, keeps the client's files. home: the node's."""
+        return self.folders

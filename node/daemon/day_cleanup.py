@@ -20,10 +20,9 @@ import structlog
 
 from adapters.clock import epoch_microseconds, monotonic
 from adapters.file_errors import describe_os_error
+from adapters.file_links.settings import FileTransferSettings
 from adapters.folder_record import name_folder
 from adapters.folder_threads import FolderThread
-from adapters.links.folder.settings import FolderLinkSettings
-from adapters.links.sftp_server.settings import OUT, SftpServerSettings
 from adapters.messages import CodedText
 from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.setup.node_folder import NODE_FILE
@@ -145,19 +144,12 @@ class DayCleanup:
     def _list_folders(self, client: ClientSettings) -> dict[Path, bool]:
         """Return the node's own folders with a client's messages, each with whether its files must stay.
 
-        A folder outside the node's is the firm's. A custodian may not have collected an instruction yet, and
-        the trade would then fail to settle.
+        A custodian may not have collected an instruction yet, and the trade would then fail to settle.
         """
-        match link := client.link:
-            case SftpServerSettings():
-                folders, out = link.folders, link.folder / OUT
-            case FolderLinkSettings():
-                home, out = name_folder(self._home), link.out_folder
-                written = (link.archive_folder, link.error_folder, out)
-                folders = [one for one in written if Path(name_folder(one)).is_relative_to(home)]
-            case _:
-                return {}
-        return {folder: folder == out and bool(client.instructions) for folder in folders}
+        if not isinstance(link := client.link, FileTransferSettings):
+            return {}
+        kept = link.pickup_folder if client.instructions else None
+        return {folder: folder == kept for folder in link.list_own_folders(self._home)}
 
 
 def _sweep(folder: Path, days: Collection[datetime.date], time_zone: str, *, deletes: bool) -> int:

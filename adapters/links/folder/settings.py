@@ -8,6 +8,7 @@ from pydantic import Field
 from typing_extensions import override
 
 from adapters.file_links.settings import FileTransferSettings
+from adapters.folder_record import name_folder
 
 
 class FolderLinkSettings(FileTransferSettings):
@@ -41,6 +42,18 @@ class FolderLinkSettings(FileTransferSettings):
     def shared_folders(self) -> tuple[Path, ...]:
         """All four folders: the node copies none of them to a standby."""
         return self.folders
+
+    @property
+    @override
+    def pickup_folder(self) -> Path:
+        """The out folder."""
+        return self.out_folder
+
+    @override
+    def list_own_folders(self, home: Path) -> tuple[Path, ...]:
+        """List the folders that the node writes, if they are inside its own. Others are the firm's."""
+        written, inside = (self.archive_folder, self.error_folder, self.out_folder), name_folder(home)
+        return tuple(one for one in written if Path(name_folder(one)).is_relative_to(inside))
 
 
 class FolderClient(FolderLinkSettings):

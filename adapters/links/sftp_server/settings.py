@@ -92,3 +92,9 @@ class SftpServerSettings(FileTransferSettings):
     def folders(self) -> tuple[Path, ...]:
         """The three folders that the client sees, and three that only the node uses."""
         return tuple(self.folder / name for name in (*VISIBLE_FOLDERS, UPLOADING, RECEIVED, ARCHIVE))
+
+    @property
+    @override
+    def pickup_folder(self) -> Path:
+        """The folder `out`."""
+        return self.folder / OUT

@@ -283,7 +283,7 @@ async def test_a_day_that_an_earlier_release_destroyed_is_cleaned_at_the_start(s
 async def test_the_same_bytes_from_another_firm_or_a_later_day_stay_whole(scene):
     def count_rows() -> dict[str, list]:
         tables = ("raw", "submission", "refused", "delivery")
-        return {table: scene.sp2.rows(f"SELECT client FROM {table} ORDER BY 1") for table in tables}  # noqa: S608
+        return {table: scene.sp2.rows(f"SELECT client FROM {table} ORDER BY 1") for table in tables}  # noqa: S608 - the test's own names
 
     rejected = file(block("A-1", fund="F9"))
     async with running(scene):

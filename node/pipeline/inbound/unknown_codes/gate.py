@@ -81,7 +81,7 @@ class WaitingGate:
     ) -> None:
         self.journal: WaitingJournal | None = None
         self.checked: dict[int, object] = {}
-        self._parser = parser
+        self._time_zone = lambda: parser().directory.network.time_zone
         self._clients = clients
         self._deliveries = deliveries
         self._parts = parts
@@ -90,10 +90,6 @@ class WaitingGate:
         self._institutions = set[str]()  # those with a waiting message
         self._unrecorded: dict[int, str] = {}  # of the batch: arrivals for the journal, with their LEI
         self._now = 0
-
-    @property
-    def _time_zone(self) -> str:
-        return self._parser().directory.network.time_zone
 
     def begin_batch(self, connection: sqlite3.Connection) -> None:
         """Prepare for a batch of messages."""
@@ -104,7 +100,7 @@ class WaitingGate:
         """Record the batch's waiting messages on the ledger, behind its submissions."""
         if self.journal is not None:
             for raw, lei in self._unrecorded.items():
-                self.journal.record_arrival(connection, lei, raw, self._time_zone)
+                self.journal.record_arrival(connection, lei, raw, self._time_zone())
 
     def end_slice(self, connection: sqlite3.Connection, raw: int, *, is_last: bool) -> None:
         """Have a long arrival recorded only after its last slice, because a record holds all its bytes."""
@@ -449,7 +445,8 @@ class WaitingGate:
         detail = old.model_dump_json(exclude_defaults=True)
         mark_superseded(connection, old.source, client.name, detail)
         if self.journal is not None:
-            self.journal.record_superseded(connection, client.institution.lei, raw, detail, self._time_zone)
+            lei = client.institution.lei
+            self.journal.record_superseded(connection, lei, raw, detail, self._time_zone())
 
     def _note_parts(
         self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
