@@ -1,12 +1,12 @@
 """Connect the replication with the parts of a node that acknowledge and answer."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import date
 from functools import partial
 from pathlib import Path
 
-from adapters.link import GroupingLink, StagingLink
+from adapters.link import GroupingLink, Link, StagingLink
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
@@ -69,12 +69,16 @@ def build_replication(  # noqa: PLR0917 - the parts built by `serve`
     for part in (serving.inbound, serving.outbound, *web):
         if part is not None:
             part.replication = replication
-    for link in staging.values():
-        link.replicate_with(replication.wait_with_files)
-    for other in serving.links.values():
-        if isinstance(other, GroupingLink):
-            other.acknowledge_after(replication.wait)
+    _connect_links(serving.links.values(), replication)
     return replication
+
+
+def _connect_links(links: Iterable[Link], replication: LedgerReplication) -> None:
+    for link in links:
+        if isinstance(link, StagingLink):
+            link.replicate_with(replication.wait_with_files)
+        if isinstance(link, GroupingLink):
+            link.acknowledge_after(replication.wait)
 
 
 def _read_backup_mark(data_folder: Path) -> str:

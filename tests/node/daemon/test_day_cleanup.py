@@ -53,7 +53,7 @@ KINDS = (
     "mixed",
     "part",
     "upload",
-    "sftp",
+    "staged",
     "answer",
 )
 
@@ -132,7 +132,7 @@ async def use_day(scene: Scene, day: date) -> None:
         await node.arrives("iso", part)
     upload = save_upload(node.folder, INVESTOR, Upload("unsent.csv", file(row(day, "upload"))))
     os.utime(node.folder / "lists" / INVESTOR / upload, ns=(node.clock() * 1000,) * 2)
-    for folder, kind in (("in", "sftp"), ("archive", "sftp"), ("out", "answer")):
+    for folder, kind in (("in", "staged"), ("archive", "staged"), ("out", "answer")):
         write(node, node.folder.parent / "sftp" / folder / f"{day}.csv.tmp", file(row(day, kind)))
     await asyncio.sleep(1)
     await scene.settled()
@@ -208,7 +208,7 @@ async def test_no_figure_of_a_destroyed_day_is_left_also_after_a_recovery(scene,
         await scene.settled()
         before = search(scene, monday)
         assert before.keys() == monday
-        for word in figures(MONDAY, "upload", "sftp", "answer"):
+        for word in figures(MONDAY, "upload", "staged", "answer"):
             assert f"ledger: record of {TUESDAY}" in before[word]  # the backup had them copied again
 
         await destroy(scene, scene.sp2, INVESTOR)
@@ -273,7 +273,7 @@ async def test_a_day_that_an_earlier_release_destroyed_is_cleaned_at_the_start(s
             await use_day(scene, MONDAY)
             await pass_hours(scene, 18)
             await destroy(scene, scene.sp2, INVESTOR)
-            assert search(scene, figures(MONDAY)).keys() >= figures(MONDAY, "rejected", "waiting", "sftp")
+            assert search(scene, figures(MONDAY)).keys() >= figures(MONDAY, "rejected", "waiting", "staged")
     async with running(scene):
         await until(lambda: not find_words(figures(MONDAY), read_folders(scene.sp2.folder.parent)))
         await scene.sp2.stop()
