@@ -78,9 +78,8 @@ class Clients:
         """Return whether the node has answered, published and delivered everything."""
         found = as_data("status", self.folder)
         waiting = [found["in_flight"], found["outbox"], found["arrivals"].get("stored")]
-        return not any(
-            [*waiting, found["results"].get("open"), *(one["waiting"] for one in found["deliveries"])]
-        )
+        pushed = (one for one in found["deliveries"] if not one["client"].endswith("-api"))  # nobody fetches
+        return not any([*waiting, found["results"].get("open"), *(one["waiting"] for one in pushed)])
 
     def read_custodian(self) -> list[CustodianMessage]:
         """Read the messages in the custodian's folder, the oldest first."""
