@@ -74,7 +74,7 @@ def add(
     refuse_on_standby(folder)
     keys = add_keys(folder, load_owner_settings(folder), institution).delegation_fingerprint(institution)
     make_console().print(f"{folder / CARD_FILE}: keys for {institution}, {keys}")
-    back_up_again(folder)  # a node that is recovered without these keys cannot read the firm's trades
+    back_up_again(folder, "a node that is recovered without these keys cannot read the firm's trades")
 
 
 def add_keys(folder: Path, settings: NodeSettings, institution: str) -> MemberCard:

@@ -77,7 +77,7 @@ def _bring(folder: Path, settings: NodeSettings, lei: str) -> None:
     _run_in_node(settings, COMPLETE_MOVE, lei)
     _report(load_node_settings(folder), lei, firm.addresses if firm else {})
     locate_fetched(settings, lei).unlink(missing_ok=True)
-    back_up_again(folder)  # earlier backups lack the firm's files
+    back_up_again(folder, "no earlier backup has the firm's files")
 
 
 def _run_in_node(settings: NodeSettings, word: str, lei: str) -> None:
