@@ -24,9 +24,6 @@ from adapters.messages import CodedText
 from adapters.openpgp.settings import OpenPgpSettings
 from canonical.problems import Problem
 
-RENUMBERED = "/renumbered"
-"""Ends the origin of a replay that the node may already have, under an origin that the link cannot tell."""
-
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
@@ -433,8 +430,7 @@ class LinkSettings(BaseModel):
         """Adapt the copies of `replicated_files`, which may lack the last moment, before the link starts."""
 
     def prepare_move(self, state: Path) -> None:
-        """Adapt the copies of `replicated_files` that a moving firm has brought, before the link starts."""
-        self.prepare_takeover(state)
+        """Note that the copies of `replicated_files` have come with a moving firm, from a closed link."""
 
     def list_state_findings(self, client: str, state: Path) -> Sequence[CodedText]:  # noqa: ARG002 - most have none
         """Return the findings of `yakujo status` about the client's files in the link's state folder."""

@@ -213,7 +213,8 @@ class MoveTarget:
         for name, group in list_state_files(settings, self._lei, firm.logins).items():
             await self._copy_files(name, group)
         for client in (one for one in settings.clients if one.institution == self._lei):
-            await asyncio.to_thread(client.link.prepare_move, settings.data_folder / client.link.kind)
+            for prepare in (client.link.prepare_takeover, client.link.prepare_move):
+                await asyncio.to_thread(prepare, settings.data_folder / client.link.kind)
         for name in (*firm.clients, self._lei):  # from the switch on, they must survive this host
             await self._node.serving.inbound.replication.copy_files(name)
         # If the old node was recovered without its verdicts, a client may have yet to replay that time.

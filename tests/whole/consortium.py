@@ -7,10 +7,11 @@ import secrets
 import shutil
 import tomllib
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+import psutil
 from fix_peers import fix_text
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
@@ -143,3 +144,13 @@ def done(*arguments: str | Path) -> str:
 def level(consortium: Consortium, *sps: str) -> None:
     """Wait until nodes have come to the same."""
     until(lambda: len(consortium.heads(*sps)) == 1)
+
+
+def lose_host(network: Consortium, sp: str) -> None:
+    """Kill a node with all its processes, and delete its folder."""
+    children = psutil.Process(network.daemons[sp].process.pid).children(recursive=True)
+    network.daemons[sp].kill()
+    for child in children:
+        with suppress(psutil.NoSuchProcess):
+            child.kill()
+    shutil.rmtree(network.folder(sp))

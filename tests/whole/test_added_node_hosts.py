@@ -1,14 +1,12 @@
 """A member runs several nodes as real processes, and loses one of them."""
 
 import asyncio
-import shutil
 import tomllib
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from pathlib import Path
 
-import psutil
 import pytest
-from consortium import MANAGER, SERVED, Consortium, done, level, running
+from consortium import MANAGER, SERVED, Consortium, done, level, lose_host, running
 from recoverable_founder import Founder
 from running_node import Daemon, as_data, free_ports, until, yakujo
 from spread_close import measure
@@ -118,15 +116,6 @@ def check_routes(network: Consortium) -> None:
 def is_configured_route(monitoring: str, name: str) -> bool:
     routes = asyncio.run(fetch_monitoring(monitoring, "/routez"))["routes"]
     return any(one["remote_name"] == name and one["is_configured"] for one in routes)
-
-
-def lose_host(network: Consortium, sp: str) -> None:
-    children = psutil.Process(network.daemons[sp].process.pid).children(recursive=True)
-    network.daemons[sp].kill()
-    for child in children:
-        with suppress(psutil.NoSuchProcess):
-            child.kill()
-    shutil.rmtree(network.folder(sp))
 
 
 def test_a_lone_provider_gets_its_lost_ledger_from_an_added_node(tmp_path: Path):

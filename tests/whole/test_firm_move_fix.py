@@ -7,13 +7,12 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
-from consortium import BROKER, CONF, MANAGER, done
+from consortium import BROKER, CONF, MANAGER, done, lose_host
 from fix_peers import fix_text, value
 from growing_network import FIRST_TRADE, INSTRUCTION, NET_AMOUNTS
 from quickfix_client import QuickfixClient
 from running_node import as_data, free_ports, until, yakujo
-from test_added_node_hosts import lose_host
-from test_firm_move import NEW, NODES, OLD, WAIT, TwoNodes, build_report, edit, read
+from two_nodes import NEW, NODES, OLD, WAIT, TwoNodes, build_report, edit, read
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 CLIENTS = {BROKER: "broker-fix", MANAGER: "manager-fix"}

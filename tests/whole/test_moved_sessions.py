@@ -13,9 +13,10 @@ from fix_peers import BareClient, Inbox, deliver, free_port, report, running, va
 from quickfix_client import QuickfixClient
 from waits import until
 
-from adapters.link import RENUMBERED, ReplicatedFiles
+from adapters.link import ReplicatedFiles
 from adapters.links.fix.link import FixLink
 from adapters.links.fix.settings import FixSession
+from adapters.origin_marks import RENUMBERED
 from node.operations.firm_move.state_files import PAGE_BYTES, read_pieces, remove_other_files, write_pieces
 
 pytestmark = pytest.mark.process
@@ -59,6 +60,7 @@ class MovingSession:
     def move(self, source: str, target: str) -> None:
         """Copy the session as a firm's move does."""
         copy_group(*(self.session.replicated_files("broker", self.root / one) for one in (source, target)))
+        self.session.prepare_takeover(self.root / target)
         self.session.prepare_move(self.root / target)
 
 

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from adapters.clock import current_time
-from adapters.link import RENUMBERED
 from adapters.links.fix.engine_session import EngineSession
 from adapters.links.fix.envelope import unwrap_message
 from adapters.links.fix.field_scanner import ADMINISTRATIVE, TOO_LOW, message_type, tag_value
@@ -27,6 +26,7 @@ from adapters.links.fix.store import (
     read_epoch,
     restore_epoch,
 )
+from adapters.origin_marks import RENUMBERED
 
 _MAY_RESTART_NUMBERS = frozenset((b"A", b"4", b"5"))
 _EVENTS_WITHOUT_CONTENT = (

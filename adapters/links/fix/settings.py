@@ -157,8 +157,7 @@ class FixLinkSettings(FixAccessSettings):
 
     @override
     def prepare_move(self, state: Path) -> None:
-        """Continue the session as after a takeover, and let its client restart the numbers instead."""
-        self.prepare_takeover(state)
+        """Let the session's client restart the numbers at its first logon."""
         record_move(locate_store(state, self.sender_comp_id), self.name)
 
     @override

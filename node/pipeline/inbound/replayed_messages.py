@@ -15,8 +15,9 @@ import sqlite3
 from collections.abc import Iterable
 from typing import Final
 
-from adapters.link import RENUMBERED, LinkSettings
+from adapters.link import LinkSettings
 from adapters.messages import CodedText
+from adapters.origin_marks import RENUMBERED
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.settings import ClientSettings
 from node.core.store import raw_table

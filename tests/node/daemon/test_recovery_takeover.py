@@ -17,7 +17,7 @@ from scene import Node, Scene, in_folder, running, until
 from shredded_days import OLD, shred, traded
 
 from adapters.clock import current_time
-from adapters.link import RENUMBERED
+from adapters.origin_marks import RENUMBERED
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.core.base.requests import queue_request
 from node.core.keys.keyring import KeyRing
