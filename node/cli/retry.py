@@ -75,9 +75,12 @@ def retry(
     order = OperatorCommand(
         word=DISMISS if dismiss else RELEASE if release else RETRY, reference=dismiss or release
     )
-    with back_up_once_decided(
-        folder, _count_replayed, "otherwise a recovery asks about these messages again"
-    ):
+    _send_order(folder, order, as_json=as_json)
+
+
+def _send_order(folder: Folder, order: OperatorCommand, *, as_json: bool) -> None:
+    reason = "otherwise a recovery asks about these messages again"
+    with back_up_once_decided(folder, _count_replayed, reason):
         run_operator_order(folder, order, as_json=as_json, nothing=NOTHING)
 
 
