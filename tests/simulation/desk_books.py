@@ -18,7 +18,7 @@ class BookOutcome(StrEnum):
     """What a blotter shows of a conversation, for either firm and either way of booking."""
 
     FOUND = "the books differ, and an instruction is wrong"
-    SURPLUS = "the books differ from a trade that is held"
+    SURPLUS = "the books differ from a trade that is held or open"
     RELEASABLE = "the books release a possible duplicate"
     UNSEEN = "a wrong outcome is in no queue"
     FALSE_ALARM = "the books differ from a right outcome"
@@ -26,6 +26,7 @@ class BookOutcome(StrEnum):
 
 
 BOOK_FAILURES = frozenset((BookOutcome.UNSEEN, BookOutcome.FALSE_ALARM, BookOutcome.FALSE_RELEASE))
+_WAITS = ("settlement", "consent", "unsent", "overdue", "quantity", "price", "charges", "funds", "dates")
 
 
 def judge_books(
@@ -38,7 +39,7 @@ def judge_books(
             status = compare_file(view, firm, _write_blotter(firm, blocks, is_by_fill=is_by_fill)).status
         assert not status.blotters[0].unread, status.blotters[0].unread[0]
         items = defaultdict(list)
-        for item in host.list_queue(firm):
+        for item in host.list_queue(firm, ("custodian", "them")):
             if tag := re.search(TAG, item.books.isin if item.books else item.model_dump_json()):
                 items[tag[0]].append(item)
         for tag, talk in talks.items():
@@ -46,8 +47,9 @@ def judge_books(
             assert status.state != "agrees" or not (surplus or missing), talk.habits
             found = [one.books for one in items[tag] if one.books]
             talk.log += (f"the books of {firm}: {one.kind} {one.in_books} {one.in_trades}" for one in found)
-            is_held = all(any(line.state == "held" for line in one.trades) for one in found)
-            is_waiting = any(one.cause in ("settlement", "consent") for one in items[tag])
+            is_held = all(any(line.state in ("held", "open") for line in one.trades) for one in found)
+            # An open trade that equals its rows is no difference, but the firm must see that it is open.
+            is_waiting = any(one.cause in _WAITS or one.waits_for == "them" for one in items[tag])
             released = sum(one.trade.id in status.releasable for one in items[tag] if one.trade)
             applies = {
                 BookOutcome.FOUND: found and (surplus or missing),

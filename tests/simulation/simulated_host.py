@@ -199,11 +199,11 @@ class SimulatedHost(Node):
         with self._own_context(), closing(read_store(self.folder / STORE_FILE)) as connection:
             yield StoreReader(self.settings, self.network, connection)
 
-    def list_queue(self, firm: str) -> tuple[QueueItem, ...]:
+    def list_queue(self, firm: str, waits_for: tuple[str, ...] = ("custodian",)) -> tuple[QueueItem, ...]:
         """Return a firm's work queue and its waits for a custodian, as the page and the API show them."""
         with self.open_view() as view, TradeIndex(self.folder) as index:
             queue = WorkQueueReader(firm).read(view, index, current_time(), 600, with_waiting=True)
-        return (*queue.items, *(one for one in queue.waiting if one.waits_for == "custodian"))
+        return (*queue.items, *(one for one in queue.waiting if one.waits_for in waits_for))
 
     def explain_unfinished(self, only_uti: str) -> list[tuple[str, str, TradeExplanation | None]]:
         """List each unconfirmed cancellation and held instruction: which it is, its UTI, and its banner."""
