@@ -18,7 +18,7 @@ from node.reporting.books.figures import (
     sum_gross,
     sum_quantities,
 )
-from node.reporting.books.pairing import Remainder, group_by_trade, pair_by_number, pair_off
+from node.reporting.books.pairing import UnpairedLines, group_by_trade, pair_by_number, pair_off
 from node.reporting.breaks.book_models import BookDifferenceKind as Kind
 from node.reporting.breaks.book_models import TradeLineState as State
 
@@ -72,7 +72,7 @@ def _group_by_fund(rows: Iterable[BookRow]) -> defaultdict[str, list[BookRow]]:
     return found
 
 
-def _pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> Remainder:
+def _pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedLines:
     """Pair off equal rows and trades. An outdated instruction always remains.
 
     So does a held trade beside it: it cannot settle, and its row shows how the old instruction differs.
@@ -80,11 +80,11 @@ def _pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> Remainde
     states = {one.state for one in lines}
     kept = (State.UNCANCELLED, State.HELD) if State.UNCANCELLED in states else ()
     left = pair_off(rows, [one for one in lines if one.state not in kept])
-    return Remainder(left.rows, [*left.lines, *(one for one in lines if one.state in kept)])
+    return UnpairedLines(left.rows, [*left.lines, *(one for one in lines if one.state in kept)])
 
 
 def _compare_remainder(
-    fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShare], left: Remainder
+    fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShare], left: UnpairedLines
 ) -> list[FundMismatch]:
     """Compare what remains of a fund's rows and lines."""
     if any(one.state is State.UNCANCELLED for one in left.lines):
@@ -177,7 +177,7 @@ def _find_repeated_row(rows: Sequence[BookRow], quantity: Decimal) -> int | None
     return next((at for at, row in fitting if first.setdefault((row.fund, row.price), at) != at), None)
 
 
-def _compare_outdated(fund: str, left: Remainder) -> list[FundMismatch]:
+def _compare_outdated(fund: str, left: UnpairedLines) -> list[FundMismatch]:
     """Compare the books with the outdated instructions. They are a difference even if the sums are equal."""
     outdated = [one for one in left.lines if one.state is State.UNCANCELLED]
     held = [one for one in left.lines if one.state is State.HELD]

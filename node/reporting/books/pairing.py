@@ -16,7 +16,7 @@ _NEIGHBOURS: Final = 2  # tried on each side of a trade's amount, which keeps th
 _PRECEDENCE: Final = {TradeLineState.HELD: 1, TradeLineState.OPEN: 2}
 
 
-class Remainder(NamedTuple):
+class UnpairedLines(NamedTuple):
     """The rows and trade lines that have no equal."""
 
     rows: list[BookRow]
@@ -30,17 +30,17 @@ class _Candidate(NamedTuple):
     numbers: list[int]
 
 
-def pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> Remainder:
+def pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedLines:
     """Remove each trade that equals the rows with its number, one row, or all rows at one price."""
     rows, lines = pair_by_number(rows, lines)
     left, trades = dict(enumerate(rows)), sorted(group_by_trade(lines), key=_rank)
     for group_key in (_get_own_key, _get_price):
         for measure in (_sum_net, sum_gross):
             trades = _pair_by_amount(left, trades, group_key, measure)
-    return Remainder(list(left.values()), [line for trade in trades for line in trade])
+    return UnpairedLines(list(left.values()), [line for trade in trades for line in trade])
 
 
-def pair_by_number(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> Remainder:
+def pair_by_number(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedLines:
     """Remove each trade that equals the rows with the firm's reference for it."""
     left, unpaired = dict(enumerate(rows)), list[TradedShare]()
     numbered = _group_rows(left, lambda _, row: row.reference) if lines else {}
@@ -50,7 +50,7 @@ def pair_by_number(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> Rem
             del numbered[reference]
         else:
             unpaired += trade
-    return Remainder(list(left.values()), unpaired)
+    return UnpairedLines(list(left.values()), unpaired)
 
 
 def group_by_trade(lines: Iterable[TradedShare]) -> list[list[TradedShare]]:
