@@ -75,8 +75,10 @@ def calculate_by_tariff(
     after: a dry run, whose messages then count.
     """
     rules = find_signed_tariff(view.register, (trade.broker, trade.investor), trade.trade_date)
+    if rules is None:
+        return None
     state = after.state if after is not None else None
-    return rules and calculate_trade(view.connection, view.register, trade.id, rules=rules, state=state)
+    return calculate_trade(view.connection, view.register, trade.id, rules=rules, state=state)
 
 
 def calculate_alone(view: StoreReader, message: Confirmation | InvestorCalculation) -> Calculation | None:

@@ -138,7 +138,7 @@ def build_action_panel(
     return ActionPanel(
         tuple(describe_action(view, found.standing, one) for one in offers),
         own=own,
-        typed_breaches=own.offer and find_rule_breaches(view, found.standing, own.offer),
+        typed_breaches=find_rule_breaches(view, found.standing, own.offer) if own.offer else None,
         falls_short=found.falls_short and not pairings,
         seen=found.standing.position,
         keep_keys=tuple(
