@@ -253,9 +253,9 @@ def read_receipt(connection: sqlite3.Connection, raw: int) -> Any:
 
 def read_sender(connection: sqlite3.Connection, raw: int) -> tuple[str, int]:
     """Return an arrival's client and time."""
-    return fetch_all(
-        connection, declare("SELECT client, received FROM raw WHERE id = ?", "raw", arrival=1), raw
-    )[0]
+    query = "SELECT client, received FROM raw WHERE id = ?"
+    [(client, received)] = fetch_all(connection, declare(query, "raw", arrival=1), raw)
+    return client, received
 
 
 def restore_bytes(connection: sqlite3.Connection, raw: int, digest: str, content: bytes) -> None:

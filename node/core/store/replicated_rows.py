@@ -184,15 +184,16 @@ def find_first_time(connection: sqlite3.Connection, change: RowChange) -> int | 
         case "arrival", {"received": received}:
             return int(received)
         case "submission" | "part" | "waiting", {"raw": origin}:
-            query = declare("SELECT received FROM main.raw WHERE client = ? AND origin = ?", "raw")
-            return next((at for (at,) in fetch_all(connection, query, change.client, origin)), None)
+            query = "SELECT received FROM main.raw WHERE client = ? AND origin = ?"
+            rows = fetch_all(connection, declare(query, "raw"), change.client, origin)
+            return int(rows[0][0]) if rows else None
         case "delivery", {"kind": kind, "outcome": outcome, "queued": queued} if kind == "copy" or outcome:
             return int(queued)
-        case "delivery" | "refused", {"source": source, **values}:
+        case "delivery" | "refused", {"source": source}:
             query = """SELECT received FROM main.submission JOIN main.raw ON raw.id = submission.raw
                 WHERE source = ? AND submission.client = ? AND fate IN ('answered', 'recorded')"""
             rows = fetch_all(connection, declare(query, "submission raw"), source, change.client)
-            return int(rows[0][0] if rows else values.get("queued") or values["at"])
+            return int(rows[0][0] if rows else change.values.get("queued") or change.values["at"])
     return None
 
 

@@ -18,6 +18,7 @@ from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECON
 from adapters.messages import LANGUAGES
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.tables import limits
+from node.reporting.books import book_items
 from node.web.api.query_worker import UNREADABLE_DAY
 from node.web.page import (
     actions_view,
@@ -258,7 +259,7 @@ _WHY: Mapping[int, str] = {
 
 _FILE_LIMITS: Mapping[str, int] = {
     upload_view.PATH: limits.BYTES_MAX,
-    compare_view.PATH: limits.LINK_BYTES_MAX,
+    book_items.PATH: limits.LINK_BYTES_MAX,
     tariffs_view.PATH: tariff_sheet.FILE_BYTES_MAX,
 }
 """The largest file for each form that has additional room for its other fields."""

@@ -81,7 +81,7 @@ class WaitingGate:
     ) -> None:
         self.journal: WaitingJournal | None = None
         self.checked: dict[int, object] = {}
-        self._time_zone = lambda: parser().directory.network.time_zone
+        self._time_zone: Callable[[], str] = lambda: parser().directory.network.time_zone
         self._clients = clients
         self._deliveries = deliveries
         self._parts = parts
