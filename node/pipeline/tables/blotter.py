@@ -36,7 +36,7 @@ from node.pipeline.tables.sheets import locate_line
 from node.pipeline.tables.terms import ALL_FUNDS, OFF_NETWORK, FileTerms
 from node.pipeline.tables.totals import check_totals
 from node.pipeline.tables.units import OF_BLOCK, PERCENT
-from node.pipeline.tables.unread import CANCEL, ask_about_comments
+from node.pipeline.tables.unread import AMEND, CANCEL, ask_about_comments
 
 _REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
 _AMOUNTS: Final = (
@@ -161,6 +161,7 @@ def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow
     amounts = {meanings.name_field(one): abs(values[one]) for one in _AMOUNTS if one in values}
     if fees := [abs(values[one]) for one in meanings.FEES if one in values]:
         amounts["fees"] = total(fees)
+    reference = values.get(REFERENCE) or values.get(meanings.ALLOCATION_ID, "")
     for code, quantity in filled.items():
         if code != ALL_FUNDS and not funds[party, code]:
             row.errors.append(Finding("unknown_fund", row.line, layout.column(ACCOUNT)))
@@ -173,9 +174,10 @@ def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow
             currency=values[CURRENCY],
             settlement_date=values.get(meanings.SETTLEMENT_DATE),
             amounts=amounts if len(filled) == 1 else {},
-            reference=values.get(REFERENCE) or values.get(meanings.ALLOCATION_ID, ""),
+            reference=reference,
             line=locate_line("", row.line)[1] or 0,
             is_quoted_in_percent=row.price_unit == PERCENT,
+            amends=values.get(EARLIER) or (reference if values[ACTION] == AMEND else ""),
         )
 
 

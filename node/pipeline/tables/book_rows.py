@@ -28,6 +28,7 @@ class BookRow(NamedTuple):
     line: int = 0
     is_quoted_in_percent: bool = False  # in the file; `price` is always for one unit
     file: str = ""  # set if a later file has added the row to its date's blotter
+    amends: str = ""  # the number of the row that it replaces; in an added row, only if that was not found
 
 
 class EndedRow(NamedTuple):
@@ -41,4 +42,6 @@ class EndedRow(NamedTuple):
     def names(self, row: BookRow) -> bool:
         """Return whether a row has this number, and this date and fund as far as they are stated."""
         is_on_date = self.trade_date in (None, row.block.trade_date)
-        return row.reference == self.number and is_on_date and self.fund in ("", row.fund)
+        return (
+            row.reference.casefold() == self.number.casefold() and is_on_date and self.fund in ("", row.fund)
+        )

@@ -47,6 +47,7 @@ class Blotter(BaseModel):
     doubtful: the securities in which an unread row may reverse, cancel or amend a row that was read.
     adds_rows: its link adds rows of earlier dates to their blotters. late_rows, ended_rows: those still to be
     added or removed there. restated: the blocks that later files have changed here, with the last one's time.
+    removed: the numbered rows that later files have cancelled here.
     """
 
     summary: BlotterSummary
@@ -58,6 +59,7 @@ class Blotter(BaseModel):
     adds_rows: bool = False
     late_rows: list[BookRow] = []
     ended_rows: list[EndedRow] = []
+    removed: list[BookRow] = []
     restated: list[tuple[BookBlock, datetime]] = []
 
     def may_overstate(self, block: BookBlock) -> bool:

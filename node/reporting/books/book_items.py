@@ -127,6 +127,8 @@ def _describe_fund(one: BookDifference, fund: DifferingFund) -> Words:
     booked, traded = (value if is_text else grouped(value) for value in (fund.in_books, fund.in_trades))
     if one.kind is BookDifferenceKind.UNCANCELLED:
         code = "books_kind_uncancelled" if one.field == "quantity" else "books_outdated_figure"
+    elif one.kind not in _ONE_SIDED and len({line.trade for line in one.trades}) > 1:
+        code = "books_total_figure"
     elif one.kind not in _ONE_SIDED and any(line.state is TradeLineState.OPEN for line in one.trades):
         code = "books_open_figure"
     else:

@@ -113,7 +113,7 @@ def _compare_sums(fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShar
     if missing := _find_trade(nearest, -surplus, -gross):
         others = [one for one in nearest if one.trade != missing[0].trade]
         rest = compare_figures(rows, others)
-        if rest is None or _measure_surplus(rows, others) == (0, 0):
+        if rest is None or not any(_measure_surplus(rows, others)):
             return [
                 *_list_unbooked(fund, missing),
                 *([FundMismatch(fund, rest, rows, others)] if rest else []),
@@ -128,11 +128,22 @@ def _compare_sums(fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShar
 
 
 def _select_nearest(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[TradedShare]:
-    """Return the trades that the blotter must have, with none, one or all others: whatever fits best."""
+    """Return the trades that the blotter must have, and any others that the rows may stand for.
+
+    Another trade counts only if it makes the quantities equal, or has a row's price. So an unrelated one is
+    never blamed for a surplus.
+    """
     expected, optional = _list_expected(lines), [one for one in lines if not one.is_expected]
-    fitting = _find_trade(optional, *_measure_surplus(rows, expected))
+    surplus, gross = _measure_surplus(rows, expected)
+    prices = {one.price for one in rows}
+    choices = (
+        [],
+        _find_trade(optional, surplus, gross),
+        [one for one in optional if one.row.price in prices],
+        optional if _sum_lines(optional) == surplus else [],
+    )
     return min(
-        (expected, [*expected, *fitting], [*expected, *optional]),
+        ([*expected, *one] for one in choices),
         key=lambda one: (abs(sum_quantities(rows) - _sum_lines(one)), bool(compare_figures(rows, one))),
     )
 

@@ -15,40 +15,62 @@ def add_late_rows(late: Blotter, earlier: Sequence[Blotter]) -> list[Blotter]:
 
     The new blotter keeps the rows of a date that has no blotter, but does not speak for that whole date.
     """
-    days = {one.block.trade_date for one in late.late_rows}
-    for one in earlier:  # an earlier file may hold such rows too
-        late.rows += [row for row in one.rows if row.block.trade_date in days & {*one.summary.partial_days}]
-        days -= {*one.summary.partial_days}
+    own, late.rows = late.rows, _take_partial_days(late, earlier)
     before = {one.summary.id: one.rows for one in earlier}
-    rows = defaultdict[str, list[BookRow]](list)
+    added = defaultdict[str, list[BookRow]](list)
     for row in late.late_rows:
-        rows[next((one for one in earlier if one.covers(row)), late).summary.id].append(row)
+        added[next((one for one in earlier if one.covers(row)), late).summary.id].append(row)
     ended = late.ended_rows
-    held = [one for one in late.rows if one.file]  # those that were just taken over
-    late.rows = [*(one for one in late.rows if not one.file), *_remove_ended(held, ended)[0]]
-    for one in earlier:
-        one.rows, ended = _remove_ended(one.rows, ended)
-    changed = list[Blotter]()
-    for one in (*earlier, late):
-        one.rows = _merge(one.rows, rows[one.summary.id])
-        if one is not late and _record_changes(one, before[one.summary.id], late):
-            changed.append(one)
+    for one in (late, *earlier):
+        new = _list_new_rows(one, added[one.summary.id], late.ended_rows)
+        kept, removed, unknown = _remove_ended(one.rows, ended)
+        one.rows, one.removed = _merge(kept, new), [*one.removed, *(row for row in removed if row.reference)]
+        ended = ended if one is late else unknown  # the rows that `late` took are still in their earlier file
     partial = {one.block.trade_date for one in late.rows} - {*late.summary.days}
     late.summary = late.summary.model_copy(update={"partial_days": tuple(sorted(partial))})
-    late.late_rows, late.ended_rows = [], []
-    return changed
+    late.rows, late.late_rows, late.ended_rows = [*own, *late.rows], [], []
+    return [one for one in earlier if _record_changes(one, before[one.summary.id], late)]
+
+
+def _take_partial_days(late: Blotter, earlier: Sequence[Blotter]) -> list[BookRow]:
+    """Return the rows that earlier files hold for dates without a blotter, if the new one adds to these."""
+    days, found = {one.block.trade_date for one in late.late_rows}, list[BookRow]()
+    for one in earlier:
+        taken = days & {*one.summary.partial_days}
+        found += (row for row in one.rows if row.block.trade_date in taken)
+        days -= taken
+    return found
+
+
+def _list_new_rows(blotter: Blotter, added: Sequence[BookRow], ended: Sequence[EndedRow]) -> list[BookRow]:
+    """Return the rows to add. An amendment keeps its mark only if the blotter lacks the amended number.
+
+    A cancelled row does not return when its older file is sent again. Only the file that cancels a number
+    can book it anew with the same figures.
+    """
+    rebooked = {one.number.casefold() for one in ended}
+    removed = {(_get_number(one), _get_figures(one)) for one in blotter.removed}
+    numbers = {
+        (one.block.trade_date, one.reference.casefold())
+        for one in blotter.rows
+        if not one.amends or not one.file
+    }
+    return [
+        one._replace(amends="") if (one.block.trade_date, one.amends.casefold()) in numbers else one
+        for one in added
+        if (_get_number(one), _get_figures(one)) not in removed or one.reference.casefold() in rebooked
+    ]
 
 
 def _remove_ended(
     known: Sequence[BookRow], ended: Sequence[EndedRow]
-) -> tuple[list[BookRow], list[EndedRow]]:
-    """Remove the rows that were cancelled or renumbered. Return the others, and what was not found."""
-    left, unknown = dict(enumerate(known)), list[EndedRow]()
-    by_number, by_figures = _index(left, lambda row: row.reference), _index(left, _get_figures)
+) -> tuple[list[BookRow], list[BookRow], list[EndedRow]]:
+    """Return the rows that stay, those that were cancelled or renumbered, and what was not found."""
+    left, removed, unknown = dict(enumerate(known)), list[BookRow](), list[EndedRow]()
+    by_number, by_figures = _index(left, lambda row: row.reference.casefold()), _index(left, _get_figures)
     for one in ended:
-        numbered = (
-            [at for at in by_number[one.number] if at in left and one.names(left[at])] if one.number else []
-        )
+        named = by_number[one.number.casefold()] if one.number else []
+        numbered = [at for at in named if at in left and one.names(left[at])]
         equal = [at for at in by_figures[_get_figures(one.row)] if at in left] if one.row else []
         if both := [at for at in numbered if at in equal]:
             found = both[:1]  # one fill of those with that number
@@ -57,21 +79,22 @@ def _remove_ended(
             found = [at for at in numbered if left[at].block.trade_date == last]
         else:
             found = [at for at in equal if not (one.number and left[at].reference)][:1]
-        for at in found:
-            del left[at]
+        removed += map(left.pop, found)
         unknown += () if found else [one]
-    return list(left.values()), unknown
+    return list(left.values()), removed, unknown
 
 
 def _merge(known: Sequence[BookRow], added: Sequence[BookRow]) -> list[BookRow]:
     """Return the known and the added rows, without the known ones that these repeat or amend."""
     left, repeated, new = dict(enumerate(known)), list[BookRow](), list[BookRow]()
-    same = _index(left, lambda row: (row.reference, _get_figures(row)))
+    same = _index(left, lambda row: (row.reference.casefold(), _get_figures(row)))
     equal = _index(left, _get_figures)
-    for row in sorted(added, key=lambda one: not one.reference):
-        # An equal row is a repetition, unless the two have different numbers.
+    for row in sorted(added, key=lambda one: not one.reference or bool(one.amends)):
         figures = _get_figures(row)
-        places = (same[row.reference, figures] or same["", figures]) if row.reference else equal[figures]
+        if row.reference and not row.amends:  # an equal row under another number is a further trade
+            places = same[row.reference.casefold(), figures] or same["", figures]
+        else:  # without a number, or as the amendment of an unknown one, it repeats any equal row
+            places = equal[figures]
         while places and places[-1] not in left:
             places.pop()
         if places:
@@ -90,7 +113,7 @@ def _record_changes(blotter: Blotter, before: Sequence[BookRow], late: Blotter) 
     blotter.restated = list((dict(blotter.restated) | dict.fromkeys(blocks, late.summary.received)).items())
     lines = {(one.file, one.line) for one in blotter.rows}
     blotter.summary = blotter.summary.model_copy(update={"rows": len(lines)})
-    return bool(blocks)
+    return blotter.rows != before
 
 
 def _index(rows: dict[int, BookRow], key: Callable[[BookRow], Hashable]) -> defaultdict[Hashable, list[int]]:
@@ -106,4 +129,4 @@ def _get_figures(row: BookRow) -> Hashable:
 
 
 def _get_number(row: BookRow) -> Hashable:
-    return row.block.trade_date, row.reference, row.fund
+    return row.block.trade_date, row.reference.casefold(), row.fund

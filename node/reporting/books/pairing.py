@@ -8,10 +8,17 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from node.pipeline.tables.book_rows import BookRow
-from node.reporting.books.figures import TradedShare, compare_figures, sum_gross, sum_quantities
+from node.reporting.books.figures import (
+    PRICE_ROUNDING_MAX,
+    TradedShare,
+    compare_figures,
+    sum_gross,
+    sum_quantities,
+)
 from node.reporting.breaks.book_models import TradeLineState
 
 _NEIGHBOURS: Final = 2  # tried on each side of a trade's amount, which keeps the work linear
+_RUN_MAX: Final = 100  # fills; a trade with more is compared in the sum
 # Of equal trades, a row stands first for the one that moves money. So a held duplicate is the one left over.
 _PRECEDENCE: Final = {TradeLineState.HELD: 1, TradeLineState.OPEN: 2}
 
@@ -24,19 +31,21 @@ class UnpairedLines(NamedTuple):
 
 
 class _Candidate(NamedTuple):
-    """The rows that may together be one trade, under the amount by which they are searched."""
+    """The places of a trade, or of rows that may be one, under the amount by which they are searched."""
 
     amount: Decimal
     numbers: list[int]
 
 
 def pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedLines:
-    """Remove each trade that equals the rows with its number, one row, or all rows at one price."""
+    """Remove each trade that equals one row, or the rows of one number, of one price, or in one run."""
     rows, lines = pair_by_number(rows, lines)
     left, trades = dict(enumerate(rows)), sorted(group_by_trade(lines), key=_rank)
-    for group_key in (_get_own_key, _get_price):
+    for group_key in (_get_own_key, _get_number, _get_price):
         for measure in (_sum_net, sum_gross):
             trades = _pair_by_amount(left, trades, group_key, measure)
+    if len(trades) > 1 and compare_figures(list(left.values()), [line for trade in trades for line in trade]):
+        trades = _pair_by_run(left, trades)
     return UnpairedLines(list(left.values()), [line for trade in trades for line in trade])
 
 
@@ -101,6 +110,37 @@ def _pair_by_amount(
     return trades
 
 
+def _pair_by_run(left: dict[int, BookRow], trades: Sequence[list[TradedShare]]) -> list[list[TradedShare]]:
+    """Remove the consecutive rows that equal a trade, as its fills do. Return the other trades."""
+    unpaired, candidates = dict(enumerate(trades)), defaultdict[Decimal, list[_Candidate]](list)
+    for at, trade in unpaired.items():
+        rows = [one.row for one in trade]
+        candidates[sum_quantities(rows)].append(_Candidate(sum_gross(rows), [at]))
+    for listed in candidates.values():
+        listed.sort()
+    numbers, largest = list(left), max(candidates)
+
+    def remove_run(start: int) -> None:
+        quantity = gross = Decimal(0)
+        for end in range(start, min(start + _RUN_MAX, len(numbers))):
+            row = left[numbers[end]]
+            quantity, gross = quantity + row.quantity, gross + row.quantity * row.price
+            if quantity > largest:
+                return
+            listed = candidates.get(quantity, [])
+            for place in _list_nearest(listed, gross, is_exact=False) if listed else ():
+                amount, [at] = listed[place]
+                is_near = abs(amount - gross) <= gross * PRICE_ROUNDING_MAX
+                if is_near and _remove_if_equal(left, numbers[start : end + 1], unpaired[at]):
+                    del listed[place], unpaired[at]
+                    return
+
+    for start, number in enumerate(numbers):
+        if number in left:
+            remove_run(start)
+    return list(unpaired.values())
+
+
 def _list_nearest(listed: Sequence[_Candidate], amount: Decimal, *, is_exact: bool) -> list[int]:
     """List the places of the candidates around an amount, the nearest first."""
     middle = bisect_left(listed, amount, key=lambda one: one.amount)
@@ -128,6 +168,10 @@ def _group_rows(
 
 def _get_own_key(number: int, _: BookRow) -> int:
     return number
+
+
+def _get_number(number: int, row: BookRow) -> Hashable:
+    return row.reference or number
 
 
 def _get_price(_: int, row: BookRow) -> Decimal:

@@ -293,10 +293,11 @@ class BooksTracker:
         """Return whether complete blotters equal a block's live and held instructions together.
 
         An open or changing trade spoils the proof: the books' second trade may be that one. So does an added
-        row, unless all rows have numbers: it may be the amendment of a known row.
+        row that may replace a known one: if either has no number, or it amends a number that is unknown.
         """
         rows = [one for each in self._rows.get(block, {}).values() for one in each]
-        if any(one.file for one in rows) and not all(one.reference for one in rows):
+        added = [one for one in rows if one.file]
+        if added and (any(one.amends for one in added) or not all(one.reference for one in rows)):
             return False
         results = self._results.get(block, ())
         is_equal = all(one.state is BooksState.PENDING for one in results)

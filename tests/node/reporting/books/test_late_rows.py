@@ -146,6 +146,32 @@ def test_only_numbered_rows_release_a_duplicate(deliver):
         assert bool(deliver(TODAY, second).status.releasable) == is_released
 
 
+@pytest.mark.parametrize(
+    "files",
+    [
+        [["18,A,500,1003,T4-1,AMEND"]],
+        [["18,A,500,1003,t4"]],
+        [[f"{EARLIER},CANCEL", DUPLICATE], [EARLIER]],
+    ],
+    ids=["amended under another number", "another letter case", "cancelled, and sent again"],
+)
+def test_a_correction_of_the_only_trade_releases_no_duplicate(deliver, files):
+    deliver(EARLIER)
+    for rows in files:
+        assert not deliver(TODAY, *rows).status.releasable
+
+
+def test_an_equal_amendment_of_an_unknown_number_is_no_further_row(deliver):
+    deliver(FIRST, SECOND)
+    assert list_differences(deliver(TODAY, "19,B,400,1100,T2-1,AMEND")) == []
+
+
+def test_a_file_can_cancel_a_number_and_book_it_again(deliver):
+    deliver(FIRST, SECOND)
+    for _ in range(2):
+        assert list_differences(deliver(TODAY, SECOND, f"{SECOND},CANCEL", SECOND)) == []
+
+
 def test_an_unread_row_of_a_later_file_stops_a_release(deliver):
     assert deliver(EARLIER, DUPLICATE).status.releasable
     assert not deliver(TODAY, "18,A,5OO,1003,T5,CANCEL").status.releasable

@@ -228,6 +228,31 @@ def test_books_by_fill_still_name_the_unbooked_trade(missing):
     assert (found.figure.kind, [one.trade for one in found.lines]) == ("not_booked", [f"T{missing}"])
 
 
+@pytest.mark.parametrize("wrong", range(4))
+@pytest.mark.parametrize("fault", ["price", "lost fill"])
+def test_consecutive_fills_name_the_altered_trade(wrong, fault):
+    rows = [Row(f"T{number}", "A", 600, 1000 + 200 * number) for number in range(4)]
+    states = (TradeLineState.INSTRUCTED, TradeLineState.OPEN) * 2
+    lines = [TradedShare(book(one), one.trade, state) for one, state in zip(rows, states, strict=True)]
+    fills = [
+        row._replace(quantity=quantity, price=row.price + step)
+        for row, (quantity, step) in itertools.product(rows, ((200, -100), (400, 50)))
+    ]
+    fills[2 * wrong : 2 * wrong + 1] = [fills[2 * wrong]._replace(price=50)] if fault == "price" else []
+    [found] = compare_block(list(map(book, fills)), lines, is_complete=True)
+    assert [one.trade for one in found.lines] == [f"T{wrong}"]
+
+
+def test_an_unrelated_trade_of_the_counterparty_is_not_blamed_for_a_surplus():
+    agreed = Row("T1", "B", 400, 2800)
+    lines = [
+        TradedShare(book(agreed), "T1", TradeLineState.INSTRUCTED),
+        TradedShare(book(Row("U1", "B", 700, 2700)), "U1", TradeLineState.OPEN, is_expected=False),
+    ]
+    [found] = compare_block([book(agreed)] * 2, lines, is_complete=True)
+    assert (found.figure.kind, found.figure.in_books, list(found.lines)) == ("not_agreed", "400", [])
+
+
 def test_an_open_trade_without_amounts_hides_no_wrong_amount():
     agreed, allocated = Row("T1", "A", 600, 1000), Row("U1", "A", 700, 1000)
     lines = [
