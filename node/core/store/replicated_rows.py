@@ -193,7 +193,8 @@ def find_first_time(connection: sqlite3.Connection, change: RowChange) -> int | 
             query = """SELECT received FROM main.submission JOIN main.raw ON raw.id = submission.raw
                 WHERE source = ? AND submission.client = ? AND fate IN ('answered', 'recorded')"""
             rows = fetch_all(connection, declare(query, "submission raw"), source, change.client)
-            return int(rows[0][0] if rows else change.values.get("queued") or change.values["at"])
+            values = change.values or {}
+            return int(rows[0][0] if rows else values.get("queued") or values["at"])
     return None
 
 

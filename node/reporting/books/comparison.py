@@ -136,7 +136,7 @@ def _select_nearest(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> li
     expected, optional = _list_expected(lines), [one for one in lines if not one.is_expected]
     surplus, gross = _measure_surplus(rows, expected)
     prices = {one.price for one in rows}
-    choices = (
+    choices: tuple[list[TradedShare], ...] = (
         [],
         _find_trade(optional, surplus, gross),
         [one for one in optional if one.row.price in prices],
