@@ -85,7 +85,7 @@ async def _build_page(sources: PageData, reader: Viewer, result: str, reason: st
             if one.document is not None:
                 proposed_on = store.register.agreed.get_proposal_day(one.act) or today
                 review = review_rules(store, one.document, reader, today, proposed_on)
-                trial = try_rules(store, index, one.document, firm, today, funds_max=share)
+                trial = try_rules(store, index, one.document, firm, today, review=review, funds_max=share)
             rows.append(RuleChangeRow(one, store.name_of(one.counterparty), review, trial))
         return {
             "rows": rows,

@@ -1,12 +1,14 @@
 """Try proposed rules on a relationship's open and recent trades, for the review. Nothing is changed."""
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from decimal import Decimal
 from typing import ClassVar, Final, NamedTuple
 
 from canonical.amounts import total
+from canonical.identifiers import FundAccount
 from canonical.message import Role
 from canonical.release.recalculation import Recalculation
 from canonical.release.tariff_departures import compare_with_tariff
@@ -23,6 +25,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
+from node.web.page.rule_review import RuleReview
 
 FUNDS_MAX: Final = 2_000  # allocations that one page recalculates, of agreed trades and again of open ones
 _AGREED: Final = frozenset({TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED})
@@ -38,10 +41,22 @@ class OpenFund(NamedTuple):
 
 
 @dataclass(slots=True)
-class RuleTrial:
-    """The effect of rules on recent trades. differing: the latest first, each with the viewer's reference.
+class AgreedTrial:
+    """Agreed trades by the proposed rules. differing: the latest first, each with the viewer's reference.
 
-    charges: what the funds would pay more, by currency. is_complete: all trades of these days were tried.
+    charges: what the funds would pay more, by currency.
+    """
+
+    checked: int = 0
+    differing: list[tuple[TradeSummary, str, Recalculation]] = field(default_factory=list)
+    charges: dict[str, Decimal] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class RuleTrial:
+    """The effect of rules on recent trades. is_complete: all trades of these days were tried.
+
+    covered: the agreed trades to which the rules would apply. uncovered: the others, only for comparison.
     open_differing: the open trades with the funds that would change; without any if the rules cannot
     calculate the trade, as before it is allocated.
     """
@@ -49,9 +64,8 @@ class RuleTrial:
     DAYS: ClassVar[int] = 20
 
     is_complete: bool
-    checked: int = 0
-    differing: list[tuple[TradeSummary, str, Recalculation]] = field(default_factory=list)
-    charges: dict[str, Decimal] = field(default_factory=dict)
+    covered: AgreedTrial = field(default_factory=AgreedTrial)
+    uncovered: AgreedTrial = field(default_factory=AgreedTrial)
     open_checked: int = 0
     open_differing: list[tuple[TradeSummary, str, list[OpenFund]]] = field(default_factory=list)
 
@@ -63,17 +77,22 @@ def try_rules(
     firm: str,
     today: date,
     *,
+    review: RuleReview | None,
     funds_max: int = FUNDS_MAX,
 ) -> RuleTrial:
-    """Recalculate open and recent trades as if the rules had applied, whatever their first trade date."""
+    """Recalculate the open trades that the rules would cover, and all recent agreed trades."""
+    later = [one.since for one in review.kept if one.since] if review else []
+
+    def is_covered(trade: TradeSummary) -> bool:
+        return document.from_trade_date <= trade.trade_date < min(later, default=date.max)
+
     days = DateRange(
         today - timedelta(days=RuleTrial.DAYS), today + timedelta(days=1)
     )  # a market may be ahead
     indexed_from = index.catch_up(store, _INDEX_SECONDS).complete_from
     trial = RuleTrial(is_complete=indexed_from is None or indexed_from <= days.first)
-    _try_open_trades(
-        trial, store, _list_open(index, document, firm), document.rules, firm, funds_max=funds_max
-    )
+    open_trades = filter(is_covered, _list_open(index, document, firm))
+    _try_open_trades(trial, store, open_trades, document.rules, firm, funds_max=funds_max)
     try:
         for trade in _list_agreed(index, document, firm, days):
             if funds_max <= 0:
@@ -81,9 +100,10 @@ def try_rules(
                 break
             funds_max -= max(trade.funds_total, 1)
             if (found := recalculate_trade(store, trade, document.rules)) is not None:
-                trial.checked += 1
+                part = trial.covered if is_covered(trade) else trial.uncovered
+                part.checked += 1
                 if found.differs or (document.rules.commission and not found.is_calculable):
-                    _add_difference(trial, trade, found, firm)
+                    _add_difference(part, trade, found, firm)
     except SearchLimitError:
         trial.is_complete = False
     return trial
@@ -132,14 +152,38 @@ def _list_open_funds(
         for role, funds in visible.items()
         for one in compare_with_tariff(funds, proposed)
     }
+    parts = _group_by_account(proposed.funds)
+    sides = [_group_by_account(visible.get(one, ())) for one in (Role.BROKER, Role.INVESTOR)]
     found = list[OpenFund]()
     for fund in proposed.funds:
         both = [
             stated.get((one, fund.account, fund.quantity, fund.price)) for one in (Role.BROKER, Role.INVESTOR)
         ]
         if any(one.departs for one in both if one) or not (all(both) or fund in unchanged):
-            found.append(OpenFund(fund, *(one.stated if one else None for one in both)))
+            stating = (_find_part(fund, parts[fund.account], one[fund.account]) for one in sides)
+            found.append(OpenFund(fund, *stating))
     return found
+
+
+def _group_by_account(funds: Iterable[FundFigures]) -> defaultdict[FundAccount, list[FundFigures]]:
+    groups = defaultdict[FundAccount, list[FundFigures]](list)
+    for one in funds:
+        groups[one.account].append(one)
+    return groups
+
+
+def _find_part(
+    part: FundFigures, proposed: Sequence[FundFigures], stated: Sequence[FundFigures]
+) -> FundFigures | None:
+    """Find a side's figures for a part of a fund, even if their price or quantity is in dispute."""
+    stated = [one for one in stated if one.net.currency == part.net.currency]
+    if equal := [one for one in stated if (one.quantity, one.price) == (part.quantity, part.price)]:
+        return equal[0]
+    if len(proposed) > 1:  # executed prices are allocated
+        proposed, stated = (
+            [one for one in each if one.quantity == part.quantity] for each in (proposed, stated)
+        )
+    return stated[0] if len(proposed) == len(stated) == 1 else None
 
 
 def _list_agreed(
@@ -156,7 +200,7 @@ def _find_reference(trade: TradeSummary, firm: str) -> str:
     return next(iter((*references, *trade.broker_references, *trade.investor_references)), trade.id)
 
 
-def _add_difference(trial: RuleTrial, trade: TradeSummary, found: Recalculation, firm: str) -> None:
+def _add_difference(trial: AgreedTrial, trade: TradeSummary, found: Recalculation, firm: str) -> None:
     trial.differing.append((trade, _find_reference(trade, firm), found))
     for fund in found.funds:
         currency = fund.old.net.currency

@@ -119,7 +119,7 @@ class _Editor:
             request = build_signing_request(self.store, firm, document)
             return send_signing_request(request.model_dump_json(), found.version)
         review = review_rules(self.store, found, self.reader, self.today, self.today)
-        trial = try_rules(self.store, index, found, firm, self.today)
+        trial = try_rules(self.store, index, found, firm, self.today, review=review)
         return self._render("tariff_review.html", review=review, trial=trial, document=found, draft=draft)
 
     def _make_parser(self, rules: Rules) -> TariffParser:

@@ -181,8 +181,31 @@ async def test_the_review_has_open_trades(sides: Sides):
     await send(sides.scene, "broker", execution("14=900 6=2005"))
     manager = await sign_in(sides.manager, "tanaka")
     text = text_of(await press(manager, "review")).partition("Open trades")[2]
-    assert "Open: 2. Affected: 2." in text
+    assert "Open and covered by this version: 2. Affected: 2." in text
     assert re.search(r"A1 .* F1 56,910 56,911 45,528 56,960,080 yen F2 28,455 28,455 22,764 28,480,040", text)
     assert "It is not fully allocated yet" in text
     text = text_of(await press(manager, "review", {"1.rate": "10 bp"})).partition("Open trades")[2]
     assert ("F1 56,910 56,911 56,910" in text, "F2" in text) == (True, False)
+
+
+async def test_the_review_has_both_commissions_of_a_price_break(sides: Sides):
+    await send(sides.scene, "broker", report("B1", order="T1"))
+    await send(sides.scene, "investor", file(block("A1", order="T1").replace("2845.5", "2846")))
+    manager = await sign_in(sides.manager, "tanaka")
+    text = text_of(await press(manager, "review")).partition("Open trades")[2]
+    assert re.search(r"A1 .* F1 56,910 56,910 45,5\d\d .* F2 28,455 28,455 22,76\d", text)
+
+
+async def test_the_review_keeps_apart_the_trades_that_a_version_does_not_cover(sides: Sides):
+    await send(sides.scene, "broker", report("B1", order="T1"))
+    await send(sides.scene, "investor", file(block("A1", order="T1", commission="56911")))
+    manager, total = await sign_in(sides.manager, "tanaka"), "The funds would have paid 18,781 yen less."
+    text = text_of(await press(manager, "review"))
+    assert (total in text, "Affected: 1." in text, "For comparison only" in text) == (True, True, False)
+    text = text_of(await press(manager, "review", {"since": "2026-11-24"}))
+    affected, _, compared = text.partition("For comparison only")
+    assert "This version covers none of them." in affected
+    assert "This version covers no open trade." in affected
+    assert ("56,910" in affected, total in affected) == (False, False)
+    assert "These trades keep their rules and amounts." in compared
+    assert (total in compared, "A0" in compared, "A1" in compared) == (True, True, False)
