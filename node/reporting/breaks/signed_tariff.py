@@ -105,6 +105,14 @@ def calculate_alone(view: StoreReader, message: Confirmation | InvestorCalculati
     return found if isinstance(found, Calculation) else None
 
 
+def awaits_brokers_terms(rules: Rules, message: Confirmation | InvestorCalculation) -> bool:
+    """Return whether the choice of a tariff depends on a term that an investor leaves to its broker."""
+    if rules.commission is None or not isinstance(message, InvestorCalculation):
+        return False
+    lacks_venue = message.terms.market is None and any(one.venue for one in rules.commission.tariffs)
+    return lacks_venue or (message.terms.order_format is None and rules.names_order_format)
+
+
 def find_signed_tariff(state: NetworkState, sides: tuple[str, str], day: date) -> Rules | None:
     """Return the rules of a trade date, if they are readable, signed by both firms, and have a tariff."""
     if state.agreed.missing(*sides) or (rules := state.rules_for(*sides, day)).commission is None:

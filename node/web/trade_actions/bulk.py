@@ -5,11 +5,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from decimal import Decimal
 from enum import StrEnum
-from itertools import chain
 from typing import Final, NamedTuple
 
 from canonical.amounts import total
-from canonical.release.tariff_departures import compare_with_tariff
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.consortium.setup.page_settings import Act
@@ -24,6 +22,7 @@ from node.web.trade_actions.available_actions import AvailableActions, find_avai
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, list_touched
 from node.web.trade_actions.preview import TradeAmount, list_changes
 from node.web.trade_actions.restatement import figures_by_account
+from node.web.trade_actions.tariff_correction import compare_own_amounts
 
 TRADES_MAX: Final = 500
 
@@ -201,10 +200,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
 
 def _departs(standing: PartyTradeState) -> bool:
     """Return whether the firm's own amounts in an open trade depart from the signed tariff."""
-    own = chain(*figures_by_account(chain(*standing.said)).values())
-    return standing.tariff is not None and any(
-        one.departs for one in compare_with_tariff(own, standing.tariff)
-    )
+    return any(one.departs for one in compare_own_amounts(standing))
 
 
 def total_by_currency(amounts: Iterable[TradeAmount]) -> tuple[CurrencyTotal, ...]:

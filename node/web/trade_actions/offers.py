@@ -124,7 +124,7 @@ class PartyTradeState:
     outdated: tuple[OutdatedInstruction, ...] = ()
     revision: DueRevision | None = None  # how corrected rules or calendars would change it
     adopted: AgreedTrade | None = None  # the record after consent, if `asked` adopts the calculation
-    tariff: Calculation | None = None  # by the signed tariff, if the party states amounts in an open trade
+    tariff: tuple[Calculation, ...] = ()  # by the signed tariff, if the party states amounts in an open trade
 
     @property
     def requested_revision(self) -> DueRevision | None:

@@ -30,13 +30,18 @@ from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.sides import PendingChange, TradeSide, is_withheld, read_side
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.breaks.due_revisions import find_due_revision
-from node.reporting.breaks.signed_tariff import calculate_by_tariff
+from node.reporting.breaks.signed_tariff import (
+    awaits_brokers_terms,
+    calculate_alone,
+    calculate_by_tariff,
+    find_signed_tariff,
+)
 from node.reporting.breaks.ssi_items import list_unkept
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.decisions import list_decisions
 from node.web.trade_actions.offers import DEFAULT_RULES, LikelyPartner, OwnResponse, PartyTradeState
-from node.web.trade_actions.restatement import Group, Stating, figures_by_account
+from node.web.trade_actions.restatement import Calculated, Group, Stating
 
 _DISPUTING = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
 _OPEN = (
@@ -65,6 +70,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     other = read_side(view.connection, meant.trade) if meant is not None else paired
     is_only_own = told.last is None and half.role is role and meant is None
     change, sides = half.find_change(), _read_sides(view, role, filter(None, (half, other)))
+    is_unagreed = status in _OPEN and change is None and not half.candidates
     theirs = next((one for one in (half, paired) if one is not None and one.role is not role), None)
     agreed = find_record(view.connection, stored.summary)
     return PartyTradeState(
@@ -76,7 +82,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         heard=sides.heard,
         waits=sides.waits,
         matched=frozenset(key for key, of in told.funds.items() if all(one.status.is_matched for one in of)),
-        is_open=status in _OPEN and change is None and not half.candidates and not is_only_own,
+        is_open=is_unagreed and not is_only_own,
         block_differs=meant is not None or bool(parting(told.block_differences)),
         asked=change.messages if change is not None and change.by is not role else (),
         cancels=change is not None and change.cancels,
@@ -92,7 +98,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         agreed=agreed,
         revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
         adopted=_try_adoption(view, half, change) if change is not None and change.by is not role else None,
-        tariff=_load_tariff(view, stored.summary, sides.said) if paired and not half.agreed else None,
+        tariff=_load_tariff(view, stored.summary, sides.said, is_paired=bool(paired)) if is_unagreed else (),
         agreed_details=_load_details(view, half, role) if change and change.by is not role else (),
         outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         decisions=tuple(list_decisions(view, institution, trade, agreed)),
@@ -106,9 +112,20 @@ def _load_cancelled(view: StoreReader, lei: str, state: PartyTradeState) -> Part
     return replace(state, is_open=False, decisions=decisions) if decisions else None
 
 
-def _load_tariff(view: StoreReader, trade: TradeSummary, said: Sequence[Group]) -> Calculation | None:
+def _load_tariff(
+    view: StoreReader, trade: TradeSummary, said: Sequence[Group], *, is_paired: bool
+) -> tuple[Calculation, ...]:
     """Calculate an open trade by the signed tariff, if the party states amounts that may depart from it."""
-    return calculate_by_tariff(view, trade) if figures_by_account(chain(*said)) else None
+    own = [one for one in chain(*said) if isinstance(one, Calculated)]
+    rules = find_signed_tariff(view.register, (trade.broker, trade.investor), trade.trade_date)
+    if rules is None or not own:
+        return ()
+    if not is_paired and any(awaits_brokers_terms(rules, one) for one in own):
+        return ()
+    if (whole := calculate_by_tariff(view, trade)) is not None:
+        return (whole,)
+    # Single confirmations have no block until the counterparty sends one.
+    return () if is_paired else tuple(filter(None, (calculate_alone(view, one) for one in own)))
 
 
 def _try_adoption(view: StoreReader, half: TradeSide, change: PendingChange) -> AgreedTrade | None:

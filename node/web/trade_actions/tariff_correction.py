@@ -19,9 +19,11 @@ from node.web.trade_actions.restatement import UNNAMED, Calculated, Stating, fig
 
 def build_tariff_corrections(state: PartyTradeState) -> Iterator[TradeAction]:
     """Yield the correction if the firm departs from the tariff, and accepting would not end that."""
-    if state.tariff is None or not state.is_open or not state.has_sent or state.block_differs:
+    if not state.tariff or not state.has_sent:
         return
-    own = _compare(chain(*state.said), state.tariff)
+    if state.block_differs and not state.partners:  # a near match may be another trade, and so does not count
+        return
+    own = compare_own_amounts(state)
     theirs = _compare(state.heard, state.tariff)
     due = {one.stated: one.due for one in own if one.departs}
     if not due or (len(theirs) == len(own) and not any(one.departs for one in theirs)):
@@ -45,5 +47,11 @@ def build_tariff_corrections(state: PartyTradeState) -> Iterator[TradeAction]:
         yield TradeAction(Act.CORRECT, said, tuple(due.values()), is_bond=state.is_bond, is_by_tariff=True)
 
 
-def _compare(messages: Iterable[Message], calculation: Calculation) -> list[TariffComparison]:
-    return list(compare_with_tariff(chain(*figures_by_account(messages).values()), calculation))
+def compare_own_amounts(state: PartyTradeState) -> list[TariffComparison]:
+    """Compare the amounts that the firm states in an open trade with the signed tariff."""
+    return _compare(chain(*state.said), state.tariff)
+
+
+def _compare(messages: Iterable[Message], calculations: Iterable[Calculation]) -> list[TariffComparison]:
+    funds = list(chain(*figures_by_account(messages).values()))
+    return [one for each in calculations for one in compare_with_tariff(funds, each)]

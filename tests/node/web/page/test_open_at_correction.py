@@ -229,6 +229,57 @@ async def test_the_tariffs_amounts_need_approval_and_agree_with_a_calculated_bro
     assert list(map(nets, await case.read_custodians())) == [CORRECTED, CORRECTED]
 
 
+@pytest.mark.parametrize("style", ["allocation", "report", "single"])
+async def test_the_sender_of_a_one_sided_trade_is_led_to_the_corrected_tariff(case, style):
+    await case.sign("0.001")
+    await case.read_custodians()
+    terms, both = case.terms, with_commissions(case, 28455, 22764)
+    lei, first, rest = {
+        "allocation": (
+            INVESTOR,
+            figures(case.sent, case.funds, **terms),
+            [report("B" + case.sent, both, **terms)],
+        ),
+        "report": (BROKER, report(case.sent, case.funds, **terms), [figures(case.allocated, both, **terms)]),
+        "single": (
+            BROKER,
+            single(case.sent, case.funds[0], **terms),
+            [single("B" + case.sent, both[1], **terms), figures(case.allocated, both, **terms)],
+        ),
+    }[style]
+    await case.play(first)
+    firm = case.firms[lei]
+    case.name = firm.trade(case.sent).trade
+    assert "signed tariff" not in await read_page(case, lei)
+    await correct(case)
+    assert "Your amounts depart from the signed tariff." in await read_page(case, lei)
+    assert "correct" in [one["act"] for one in (await firm.api("GET", case.name))["further_acts"]]
+    await firm.press(case.name, USE_TARIFF)
+    assert "signed tariff" not in await read_page(case, lei)
+    await case.play(*rest)
+    assert list(map(nets, await case.read_custodians())) == [CORRECTED, CORRECTED]
+    assert await case.items() == [None, None]
+
+
+async def test_an_allocation_is_not_blamed_before_the_broker_states_the_order_format(case):
+    await case.sign("0.0008", {"order_format": "algorithmic", "bands": [{"rate": "0.001"}]})
+    await case.play(figures(case.allocated, case.funds, **case.terms))
+    case.name = case.firms[INVESTOR].trade(case.allocated).trade
+    assert "signed tariff" not in await read_page(case, INVESTOR)
+    await case.play(cancel("manager", case.allocated))
+
+
+async def test_a_near_match_does_not_hide_the_tariff_from_the_sender(case):
+    await case.sign("0.001")
+    other = case.terms | {"links": {"client_order": "OTHER"}}
+    await case.play(report(case.sent, case.funds, **case.terms), figures(case.allocated, case.funds, **other))
+    case.name = case.firms[BROKER].trade(case.sent).trade
+    await correct(case)
+    assert case.firms[INVESTOR].trade(case.allocated).trade != case.name
+    assert "Your amounts depart from the signed tariff." in await read_page(case, BROKER)
+    await case.play(cancel("broker", case.sent), cancel("manager", case.allocated))
+
+
 async def test_a_single_confirmation_is_checked(case):
     await case.sign("0.0008")
     await case.play(single(case.sent, case.funds[0], **case.terms))
