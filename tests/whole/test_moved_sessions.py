@@ -16,6 +16,7 @@ from waits import until
 from adapters.link import ReplicatedFiles
 from adapters.links.fix.link import FixLink
 from adapters.links.fix.settings import FixSession
+from adapters.links.fix.store import read_epoch
 from adapters.origin_marks import RENUMBERED
 from node.operations.firm_move.state_files import PAGE_BYTES, read_pieces, remove_other_files, write_pieces
 
@@ -101,6 +102,22 @@ async def test_each_message_arrives_once_after_a_move_and_a_move_back(moving: Mo
     origins = {one.origin for one in moving.inbox.arrivals}
     assert len(origins) == len(moving.inbox.arrivals)
     assert not any(one.endswith(RENUMBERED) for one in origins)
+
+
+@ROLES
+@pytest.mark.parametrize("node", ["old", "new"], ids=["restart", "move"])
+async def test_a_session_from_an_earlier_utc_day_keeps_its_numbers(moving: MovingSession, node: str):
+    await moving.begin()
+    folder, name = moving.root / node, moving.session.name
+    file, epoch = folder / f"{name}.session", read_epoch(folder, name)
+    file.write_text("20200101-06:00:00")
+    os.utime(file, ns=(int(epoch, 16),) * 2)
+    moving.start_client()
+    async with moving.serve(node) as link:
+        await moving.exchange(link, "D")
+
+    assert read_epoch(folder, name) == epoch
+    assert moving.inbox.references() == moving.client.list_values(755) == ["A", "B", "C", "D"]
 
 
 @ROLES

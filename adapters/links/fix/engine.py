@@ -18,7 +18,7 @@ import socket
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from itertools import groupby
 from pathlib import Path
@@ -42,7 +42,7 @@ from adapters.links.fix.frames import RELEASE, DaemonChannel, EngineFrame, Frame
 from adapters.links.fix.incoming_buffer import describe_framing_error
 from adapters.links.fix.quickfix_config import render_engine_settings, write_relaxed
 from adapters.links.fix.session_commands import CommandRejectedError, SessionCommands
-from adapters.links.fix.store import locate_store, sync_store
+from adapters.links.fix.store import keep_past_midnight, locate_store, sync_store
 
 SENDS_PER_SYNC_MAX = 256
 ADDRESS_SPACE_BYTES_MAX = (
@@ -126,7 +126,12 @@ class EngineProcess:
         path.write_text(render_engine_settings(chosen, self._state_dir, port), "utf-8")
         settings = fix.SessionSettings(str(path))
         stores = fix.FileStoreFactory(settings)
-        started = maker(self._application, stores, settings, self._logs)
+        with ExitStack() as loading:
+            for each in (one for one in chosen if one.is_non_stop):
+                loading.enter_context(
+                    keep_past_midnight(locate_store(self._state_dir, each.sender_comp_id), each.name)
+                )
+            started = maker(self._application, stores, settings, self._logs)
         self._running += [settings, stores, started]
         for each in chosen:
             self._orders[each.client].start(held_off=each.client in self._held_off)

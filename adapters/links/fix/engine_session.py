@@ -34,6 +34,11 @@ class EngineSession:
     dictionaries: tuple[Path, ...]
     hours: FixSchedule | None
 
+    @property
+    def is_non_stop(self) -> bool:
+        """Whether quickfix has the session always open."""
+        return self.start_time is None or self.end_time is None or self.hours is not None
+
 
 def parse_engine_session(words: Mapping[str, Any]) -> EngineSession:
     """Build a session's settings from the JSON object that the daemon sends to the engine."""

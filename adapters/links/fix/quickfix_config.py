@@ -133,10 +133,10 @@ def _session_words(session: EngineSession, state_dir: Path, listen_port: int) ->
         "MaxLatency": str(session.latency_seconds_max),
         **_dictionary_words([relaxed_path(each, state_dir) for each in session.dictionaries]),
     }
-    if session.start_time is None or session.end_time is None or session.hours is not None:
+    if session.is_non_stop:
         words["NonStopSession"] = "Y"
     else:
-        words |= {"StartTime": session.start_time, "EndTime": session.end_time}
+        words |= {"StartTime": str(session.start_time), "EndTime": str(session.end_time)}
     words |= {f"ResetOn{event.capitalize()}": "Y" for event in session.reset_on}
     if session.role == "acceptor":
         words["SocketAcceptPort"] = str(listen_port)

@@ -10,14 +10,16 @@ mark, and FIX has the client send again what may have been lost.
 """
 
 import os
+import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
 import psutil
 
+from adapters.clock import epoch_seconds
 from adapters.durable_files import replace_durably, sync_file, sync_folder, write_atomically
 
 NUMBERS_SKIPPED_AFTER_POWER_CUT = 1000
@@ -25,6 +27,8 @@ NUMBERS_SKIPPED_AFTER_RECOVERY = 100_000  # a month of heartbeats
 STORED = "stored"
 _CHUNK = 64 * 1024
 _SECOND = 10**9  # in nanoseconds
+_DAY_SECONDS = 86_400
+_LOADING_SECONDS = 15  # a start so close to midnight waits for it
 _BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
@@ -73,6 +77,34 @@ def restore_backup_epoch(state_dir: Path, session: str) -> None:
         began, marked = int(text.timestamp()) * _SECOND, int(mark.read_text("ascii").partition(" ")[0], 16)
         if abs(marked - began) < 2 * _SECOND <= abs(made.stat().st_mtime_ns - began):
             os.utime(made, ns=(marked, marked))
+
+
+@contextmanager
+def keep_past_midnight(state_dir: Path, session: str) -> Iterator[None]:
+    """Keep quickfix from resetting a non-stop session while it loads the store.
+
+    It resets any store that began on an earlier UTC day, because it applies NonStopSession only after that
+    check. So the session file names the present time meanwhile. Its file time, the epoch id, never changes.
+    """
+    if not (epoch := read_epoch(state_dir, session)):
+        yield
+        return
+    if (left := _DAY_SECONDS - epoch_seconds() % _DAY_SECONDS) < _LOADING_SECONDS:
+        time.sleep(left + 0.1)
+    began = int(epoch, 16)
+    _write_creation_time(state_dir, session, epoch_seconds(), began)
+    try:
+        yield
+    finally:
+        if read_epoch(state_dir, session) == epoch:
+            _write_creation_time(state_dir, session, began // _SECOND, began)
+
+
+def _write_creation_time(state_dir: Path, session: str, seconds: float, epoch: int) -> None:
+    part = state_dir / f"{session}.session-new"
+    part.write_text(f"{datetime.fromtimestamp(seconds, UTC):%Y%m%d-%H:%M:%S}", "ascii")
+    os.utime(part, ns=(epoch, epoch))
+    replace_durably(part, state_dir / f"{session}.session")
 
 
 def read_next_numbers(state_dir: Path, session: str) -> tuple[int, int]:
