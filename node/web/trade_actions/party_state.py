@@ -60,11 +60,10 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     if stored is None or institution not in (stored.summary.broker, stored.summary.investor) or told.awaited:
         return None
     role = Role.BROKER if institution == stored.summary.broker else Role.INVESTOR
+    position = told.last.position if told.last else 0
     if half is None:
-        position = told.last.position if told.last else 0
         return _load_cancelled(view, institution, PartyTradeState(trade, position, role))
-    status = stored.summary.status
-    paired = read_side(view.connection, half.other)
+    status, paired = stored.summary.status, read_side(view.connection, half.other)
     is_alone = paired is None and status is TradeStatus.UNMATCHED
     meant = find_near_match(view.connection, half.id) if is_alone else None
     other = read_side(view.connection, meant.trade) if meant is not None else paired
@@ -75,7 +74,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     agreed = find_record(view.connection, stored.summary)
     return PartyTradeState(
         trade=trade,
-        position=max(sides.position, told.last.position if told.last is not None else 0),
+        position=max(sides.position, position),
         role=role,
         said=sides.said,
         superseded=_load_superseded(view, trade, half if half.role is role else paired, sides.said),
@@ -98,7 +97,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         agreed=agreed,
         revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
         adopted=_try_adoption(view, half, change) if change is not None and change.by is not role else None,
-        tariff=_load_tariff(view, stored.summary, sides.said, is_paired=bool(paired)) if is_unagreed else (),
+        tariff=_load_tariff(view, stored.summary, sides.said, paired) if is_unagreed else (),
         agreed_details=_load_details(view, half, role) if change and change.by is not role else (),
         outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         decisions=tuple(list_decisions(view, institution, trade, agreed)),
@@ -113,19 +112,19 @@ def _load_cancelled(view: StoreReader, lei: str, state: PartyTradeState) -> Part
 
 
 def _load_tariff(
-    view: StoreReader, trade: TradeSummary, said: Sequence[Group], *, is_paired: bool
+    view: StoreReader, trade: TradeSummary, said: Sequence[Group], paired: TradeSide | None
 ) -> tuple[Calculation, ...]:
     """Calculate an open trade by the signed tariff, if the party states amounts that may depart from it."""
     own = [one for one in chain(*said) if isinstance(one, Calculated)]
     rules = find_signed_tariff(view.register, (trade.broker, trade.investor), trade.trade_date)
     if rules is None or not own:
         return ()
-    if not is_paired and any(awaits_brokers_terms(rules, one) for one in own):
+    if paired is None and any(awaits_brokers_terms(rules, one) for one in own):
         return ()
     if (whole := calculate_by_tariff(view, trade)) is not None:
         return (whole,)
     # Single confirmations have no block until the counterparty sends one.
-    return () if is_paired else tuple(filter(None, (calculate_alone(view, one) for one in own)))
+    return () if paired else tuple(filter(None, (calculate_alone(view, one) for one in own)))
 
 
 def _try_adoption(view: StoreReader, half: TradeSide, change: PendingChange) -> AgreedTrade | None:
