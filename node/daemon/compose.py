@@ -74,6 +74,7 @@ from node.pipeline.clients.keyrings import ClientKeyrings
 from node.pipeline.clients.links import build_links
 from node.pipeline.clients.message_parser import MessageParser, make_parser_factory
 from node.pipeline.clients.staff import ClientsWithStaff
+from node.pipeline.inbound.awaited_grants import awaits_grant
 from node.pipeline.inbound.client_changes import ClientServices, links_by_client
 from node.pipeline.inbound.decrypting_intake import DecryptingIntake
 from node.pipeline.inbound.intake import MessageIntake
@@ -298,6 +299,9 @@ def _inbound(  # noqa: PLR0917 - the parts built by `serve`
         accepts=accepts,
         own=handlers.submissions.deciding.own,
         beside=ParseWorkerProxy(workers.reader, parser, deliveries),
+        awaits_grant=partial(
+            awaits_grant, sp=settings.sp, register=handlers.register, secrets=handlers.secrets
+        ),
     )
 
 

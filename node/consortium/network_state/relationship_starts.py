@@ -40,6 +40,11 @@ class RelationshipStarts:
             if position >= begun and len(parties) > 1:
                 yield frozenset(one.sp for party in parties for one in party.delegations)
 
+    def list_all_providers(self, lei: str) -> frozenset[str]:
+        """Return every SP that has ever acted for an institution."""
+        versions = (one.by_lei.get(lei) for one in (self._genesis, *(one for _, one in self._history)))
+        return frozenset(one.sp for firm in versions if firm is not None for one in firm.delegations)
+
     def served_from_start(
         self, sp: str, broker: str, investor: str, held: Collection[str] | None = None
     ) -> bool:

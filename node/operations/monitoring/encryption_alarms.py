@@ -12,7 +12,9 @@ from node.consortium.network_state.rules_history import rules_alarm_key
 from node.consortium.network_state.shared_day import read_shared_day
 from node.consortium.network_state.state import NetworkState
 from node.core.store.alarms import active_alarms, is_alarm_active, sync_alarms
+from node.core.store.raw_table import is_unread
 from node.core.store.store import read_setting
+from node.pipeline.clients.action_origins import staff_name
 from node.pipeline.publishing.outbox import list_first_rows
 
 PREFIX = "encryption/"
@@ -71,7 +73,7 @@ class EncryptionMonitor:
         for lei in sorted(self._list_ungranted(connection)):
             others = [d.sp for d in self._register.public.by_lei[lei].delegations if d.sp != self._sp]
             # Otherwise nothing depends on this node yet, as between a delegation and a move.
-            if lei in waiting or lei in clients or not others:
+            if lei in waiting or lei in clients or not others or is_unread(connection, staff_name(lei)):
                 yield lei, 0, self._describe_missing_grant(lei, others)
         yield from unexplained
 

@@ -2,6 +2,7 @@
 
 intake           takes stored bytes to the outbox or to a rejection
 turns            chooses whose messages are read next; backlog says whose are still unread
+awaited_grants   says whose messages stay unread until a new node has the firm's SSIs
 processor        stores parsed messages; failed_messages sets aside those that raise an exception
 parse_worker     parses in a separate process; parse_worker_proxy calls it; see also fast_path
 long_arrivals    arrivals with many messages, a slice in each turn

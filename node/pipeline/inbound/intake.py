@@ -51,7 +51,7 @@ from node.pipeline.inbound.long_arrivals import SliceCursor, find_successors, is
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
-from node.pipeline.inbound.turns import IntakeTurns, Lane, Turn, find_lane
+from node.pipeline.inbound.turns import GrantCheck, IntakeTurns, Lane, Turn, find_lane
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unpublished
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
@@ -95,6 +95,7 @@ class MessageIntake:
         accepts: Callable[[], bool] = lambda: True,
         own: OwnSubmissionCache | None = None,
         beside: ParseWorkerProxy | None = None,
+        awaits_grant: GrantCheck = lambda _connection, _lei: False,
     ) -> None:
         self.replication = Replication()
         self._clients = clients
@@ -103,7 +104,7 @@ class MessageIntake:
         self._accepts = accepts
         self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
-        self._turns = IntakeTurns(clients)
+        self._turns = IntakeTurns(clients, awaits_grant)
         self._long = dict[Lane, _LongArrival]()
         self._reading = asyncio.Lock()
         self._held = set[str]()  # clients whose next arrival needs an archived day's file
@@ -304,17 +305,21 @@ class MessageIntake:
         """Process the messages queued for a retry, and have waiting parts checked again."""
         async with self._reading:
             self._processor.reset_overdue()
-            while any(item.client in self._clients for item in self._store.read(list_queued)):
+            while any(self._is_read(item.client) for item in self._store.read(list_queued)):
                 if not await self._work_off():
                     if not self._turns.is_waiting and not self._long:
                         return
                     await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
 
+    def _is_read(self, client: str) -> bool:
+        return client in self._clients and client not in self._turns.ungranted
+
     async def drain(self, clients: Collection[str]) -> None:
-        """Wait until everything that these clients have sent so far is processed."""
+        """Wait until everything that these clients have sent so far is processed, or awaits a grant."""
         last = self._store.read(last_raw)
         for client in clients:
-            while self._store.read(partial(is_unread, client=client, last=last)):  # noqa: ASYNC110 - only the store knows
+            is_behind = partial(is_unread, client=client, last=last)
+            while client not in self._turns.ungranted and self._store.read(is_behind):  # noqa: ASYNC110 - only the store knows
                 await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
             await self._large.clear_progress(client)
 

@@ -7,9 +7,9 @@ waits unread, where the other lanes can pass it, and not in the outbox, where a 
 
 import sqlite3
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from itertools import count
-from typing import Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 from adapters.clock import monotonic
 from node.core.store import raw_table
@@ -24,6 +24,8 @@ PORTION_BYTES_MAX: Final = 24_000
 ANSWERS_QUEUED_MAX: Final = 100
 STALLED_SECONDS: Final = 10.0
 """A lane whose rows have not moved for so long is read on: rejections need no ledger."""
+GrantCheck: TypeAlias = Callable[[sqlite3.Connection, str], bool]
+"""Tells by its LEI whether a firm awaits a grant; see awaited_grants."""
 
 
 class Lane(NamedTuple):
@@ -48,10 +50,15 @@ class Turn(NamedTuple):
 
 
 class IntakeTurns:
-    """Gives the lanes their turns. is_waiting: one had to wait for the ledger at the last call."""
+    """Gives the lanes their turns. is_waiting: one had to wait for the ledger at the last call.
 
-    def __init__(self, clients: Mapping[str, Client]) -> None:
+    ungranted: the clients whose arrivals then stayed unread, because their firm awaits a grant.
+    """
+
+    def __init__(self, clients: Mapping[str, Client], awaits_grant: GrantCheck) -> None:
         self.is_waiting = False
+        self.ungranted = frozenset[str]()
+        self._awaits_grant = awaits_grant
         self._clients = clients
         self._turns = count(1)
         self._last_turn = dict[Lane, int]()
@@ -70,7 +77,11 @@ class IntakeTurns:
                 lanes[find_lane(client)].append(name)
         self._waiting = {lane: since for lane, since in self._waiting.items() if lane in lanes}
         scale = workload.read_portion_scale(connection) if lanes else 1
-        ready = [lane for lane in lanes if self._has_room(connection, lane, scale)]
+        held = {
+            one for one in lanes if one.kind != "third parties" and self._awaits_grant(connection, one.firm)
+        }
+        self.ungranted = frozenset(name for lane in held for name in lanes[lane])
+        ready = [lane for lane in lanes if lane not in held and self._has_room(connection, lane, scale)]
         self.is_waiting = len(ready) < len(lanes)
         ready.sort(key=lambda lane: self._last_turn.get(lane, 0))
         fresh = [lane for lane in ready if lane not in begun]

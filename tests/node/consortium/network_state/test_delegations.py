@@ -169,18 +169,21 @@ async def test_an_institution_moves_from_one_sp_to_another(scene: Scene):
     async with running(scene):
         await traded(scene, 0, scene.sp2)
         await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1), revoke("sp2", 2))
-        await traded(scene, 1, scene.sp3)
-        assert [row[0] for row in scene.sp1.rows("SELECT sp FROM said ORDER BY position")][-1] == "sp3"
-        assert scene.sp3.link.sent == []
+        await scene.sp3.arrives("investor", file(block("A-1", order="B-1")))
+        await scene.sp1.arrives("broker", report("B-1"))
+        await until(lambda: scene.sp1.rows("SELECT 1 FROM said WHERE sp = 'sp1'")[1:])
+        assert (scene.sp3.rows("SELECT state FROM raw"), scene.sp3.link.sent) == ([("stored",)], [])
         line.is_cut = True
         await scene.sp1.arrives("broker", report("B-9"))  # just before the grants
         await until(lambda: scene.sp1.rows("SELECT seq FROM flight"))
         line.is_cut = False
         await say(scene, scene.sp1, *grants(scene.sp1))
+        assert [row[0] for row in scene.sp1.rows("SELECT sp FROM said ORDER BY position")][-1] == "sp3"
         assert outcomes(scene.sp3) == outcomes(scene.sp1)
         assert {f for (f,) in scene.sp1.rows("SELECT finality FROM decided")} == {"final"}
         told = [delivery.raw.decode("cp932") for delivery in scene.sp3.link.to("investor")]
-        assert [",受付," in told[0], ",一致," in told[-1]] == [True, True]
+        answers = [text for text in told if ",A-1," in text]  # the copy of the report comes first
+        assert [",受付," in answers[0], ",一致," in answers[-1]] == [True, True]
         assert sum("A-0" in text for text in told) == 0
         await traded(scene, 2, scene.sp3)
         assert outcomes(scene.sp3) == outcomes(scene.sp1)

@@ -7,11 +7,13 @@ from pathlib import Path
 
 import pytest
 from access_grants import secrets
+from complete_ssis import queue_ssis
+from custodians import custodian_settings
 from forged_blocks import delegate, entries, queue, say, stated
 from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, INVESTOR, identity_of, keys_of
+from network_setup import BROKER, INVESTOR, client, identity_of, keys_of
 from scene import DAY, Node, Scene, first_answers, in_folder, outcomes, running, until
 from store_reader import seen
 
@@ -19,7 +21,7 @@ from node.consortium.encryption.day_secrets import DaySecrets
 from node.consortium.network.act import Delegate, Revoke
 from node.consortium.setup.cards import build_card
 from node.core.keys.keyring import KeyRing
-from node.core.ledger.entry import ActEntry, GrantEntry
+from node.core.ledger.entry import ActEntry, DocumentEntry, GrantEntry
 from node.operations.governance.custodian_notes import build_handover
 from node.operations.governance.preview import preview_change
 
@@ -121,6 +123,49 @@ async def test_past_days_wait_for_a_grant_and_the_remedy_works_after_a_revocatio
         await until(lambda: not list_stalled(scene))
         assert outcomes(scene.sp3) == outcomes(scene.sp1) != []
         assert {one for (one,) in scene.sp1.rows("SELECT finality FROM decided")} == {"final"}
+
+
+async def test_a_report_that_waited_for_the_grant_is_instructed_with_the_brokers_ssi(tmp_path: Path):
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["investor"], "sp3": ["broker"]})
+    scene.sp2.clients += (custodian_settings("mt", {}, institution=client("investor").institution),)
+    scene.sp3.keys = keys_of("sp3", (BROKER,))
+    unread = "SELECT 1 FROM raw WHERE state = 'stored'"
+
+    def list_instructions() -> list[bytes]:
+        return [raw for (raw,) in scene.sp2.rows("SELECT bytes FROM delivery WHERE client = 'custodian'")]
+
+    async with running(scene):
+        await trade(scene, 0, scene.sp2)
+        earlier = len(list_instructions())
+        await say(scene, scene.sp1, delegate(BROKER, "sp3", 1))
+        await scene.sp3.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        await asyncio.sleep(2)
+        await scene.sp3.stop()
+        await scene.sp3.start()
+        with seen(scene.sp1) as view:
+            history = build_handover(view, KeyRing(keys_of("sp1")), BROKER, "sp3")
+        documents = [one for one in history if isinstance(one, DocumentEntry)]
+        for one in documents:
+            queue(scene.sp1, one)
+        await until(lambda: scene.sp3.rows("SELECT 1 FROM standing_detail"))
+        await asyncio.sleep(1)
+        assert scene.sp3.rows(unread), "more SSIs may follow in the grant's next block"
+
+        await say(scene, scene.sp1, *(one for one in history if one not in documents))
+        await until(lambda: len(list_instructions()) == 2 * earlier > 0)
+        assert all(b":95P::DEAG//BAGTJPJT" in one for one in list_instructions())
+
+
+async def test_a_firm_whose_former_node_is_lost_is_read_once_it_has_ssis_again(scene: Scene):
+    async with running(scene):
+        await trade(scene, 0, scene.sp2)
+        await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1), revoke("sp2", 2))
+        await scene.sp3.arrives("investor", b"not a trade")
+        await wait_for_alarm(scene.sp3)
+        assert scene.sp3.rows("SELECT state FROM raw") == [("stored",)]
+        queue_ssis(scene.sp3, [INVESTOR])
+        await until(lambda: scene.sp3.rows("SELECT state FROM raw") == [("answered",)])
 
 
 async def test_a_returning_node_makes_no_second_first_secret(scene: Scene):
