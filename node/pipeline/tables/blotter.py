@@ -183,6 +183,7 @@ def _build_rows(layout: Layout, row: Row, funds: _FundCodes) -> Iterator[BookRow
 
 def _iter_ended(layout: Layout, rows: Sequence[Row], funds: _FundCodes) -> Iterator[EndedRow]:
     """Yield each cancelled row, and the earlier number of each amended one."""
+    booked = {one.values.get(REFERENCE) for one in rows if one.values[ACTION] != CANCEL}
     for row in (one for one in rows if not one.errors):
         values, is_cancelled = row.values, row.values[ACTION] == CANCEL
         if not is_cancelled and EARLIER not in values:
@@ -190,7 +191,9 @@ def _iter_ended(layout: Layout, rows: Sequence[Row], funds: _FundCodes) -> Itera
         number = next(filter(None, map(values.get, (EARLIER, REFERENCE, meanings.ALLOCATION_ID))), "")
         if values.keys() >= {*_REQUIRED} and (shares := list(_build_rows(layout, row, funds))):
             for one in shares:
-                yield EndedRow(number, one.block.trade_date, one.fund, one if is_cancelled else None)
+                yield EndedRow(
+                    number, one.block.trade_date, one.fund, one if is_cancelled else None, number in booked
+                )
         else:
             fund = funds[values.get(COUNTERPARTY, ""), values[ACCOUNT]] if ACCOUNT in values else ""
             yield EndedRow(number, values.get(TRADE_DATE), fund)

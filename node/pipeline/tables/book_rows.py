@@ -38,6 +38,7 @@ class EndedRow(NamedTuple):
     trade_date: date | None
     fund: str
     row: BookRow | None = None
+    is_booked_in_file: bool = False  # another row of the same file has its number
 
     def names(self, row: BookRow) -> bool:
         """Return whether a row has this number, and this date and fund as far as they are stated."""

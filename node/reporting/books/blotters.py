@@ -8,6 +8,7 @@ from typing import Final
 from pydantic import BaseModel
 
 from canonical.problems import Problem, shortened
+from node.consortium.setup.settings import ClientSettings
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.canonical_client import build_client
@@ -45,9 +46,10 @@ class Blotter(BaseModel):
 
     differing: the blocks whose agreed trades differed at its first comparison; None before that.
     doubtful: the securities in which an unread row may reverse, cancel or amend a row that was read.
-    adds_rows: its link adds rows of earlier dates to their blotters. late_rows, ended_rows: those still to be
-    added or removed there. restated: the blocks that later files have changed here, with the last one's time.
-    removed: the numbered rows that later files have cancelled here.
+    late_rows, ended_rows, corrects: the rows that it adds to and removes from earlier blotters, and the
+    securities in which it may correct them; empty once that is applied.
+    restated: the blocks that later files have changed here, with the last one's time. removed: the numbered
+    rows that they have cancelled. corrected: the securities in which they may have corrected a row.
     """
 
     summary: BlotterSummary
@@ -56,15 +58,24 @@ class Blotter(BaseModel):
     counterparties: frozenset[str] | None = None
     differing: frozenset[BookBlock] | None = None
     doubtful: frozenset[str] = frozenset()
-    adds_rows: bool = False
     late_rows: list[BookRow] = []
     ended_rows: list[EndedRow] = []
+    corrects: frozenset[str] = frozenset()
+    corrected: frozenset[str] = frozenset()
     removed: list[BookRow] = []
     restated: list[tuple[BookBlock, datetime]] = []
 
     def may_overstate(self, block: BookBlock) -> bool:
         """Return whether an unread row may take back some of a block's rows."""
         return not self.doubtful.isdisjoint((block.security, _ANY_SECURITY))
+
+    def can_prove(self, block: BookBlock) -> bool:
+        """Return whether a block's rows are as the firm has stated them, or only added to.
+
+        After a later correction they are a reconstruction, in which a rebooking can look like a second trade.
+        """
+        is_corrected = not self.corrected.isdisjoint((block.security, _ANY_SECURITY))
+        return block.trade_date in self.summary.days and not is_corrected
 
     def covers(self, row: BookRow) -> bool:
         """Return whether the blotter speaks for a row's trade date, fund and counterparty."""
@@ -99,11 +110,22 @@ def read_link_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: 
     settings = next((one for one in view.settings.clients if one.name == origin.client), None)
     if settings is None or settings.blotter is None or settings.institution != lei:
         return build_unread(origin, [build_finding_problem(Finding("blotter_failed"))])
+    blotter, read = _read_by_mapping(view, settings, origin, file)
+    if settings.blotter.earlier_dates == "replace":
+        return blotter
+    blotter.corrects = frozenset([_ANY_SECURITY] if blotter.summary.unread_count else ())
+    return _set_aside_late_rows(blotter, read) if read is not None else blotter
+
+
+def _read_by_mapping(
+    view: StoreReader, settings: ClientSettings, origin: BlotterOrigin, file: bytes
+) -> tuple[Blotter, BlotterTable | None]:
+    assert settings.blotter is not None, "only such clients send blotters"
     mapping = next(iter(build_client(settings, view.register.now, view.settings.provider_bic).reads.values()))
     contract = view.register.contracts.at(count_entries(view.connection)).contract
-    known = build_lookup(view.register, lei, contract, codes=settings.counterparties)
+    known = build_lookup(view.register, settings.institution, contract, codes=settings.counterparties)
     if isinstance(table := read_table(file, known, LINK_ROWS_MAX), tuple):
-        return build_unread(origin, [*map(build_finding_problem, table)])
+        return build_unread(origin, [*map(build_finding_problem, table)]), None
     assert mapping.table is not None, "build_client has checked that"
     others = {f"party:{shortened(one)}": OFF_NETWORK for one in settings.blotter.other_counterparties}
     rule = mapping.table.model_copy(update={"answers": {**mapping.table.answers, **others}})
@@ -112,15 +134,14 @@ def read_link_blotter(view: StoreReader, lei: str, origin: BlotterOrigin, file: 
         table, file, known, rule, headings=mapping.layout["columns"], today=today, is_blotter=True
     )
     if (read := link.blotter) is None or link.problems:
-        return build_unread(origin, link.problems)
+        return build_unread(origin, link.problems), None
     asked = list[Problem]()
     for row in read.read:
         for one in (link.form.unanswered[row.line] | link.form.unanswered[(row.block or row).line]).values():
             if (one.topic, row.values[ACTION]) != ("minus", CANCEL):  # the sign of a reversal is not read
                 asked.append(build_question_problem(one, row.line))
                 read.rows.pop(row.line, None)
-    blotter = build_blotter(origin, link.layout, read, asked)
-    return _set_aside_late_rows(blotter, read) if settings.blotter.earlier_dates == "add" else blotter
+    return build_blotter(origin, link.layout, read, asked), read
 
 
 def _set_aside_late_rows(blotter: Blotter, read: BlotterTable) -> Blotter:
@@ -128,6 +149,11 @@ def _set_aside_late_rows(blotter: Blotter, read: BlotterTable) -> Blotter:
     day, summary = read.last_booked, blotter.summary
     rows = [one for one in blotter.rows if one.block.trade_date == day]
     own = {row.values.get(REFERENCE) for row in read.read if row.values.get(TRADE_DATE) == day}
+    changes = (
+        one
+        for one in read.read
+        if one.values[ACTION] in (AMEND, CANCEL) or EARLIER in one.values or one.is_reversal
+    )
     facts = {
         "days": tuple(one for one in summary.days if one == day),
         "rows": len({one.line for one in rows}),
@@ -136,7 +162,7 @@ def _set_aside_late_rows(blotter: Blotter, read: BlotterTable) -> Blotter:
         update={
             "summary": summary.model_copy(update=facts),
             "rows": rows,
-            "adds_rows": True,
+            "corrects": blotter.corrects | {one.values.get(SECURITY, _ANY_SECURITY) for one in changes},
             "late_rows": [
                 one._replace(file=summary.file) for one in blotter.rows if one.block.trade_date != day
             ],

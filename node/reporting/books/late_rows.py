@@ -23,13 +23,14 @@ def add_late_rows(late: Blotter, earlier: Sequence[Blotter]) -> list[Blotter]:
     ended = late.ended_rows
     for one in (late, *earlier):
         new = _list_new_rows(one, added[one.summary.id], late.ended_rows)
-        kept, removed, unknown = _remove_ended(one.rows, ended)
+        kept, removed, unknown = _remove_ended(one, ended)
         one.rows, one.removed = _merge(kept, new), [*one.removed, *(row for row in removed if row.reference)]
         ended = ended if one is late else unknown  # the rows that `late` took are still in their earlier file
     partial = {one.block.trade_date for one in late.rows} - {*late.summary.days}
     late.summary = late.summary.model_copy(update={"partial_days": tuple(sorted(partial))})
-    late.rows, late.late_rows, late.ended_rows = [*own, *late.rows], [], []
-    return [one for one in earlier if _record_changes(one, before[one.summary.id], late)]
+    changed = [one for one in earlier if _record_changes(one, before[one.summary.id], late)]
+    late.rows, late.late_rows, late.ended_rows, late.corrects = [*own, *late.rows], [], [], frozenset()
+    return changed
 
 
 def _take_partial_days(late: Blotter, earlier: Sequence[Blotter]) -> list[BookRow]:
@@ -63,10 +64,11 @@ def _list_new_rows(blotter: Blotter, added: Sequence[BookRow], ended: Sequence[E
 
 
 def _remove_ended(
-    known: Sequence[BookRow], ended: Sequence[EndedRow]
+    blotter: Blotter, ended: Sequence[EndedRow]
 ) -> tuple[list[BookRow], list[BookRow], list[EndedRow]]:
     """Return the rows that stay, those that were cancelled or renumbered, and what was not found."""
-    left, removed, unknown = dict(enumerate(known)), list[BookRow](), list[EndedRow]()
+    left, removed, unknown = dict(enumerate(blotter.rows)), list[BookRow](), list[EndedRow]()
+    cancelled = {_get_number(one) for one in blotter.removed}
     by_number, by_figures = _index(left, lambda row: row.reference.casefold()), _index(left, _get_figures)
     for one in ended:
         named = by_number[one.number.casefold()] if one.number else []
@@ -77,8 +79,11 @@ def _remove_ended(
         elif numbered:
             last = max(left[at].block.trade_date for at in numbered)  # numbers may restart each day
             found = [at for at in numbered if left[at].block.trade_date == last]
-        else:
-            found = [at for at in equal if not (one.number and left[at].reference)][:1]
+        elif one.row and one.number and _get_number(one.row) in cancelled:
+            found = []  # the cancellation is sent again
+        else:  # some systems give a cancellation a number of its own
+            found = [at for at in equal if not (one.is_booked_in_file and left[at].reference)][:1]
+            removed += [one.row] if found and one.row else []
         removed += map(left.pop, found)
         unknown += () if found else [one]
     return list(left.values()), removed, unknown
@@ -113,7 +118,10 @@ def _record_changes(blotter: Blotter, before: Sequence[BookRow], late: Blotter) 
     blotter.restated = list((dict(blotter.restated) | dict.fromkeys(blocks, late.summary.received)).items())
     lines = {(one.file, one.line) for one in blotter.rows}
     blotter.summary = blotter.summary.model_copy(update={"rows": len(lines)})
-    return blotter.rows != before
+    corrected = late.corrects | {block.security for block, _ in old - new}
+    is_changed = blotter.rows != before or not corrected <= blotter.corrected
+    blotter.corrected |= corrected
+    return is_changed
 
 
 def _index(rows: dict[int, BookRow], key: Callable[[BookRow], Hashable]) -> defaultdict[Hashable, list[int]]:

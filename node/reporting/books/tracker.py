@@ -147,13 +147,13 @@ class BooksTracker:
 
     def _add_late_rows(self, loaded: dict[str, Blotter]) -> bool:
         """Apply new blotters' late rows, the oldest blotter first. Return whether there were any."""
-        late = [(name, one) for name, one in loaded.items() if one.late_rows or one.ended_rows]
+        late = [
+            (name, one) for name, one in loaded.items() if one.late_rows or one.ended_rows or one.corrects
+        ]
         for name, blotter in late:
             earlier = [one for at, one in reversed(loaded.items()) if at < name]
-            for one in (
-                *add_late_rows(blotter, earlier),
-                blotter,
-            ):  # after a crash, the rows replace themselves
+            # The new blotter is saved last, so that a crash has it applied again.
+            for one in (*add_late_rows(blotter, earlier), blotter):
                 one.save(self._folder)
             if not blotter.summary.days and not blotter.summary.unread_count:  # it only cancelled rows
                 self._folder.delete(loaded.pop(name).summary.id, READ)
@@ -279,9 +279,8 @@ class BooksTracker:
 
     def _iter_proved(self, view: StoreReader) -> Iterator[tuple[str, str]]:
         """Yield question and trade where the books have both a possible duplicate and the earlier trade."""
-        blotters = self._blotters.values()
-        if any(not one.summary.days or (one.adds_rows and one.summary.unread_count) for one in blotters):
-            return  # the unread file or row may correct any other blotter
+        if any(not one.summary.days for one in self._blotters.values()):
+            return  # the unread file may correct any other
         for one in list_open_requests(view.connection, self._lei, since=min(self._days)):
             if one.question == DUPLICATE and one.earlier and not one.kept:
                 trade, earlier = (find_trade(view.connection, one, name) for name in (one.trade, one.earlier))
@@ -293,11 +292,13 @@ class BooksTracker:
         """Return whether complete blotters equal a block's live and held instructions together.
 
         An open or changing trade spoils the proof: the books' second trade may be that one. So does an added
-        row that may replace a known one: if either has no number, or it amends a number that is unknown.
+        row, unless all rows have numbers: it may be the amendment of a known one.
         """
-        rows = [one for each in self._rows.get(block, {}).values() for one in each]
-        added = [one for one in rows if one.file]
-        if added and (any(one.amends for one in added) or not all(one.reference for one in rows)):
+        booked = self._rows.get(block, {})
+        if not all(self._blotters[name].can_prove(block) for name in booked):
+            return False
+        rows = [one for each in booked.values() for one in each]
+        if any(one.file for one in rows) and not all(one.reference for one in rows):
             return False
         results = self._results.get(block, ())
         is_equal = all(one.state is BooksState.PENDING for one in results)

@@ -152,13 +152,41 @@ def test_only_numbered_rows_release_a_duplicate(deliver):
         [["18,A,500,1003,T4-1,AMEND"]],
         [["18,A,500,1003,t4"]],
         [[f"{EARLIER},CANCEL", DUPLICATE], [EARLIER]],
+        [["18,A,500,1000,X4,CANCEL", DUPLICATE]],
+        [["18,A,500,1003,T5,CANCEL"], [DUPLICATE]],
+        [["18,A,5OO,1000,X4,CANCEL"], [DUPLICATE]],
+        [["20,A,500,1000,T4,CANCEL"], [DUPLICATE]],
+        [["18,A,500,1003,T4-1,AMEND"], ["18,A,500,1003,T4-1"]],
+        [["18,A,400,1000,T4"], [EARLIER, DUPLICATE]],
     ],
-    ids=["amended under another number", "another letter case", "cancelled, and sent again"],
+    ids=[
+        "amended under another number",
+        "another letter case",
+        "cancelled, and sent again",
+        "cancelled under a number of its own",
+        "cancelled before it is booked",
+        "an unread cancellation",
+        "a cancellation dated today",
+        "an amendment that is resent as new",
+        "replaced without a mark",
+    ],
 )
 def test_a_correction_of_the_only_trade_releases_no_duplicate(deliver, files):
     deliver(EARLIER)
     for rows in files:
         assert not deliver(TODAY, *rows).status.releasable
+
+
+def test_the_whole_date_releases_again_after_a_correction(deliver):
+    deliver(EARLIER)
+    assert not deliver(TODAY, "18,A,500,1003,T5,AMEND").status.releasable
+    assert deliver(EARLIER, DUPLICATE).status.releasable
+
+
+def test_a_cancellation_under_its_own_number_removes_one_equal_row_once(deliver):
+    deliver(FIRST, SECOND, SECOND.replace("T2", "T9"))
+    for _ in range(2):
+        assert list_differences(deliver(TODAY, "19,B,400,1100,X9,CANCEL")) == []
 
 
 def test_an_equal_amendment_of_an_unknown_number_is_no_further_row(deliver):
