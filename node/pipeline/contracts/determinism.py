@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "aa61c94405de0194161a34e514ae7f0a8e1917e6ce863474ea01a55578443653"
+JUDGED = "382edaac70a0330b04a190013a118509c1a52d5a8a47f1d84fc616d003d1bceb"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
