@@ -81,7 +81,7 @@ POST /v1/submissions            | 400                     | 400                 
 /v1/trades/G1                   | investor G1             | 404                  | 404         | 404      | 404     | investor G1 | 404      | 401
 /v1/trades/C2/notes             | note                    | note                 | 404         | 404      | 404     | 404         | 404      | 401
 POST /v1/trades/C2/notes        | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
-/v1/trades/C2/acts              | investor                | -                    | 404         | 404      | 404     | 404         | 404      | 401
+/v1/trades/C2/acts              | investor                | investor             | 404         | 404      | 404     | 404         | 404      | 401
 POST /v1/trades/C2/acts         | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 POST /v1/acts                   | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 POST /v1/acts/review            | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
