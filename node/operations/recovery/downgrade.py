@@ -92,7 +92,9 @@ def _check_supported(reading: sqlite3.Connection) -> None:
             " stay on this release"
         )
     if reading.execute(_NODE_ADDED).fetchone():
-        raise StoreError("a member has added a node, which needs this release: stay on it")
+        raise StoreError(
+            "a member has added a node, which releases before 0.7.0 do not support: stay on this release"
+        )
     if reading.execute(_MANDATES_USED).fetchone():
         raise StoreError("a firm has given a mandate or declined rules, which needs this release: stay on it")
     if reading.execute(_RULES_BACKDATED).fetchone():
