@@ -137,3 +137,24 @@ async def test_confirmations_under_a_block_name_are_replaced_after_a_bust_and_a_
     await deal.send(broker.report(FIRST, "H"), broker.report(REPRICED))
     await deal.send(broker.state(REPRICED), manager.state(REPRICED))
     deal.check(REPRICED)
+
+
+@pytest.mark.parametrize(
+    ("styles", "place", "is_reported"),
+    [("J mt-b", 0, False), ("Jq iso-b", 1, False), ("Jq mt-b", 3, False), ("J iso-b", 0, True)],
+)
+async def test_funds_that_are_affirmed_in_turn_follow_their_allocation(scene, styles, place, is_reported):
+    """place: the number of funds that are confirmed and affirmed before the allocation."""
+    deal = Deal(scene, *styles.split())
+    manager, broker = deal.manager, deal.broker
+    await deal.send(broker.report(ADDED) if is_reported else [])
+    for count in range(len(ADDED) + 1):
+        await deal.send(broker.state(dict([*ADDED.items()][:count])), manager.affirm(broker, always=True))
+        await deal.send(manager.state(ADDED) if count == place else [])
+    deal.check(ADDED)
+    await deal.send(broker.report(REDIVIDED, "G") if is_reported else [], broker.state(REDIVIDED))
+    deal.check(ADDED)
+    await deal.send(manager.state(REDIVIDED), manager.affirm(broker))
+    deal.check(REDIVIDED)
+    await deal.send(manager.state({}), broker.state({}))
+    deal.check()

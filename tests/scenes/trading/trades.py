@@ -121,7 +121,7 @@ def _trade(name: str, words: dict[str, Any]) -> dict[str, Any]:
         terms["bond"] = bond
     found: dict[str, Any] = {"terms": terms}
     price, currency = words.get("price", "2845.5"), words.get("currency", "JPY")
-    if words.get("block", True):
+    if words.get("block", True) or name == "notice":
         found["block"] = {
             "quantity": words.get("quantity", "30000"),
             "price": {"value": price, "currency": currency},

@@ -8,6 +8,7 @@ and so their instructions.
 from collections.abc import Iterator
 from datetime import date
 
+from canonical.amounts import plain
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.context import Context
@@ -26,10 +27,16 @@ from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.pairing import Rank, is_same_deal, rank_pair
 from canonical.contracts.matching.v6.parts import derive_parts, flatten, sum_funds
 from canonical.contracts.matching.v6.revisions import preserve_revision
+from canonical.contracts.matching.v6.running_totals import (
+    is_reported_whole,
+    join_allocation,
+    list_affirmed_blocks,
+    update_total,
+)
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import absorb_side, allocates_singly, get_price
 from canonical.contracts.matching.v6.statement import Statement
-from canonical.contracts.matching.v6.storage import Standing, price_keys
+from canonical.contracts.matching.v6.storage import Standing
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.contracts.matching.v6.trust_bank import include_trust_bank
 from canonical.message import Role
@@ -41,12 +48,7 @@ def join_affirmed(book: Book, context: Context, effects: Effects) -> None:
     if not book.has(Feature.LINES):
         return
     for side in book.list_touched():
-        if _is_only_confirmed(side) and side.responses and not (side.is_locked or side.was_agreed):
-            _separate_prices(book, side)
-        elif side.role is Role.INVESTOR and not side.stored.statements and book.find(side.id):
-            _leave_other_block(book, side)
-            if side.counterpart is None:
-                _merge_allocations(book, side)
+        _regroup(book, side)
     for side in book.list_touched():
         if (
             book.find(side.id) is None
@@ -77,6 +79,17 @@ def find_affirmed_lines(book: Book, investor: TradeSide) -> TradeSide | None:
     return best if allocation.rate(best) else None
 
 
+def _regroup(book: Book, side: TradeSide) -> None:
+    if _is_only_confirmed(side) and side.responses and not (side.is_locked or side.was_agreed):
+        _separate_prices(book, side)
+    elif side.is_running_total:
+        join_allocation(book, side)  # a better pair may have taken its allocation
+    elif side.role is Role.INVESTOR and not side.stored.statements and book.find(side.id):
+        _leave_other_block(book, side)
+        if side.counterpart is None:
+            _merge_allocations(book, side)
+
+
 def _is_only_confirmed(side: TradeSide) -> bool:
     return side.role is Role.BROKER and side.block is None and side.counterpart is None
 
@@ -102,17 +115,30 @@ def _describe_slice(statement: Statement) -> tuple[date, tuple[str, ...]]:
 def _iter_agreed(book: Book, broker: TradeSide | None, investor: TradeSide | None) -> Iterator[TradeSide]:
     """Yield the affirmed trades whose lines an open one allocates, or to which it adds affirmed funds."""
     side = investor or broker
-    if side is None or (investor is None and not (_is_only_confirmed(side) and side.responses)):
+    if side is None:
         return
-    for agreed in list_affirmed(book, side):
+    for agreed in _list_growing(book, side, broker):
         if agreed.phase is not Phase.AGREED or (broker and not agreed.accounts.isdisjoint(broker.accounts)):
             continue
         if investor is None:
-            if len(set(map(_describe_slice, (*agreed.statements, *side.statements)))) == 1:
+            if (
+                len({_describe_slice(one) for one in (*agreed.statements, *side.statements) if one.lines})
+                == 1
+            ):
                 yield agreed
         # A trade has the id of its earlier side, and an agreed one must keep it.
         elif get_age(agreed) < get_age(investor) and Allocation(investor).has(collect_keys(agreed.lines)):
             yield agreed
+
+
+def _list_growing(book: Book, side: TradeSide, broker: TradeSide | None) -> list[TradeSide]:
+    """List the affirmed trades that an open one may extend. side: the investor's, else the broker's."""
+    if side is broker and not ((side.is_running_total or _is_only_confirmed(side)) and side.responses):
+        return []
+    found = [] if side.is_running_total else list_affirmed(book, side)
+    if broker is not None and (broker.is_running_total or is_reported_whole(broker)):
+        found += (one for one in list_affirmed_blocks(book, side) if one.is_running_total)
+    return found
 
 
 def _leave_other_block(book: Book, new: TradeSide) -> None:
@@ -136,7 +162,8 @@ def _shares_line(investor: TradeSide, broker: TradeSide) -> bool:
 
 def _merge_allocations(book: Book, new: TradeSide) -> None:
     """Add to a new allocation the unpaired ones with which it has exactly the lines of an affirmed trade."""
-    for agreed in (*list_affirmed(book, new), *_list_affirmed_blocks(book, new)):
+    blocks = list_affirmed_blocks(book, new) if allocates_singly(new.headers) else []
+    for agreed in (*list_affirmed(book, new), *blocks):
         left, pieces = set(collect_keys(agreed.lines)), list[TradeSide]()
         for one in dict.fromkeys((new, *list_near(book, agreed, Role.INVESTOR))):
             is_free = one.counterpart is None and not one.was_agreed and get_price(one) == get_price(new)
@@ -151,20 +178,6 @@ def _merge_allocations(book: Book, new: TradeSide) -> None:
             return
 
 
-def _list_affirmed_blocks(book: Book, new: TradeSide) -> list[TradeSide]:
-    """List the blocks at a single fund's price that are agreed by affirmation alone, oldest first."""
-    if new.block is None or not allocates_singly(new.headers):
-        return []
-    cards = book.look_up(price_keys(book.relationship, new.terms, new.block["price"]))
-    blocks = (
-        book.get(one.half)
-        for one in cards
-        if (one.role, one.standing) == (Role.BROKER, Standing.AGREED) and not contradict(new.names, one.names)
-    )
-    found = (one for one in blocks if one.counterpart is None and is_same_deal(one.terms, new.terms))
-    return sorted(found, key=get_age)
-
-
 def _matches_together(
     book: Book, context: Context, agreed: TradeSide, broker: TradeSide | None, investor: TradeSide | None
 ) -> bool:
@@ -173,6 +186,9 @@ def _matches_together(
     trial.content.was_agreed = True
     trial.content.responses = agreed.responses + (broker.responses if broker else ())
     trial.set_statements(agreed.statements + (broker.statements if broker else ()))
+    if agreed.is_running_total:
+        trial.content.summed_quantity = plain(sum_funds(trial)) if trial.is_running_total else None
+        trial.set_statements(trial.statements)
     trade = Trade(book, context, *filter(None, (trial, investor)))
     found = include_trust_bank(trade, compare_trade(trade))
     return found.status is TradeStatus.MATCH_AGREED or found.waiting is not None
@@ -194,7 +210,10 @@ def _extend(
         effects.amendments[agreed.id] = broker.accounts
         agreed.content.was_agreed = True
         book.unpair(broker)
+        was_total = agreed.is_running_total
         absorb_side(book, agreed, broker)
+        if was_total:
+            update_total(book, agreed)
     if investor is not None:
         investor.phase, investor.content.was_agreed = agreed.phase, agreed.content.was_agreed
         book.pair(agreed, investor)

@@ -177,12 +177,14 @@ def may_leave(book: Book, side: TradeSide, to: TradeSide) -> bool:
     """Return whether equal lines outweigh what ties a side to its counterpart."""
     if (other := book.find(side.counterpart)) is None or other is to:
         return True
-    broker = side if side.role is Role.BROKER else other
+    broker, investor = (side, other) if side.role is Role.BROKER else (other, side)
     if is_inseparable(book, side):
         return False
     if len(list_singles(broker)) == len(broker.headers):
         return True
-    if any(one.agreed for one in broker.responses):
+    # An affirmation ties a pair, unless only the first funds of a running total have chosen the allocation.
+    is_provisional = broker.is_running_total and broker.accounts != investor.accounts
+    if any(one.agreed for one in broker.responses) and not is_provisional:
         return False
     rank = rank_pair(side, other)
     return rank is not Rank.BLOCK and rank <= max(rank_pair(side, to), Rank.ECONOMICS)

@@ -34,6 +34,7 @@ from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
 from canonical.contracts.matching.v6.pending import find_rival_cancellation, list_requests
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.revisions import is_awaiting_trust_bank
+from canonical.contracts.matching.v6.running_totals import awaits_funds, join_allocation
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, list_funds
@@ -94,9 +95,11 @@ def apply_response(book: Book, context: Context, message: ResponseMessage, sourc
         own = book.find(side.counterpart)
         if own is None and (side.block or book.has(Feature.LINES)) and not side.is_locked:
             _check_not_doubled(book, side, message.answers)
+            side = join_allocation(book, side)
+            own = book.find(side.counterpart)
         if own is not None and not side.is_locked and not is_awaiting_trust_bank(book, side):
             takes_block = message.account is None and number is None and _is_all_affirmed(side, own)
-            takes_block = takes_block and not is_part_of_order(book, side)
+            takes_block = takes_block and not (is_part_of_order(book, side) or awaits_funds(book, side, own))
             accept_figures(book, own, side, lines, source, takes_block=takes_block)
     return side
 

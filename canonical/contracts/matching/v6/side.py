@@ -27,6 +27,7 @@ from canonical.contracts.matching.v6.storage import (
     side_key,
 )
 from canonical.contracts.state import Working
+from canonical.message import Role
 from canonical.source import Source
 from canonical.trade import Settlement
 
@@ -170,6 +171,14 @@ class TradeSide:
     def is_locked(self) -> bool:
         """Whether its trade is agreed, so that a change needs consent."""
         return self.phase in LOCKED
+
+    @property
+    def is_running_total(self) -> bool:
+        """Whether its block is only the total that a broker's node adds to each single confirmation."""
+        if self.role is not Role.BROKER or self.block is None:
+            return False
+        singles = {one.source.raw for one in self.headers if one.funds == 1 and not one.block}
+        return all(one.source.raw in singles for one in self.headers)
 
     @property
     def was_agreed(self) -> bool:

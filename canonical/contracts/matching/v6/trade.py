@@ -31,6 +31,7 @@ from canonical.contracts.matching.v6.parts import (
     flatten,
     sum_quantities,
 )
+from canonical.contracts.matching.v6.running_totals import awaits_funds
 from canonical.contracts.matching.v6.side import TradeSide, resize_block
 from canonical.contracts.matching.v6.single_funds import allocates_singly, sends_singly
 from canonical.contracts.matching.v6.statement import Statement
@@ -161,6 +162,8 @@ class Trade:
         if broker.side is None or investor.side is None or investor.block is None:
             return None
         stated = Decimal(investor.block["quantity"])
+        if awaits_funds(self.book, broker.side, investor.side):
+            broker.block = None
         if broker.block is None and broker.quantity == stated:
             broker.block, broker.is_implied = imply_block(broker.parts, broker.quantity, investor.block), True
         elif broker.block and broker.is_overallocated and self.stepped_out:

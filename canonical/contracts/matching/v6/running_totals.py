@@ -1,0 +1,97 @@
+"""Keeps a block whole if each fund's confirmation is affirmed before the next arrives (`LINES`).
+
+For single confirmations under a block's name (MT515 `MAST`, setr.027 `BlckId`), the broker's node states
+their running total as the block. Each total looks complete, so an affirmation would agree it as a trade of
+its own, which the allocation's corrections would then miss.
+"""
+
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.executions import list_reports
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.line_sets import Allocation, collect_keys, get_age, list_near
+from canonical.contracts.matching.v6.links import contradict, filter_orders, is_other_order
+from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import absorb_side, drop_running_totals
+from canonical.contracts.matching.v6.storage import Standing, price_keys
+from canonical.message import Role
+
+
+def join_allocation(book: Book, side: TradeSide) -> TradeSide:
+    """Put an affirmed running total with the open allocation that lacks its lines. Return its side."""
+    if side.counterpart is not None or not _is_affirmed_total(book, side):
+        return side
+    near = (Allocation(one) for one in list_near(book, side, Role.INVESTOR))
+    awaiting = [one.side for one in near if _can_take(book, one, side)]
+    if not awaiting:
+        return side
+    # Another block's name is more likely another trade, so an allocation without confirmations comes first.
+    investor = min(awaiting, key=lambda one: bool((own := book.find(one.counterpart)) and own.lines))
+    if (whole := book.find(investor.counterpart)) is None:
+        book.pair(side, investor)
+        return side
+    absorb_side(book, whole, side)
+    update_total(book, whole)
+    return whole
+
+
+def awaits_funds(book: Book, broker: TradeSide, investor: TradeSide) -> bool:
+    """Return whether an affirmed running total lacks funds of its allocation, and so is no block yet."""
+    if not _is_affirmed_total(book, broker) or sum_funds(broker) >= sum_funds(investor):
+        return False
+    return broker.accounts < {account for account, _, _ in Allocation(investor).needed}
+
+
+def update_total(book: Book, side: TradeSide) -> None:
+    """Give a side that has absorbed another one block: its execution report, or else its funds' total."""
+    side.content.summed_quantity = None
+    book.restate(side, side.statements)
+    drop_running_totals(book, side)
+    if side.is_running_total:
+        book.set_quantity(side, sum_funds(side))
+
+
+def list_affirmed_blocks(book: Book, side: TradeSide) -> list[TradeSide]:
+    """List the blocks at a side's price that are agreed by affirmation alone, oldest first."""
+    cards = book.look_up(price_keys(book.relationship, side.terms, side.block["price"])) if side.block else []
+    blocks = (
+        book.get(one.half)
+        for one in cards
+        if (one.role, one.standing) == (Role.BROKER, Standing.AGREED)
+        and not contradict(side.names, one.names)
+    )
+    found = (one for one in blocks if one.counterpart is None and is_same_deal(one.terms, side.terms))
+    return sorted(found, key=get_age)
+
+
+def _is_affirmed_total(book: Book, side: TradeSide) -> bool:
+    if not book.has(Feature.LINES) or side.is_locked or not side.is_running_total:
+        return False
+    return any(one.agreed for one in side.responses) and not side.was_agreed
+
+
+def _can_take(book: Book, allocation: Allocation, side: TradeSide) -> bool:
+    """Return whether an allocation has a running total's lines and others, and can still be completed."""
+    investor = allocation.side
+    if investor.was_agreed or not collect_keys(side.lines) < allocation.needed:
+        return False
+    # Agreed trades never merge. If two of them have its other funds, this one would wait for ever.
+    agreed = (one for one in list_affirmed_blocks(book, investor) if one.accounts.isdisjoint(side.accounts))
+    if sum(allocation.has(collect_keys(one.lines)) for one in agreed) > 1:
+        return False
+    if (own := book.find(investor.counterpart)) is None:
+        return True
+    # Another confirmation of the same fund, or of another order, belongs to another trade.
+    if own.was_agreed or not own.accounts.isdisjoint(side.accounts) or is_other_order(own.names, side.names):
+        return False
+    if own.is_running_total:
+        return allocation.has(collect_keys(own.lines))
+    return is_reported_whole(own) and not filter_orders(side.links)
+
+
+def is_reported_whole(side: TradeSide) -> bool:
+    """Return whether a side's block is only that of execution reports, which no other trade shares."""
+    blocks = [one for one in side.headers if one.block]
+    is_shared = any(each.shared for one in side.statements for each in one.adjustments)
+    return bool(blocks) and list_reports(side.headers) == blocks and not is_shared
