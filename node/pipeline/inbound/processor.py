@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
-from typing import TypeAlias
 
 from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
@@ -67,7 +66,7 @@ from node.pipeline.inbound.steps.earlier_formats import record_open_order
 from node.pipeline.inbound.steps.reuploads import may_reuse_reference
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.inbound.stopped_rows import mention_stopped_rows
-from node.pipeline.inbound.stored_sources import keep_stored_sources
+from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, mention_wait
@@ -82,9 +81,6 @@ from node.pipeline.settlement.ssi_market import note_uncovered_markets
 from node.pipeline.settlement.statement_processor import StatementProcessor
 from node.pipeline.tables.keyed_rows import KEYED_ROWS
 from node.pipeline.trade_notes.delayed_messages import note_delay
-
-ReadItem: TypeAlias = Item | UnchangedSubmission | FailedMessage
-"""One native message as it was read."""
 
 _NO_ROOM = Problem(
     field="message",

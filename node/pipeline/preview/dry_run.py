@@ -61,7 +61,8 @@ from node.pipeline.history.drafts import list_drafts
 from node.pipeline.history.sides import list_pending_changes
 from node.pipeline.inbound.failed_messages import RejectedSource, queue_rereading, read_one_by_one
 from node.pipeline.inbound.part_assembly import HEAD_SECONDS
-from node.pipeline.inbound.processor import MessageProcessor, ReadItem
+from node.pipeline.inbound.processor import MessageProcessor
+from node.pipeline.inbound.stored_sources import ReadItem
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.preview.effects import EffectLog
 from node.pipeline.preview.models import ActionPreview
