@@ -13,6 +13,7 @@ from canonical.settlement.next_step import Standing
 from node.core.store.unsettled_reader import UnsettledTrade, iter_recipients, list_unsettled
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.pipeline.settlement.silent_custodians import reads_confirmations
+from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
@@ -34,15 +35,19 @@ class _CachedTrade:
 
 
 class UnsettledItems:
-    """Lister of unsettled trades. It rereads a trade only when an instruction changes. Not thread-safe."""
+    """Lister of unsettled trades. Not thread-safe.
+
+    It rereads a trade only when an instruction changes or a custodian gives a notable answer.
+    """
 
     def __init__(self) -> None:
         self._cached: dict[UnsettledTrade, _CachedTrade] = {}
+        self._marks: StoreMarks | None = None
 
     def list_items(self, builder: QueueItemBuilder, only: str = "") -> Iterator[QueueItem]:
         """Yield an item for each trade and custodian, in one group for each custodian. only: a trade's id."""
         connection, lei = builder.view.connection, builder.institution
-        before, self._cached = self._cached, {}
+        before = {} if only else self._take_unchanged(StoreSnapshot(connection))
         for recipients, custodian in _list_confirming(builder):
             due = list_unsettled(connection, lei, recipients, builder.at.date(), only)
             keyed = {build_item_key("unsettled", one.trade, *one.references): one for one in due}
@@ -56,6 +61,16 @@ class UnsettledItems:
                     known.items = list(_build_items(builder, known.trade, one, key, custodian))
                 count += bool(known.items)
                 yield from known.items or ()
+
+    def _take_unchanged(self, snapshot: StoreSnapshot) -> dict[UnsettledTrade, _CachedTrade]:
+        """Empty the cache, and return the entries that still hold.
+
+        An answer can give or withdraw the reason for a fail without changing the instruction's row.
+        """
+        changed = snapshot.instructed_since(self._marks) if self._marks and self._cached else {}
+        unchanged = {one: known for one, known in self._cached.items() if one.trade not in changed}
+        self._cached, self._marks = {}, snapshot.known
+        return unchanged
 
 
 def _list_confirming(builder: QueueItemBuilder) -> Iterator[tuple[str, str]]:

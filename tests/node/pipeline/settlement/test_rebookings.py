@@ -174,3 +174,19 @@ async def test_unsettled_trades_are_one_group_until_they_settle(tmp_path):
         assert sorted(group.references) == ["A", "B"]
         await settle(scene, 600, 600_660)
         assert [one.reference for one in read_queue(scene, reader, LATE).items] == ["B"]
+
+
+@pytest.mark.parametrize("answers", [("", "LACK"), ("LACK", "FUTU")], ids=["reason comes", "reason goes"])
+async def test_an_open_page_lists_a_late_trade_once_whatever_its_custodian_says_next(tmp_path, answers):
+    reader = WorkQueueReader(INVESTOR)
+    async with running(scene := build_confirming(tmp_path)):
+        await play(scene, booked("A"))
+        [(reference,)] = scene.sp1.rows("SELECT reference FROM instruction WHERE institution = ?", INVESTOR)
+        for reason in answers:
+            if reason:
+                pending = f"SETT//PEND\r\n:16R:REAS\r\n:24B::PEND//{reason}\r\n:16S:REAS"
+                await scene.sp1.arrives("manager", status(reference, pending))
+                await scene.settled()
+            [item] = read_queue(scene, reader, LATE).items
+            assert ("securities are missing" if reason == "LACK" else "has not confirmed") in item.title.en
+            assert read_queue(scene, WorkQueueReader(INVESTOR), LATE).items == (item,)
