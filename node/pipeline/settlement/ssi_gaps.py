@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from adapters.messages import render_both
 from canonical.chain_comparison import flatten_side
+from canonical.depositories import DEPOSITORIES, find_depository
 from canonical.market import Market, market_for
 from canonical.message import Role
 from canonical.settlement.participants import is_bic
@@ -63,7 +64,7 @@ def _find_gaps(
     # Such an entry ends an SSI, or leaves all parties to the firm's messages.
     if ssi.own is None:
         return
-    place = ssi.place or (ssi.market if is_bic(ssi.market) else None)
+    place = _get_place(ssi)
     unmet = tuple(find_profile((), place).list_unmet_needs(ssi.own, place, bic))
     if unmet:
         yield SsiGap(is_blocking=True, required_by=place or "", details=unmet)
@@ -75,6 +76,10 @@ def _find_gaps(
     required = (one.removeprefix(prefix) for one in market.needs if one.startswith(prefix))
     if missing := tuple(one for one in required if one not in known):
         yield SsiGap(is_blocking=False, required_by=market.name, details=missing)
+
+
+def _get_place(ssi: StandingDetail) -> str | None:
+    return ssi.place or (ssi.market if is_bic(ssi.market) else None)
 
 
 def find_ssi_country(ssi: StandingDetail) -> str:
@@ -110,5 +115,17 @@ def describe_gap(gap: SsiGap, count: int) -> tuple[str, str]:
 def describe_gaps(
     ssis: Iterable[StandingDetail], markets: Sequence[Market], role: Role, bic: str | None
 ) -> list[tuple[str, str]]:
-    """Describe each gap of SSIs that are being imported. The arguments are those of `count_gaps`."""
-    return [describe_gap(*one) for one in count_gaps(ssis, markets, role, bic).items()]
+    """Describe each gap and unknown place of SSIs that are being imported. Arguments: as in `count_gaps`."""
+    imported = list(ssis)
+    gaps = (describe_gap(*one) for one in count_gaps(imported, markets, role, bic).items())
+    return [*gaps, *_describe_unknown_places(imported)]
+
+
+def _describe_unknown_places(ssis: Iterable[StandingDetail]) -> Iterator[tuple[str, str]]:
+    """Warn of each unknown place in a country with known depositories. It may still be right."""
+    places = Counter(_get_place(one) or "" for one in ssis if not one.is_end)
+    for place, count in sorted(places.items()):
+        country = place[4:6]
+        known = ", ".join(f"{one.bic} ({one.name})" for one in DEPOSITORIES if one.bic[4:6] == country)
+        if known and is_bic(place) and find_depository(place) is None:
+            yield render_both("ssi_unknown_place", count=count, place=place, country=country, known=known)

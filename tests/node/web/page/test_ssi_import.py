@@ -81,6 +81,16 @@ async def test_the_review_names_a_number_that_instructions_omit_or_lack(firms: d
     assert "1 SSI for CRSTGB22 has no valid participant number" in review.text
 
 
+async def test_the_review_warns_of_an_unknown_place_in_a_known_country(firms: dict[str, Desk]):
+    rows = ("F1,JP,JJSDJPJ1XXX", "F2,JP,JJSDJPJ1XXX", "F1,US,DTCYUS33XXX", "F1,SG,CDPLSGSG")
+    file = "Fund,Market,PSET,Agent BIC\n" + "".join(f"{one},CUSTJPJT\n" for one in rows)
+    review = (await firms[INVESTOR].clerk.drop("/settlement/import", "a.csv", file.encode())).text
+    [warning] = re.findall(r">([^<]*does not know as a depository[^<]*)", review)
+    assert warning.startswith("2 SSIs settle at JJSDJPJ1")
+    assert "In JP it knows BOJPJPJT (Bank of Japan), JJSDJPJT (JASDEC)." in warning
+    assert 'action="/settlement/propose"' in review
+
+
 async def test_an_export_imports_unchanged_and_stays_with_its_firm(firms: dict[str, Desk]):
     firm = firms[INVESTOR]
     row = SSI | {"account": "F2", "custodian": "GLOBGB2L", "custodian_account": "1-2", "account_name": "=A1"}
