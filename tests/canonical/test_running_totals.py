@@ -119,3 +119,12 @@ def test_the_first_fund_is_agreed_once_the_allocation_is_reduced_to_it():
     assert (desks.results[-1].status, desks.agreed) == ("PEND", [])
     desks.send(INVESTOR, "cancellation", "X", cancels="J", account="F2")
     check_through(desks, {"F1": 600})
+
+
+def test_no_report_takes_a_fund_that_two_different_allocations_have():
+    desks, other = Desks(), {"F1": 600, "F4": 50}
+    for order, funds in (("b", other), ("a", BOTH)):
+        desks.fill(order, sum(funds.values()))
+        desks.allocate(funds, orders=order, name=f"J{order}")
+    play(desks, list_steps(desks, BOTH) + list_steps(desks, other, "U"))
+    assert desks.agreed == sorted(nets(BOTH, "10") + nets(other, "10"))

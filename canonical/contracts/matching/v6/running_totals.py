@@ -23,13 +23,15 @@ def join_allocation(book: Book, side: TradeSide) -> TradeSide:
     if side.counterpart is not None or not _is_affirmed_total(book, side):
         return side
     near = (Allocation(one) for one in list_near(book, side, Role.INVESTOR))
-    awaiting = [one.side for one in near if _can_take(book, one, side)]
-    if not awaiting:
+    if not (awaiting := [one for one in near if _can_take(book, one, side)]):
         return side
     # Another block's name is more likely another trade, so an allocation without confirmations comes first.
-    investor = min(awaiting, key=lambda one: bool((own := book.find(one.counterpart)) and own.lines))
-    if (whole := book.find(investor.counterpart)) is None:
-        book.pair(side, investor)
+    chosen = min(awaiting, key=lambda one: bool((own := book.find(one.side.counterpart)) and own.lines))
+    if (whole := book.find(chosen.side.counterpart)) is None:
+        book.pair(side, chosen.side)
+        return side
+    # A pair can part again when further funds arrive, but merged sides cannot.
+    if any(one.needed != chosen.needed for one in awaiting):
         return side
     absorb_side(book, whole, side)
     update_total(book, whole)
@@ -76,9 +78,7 @@ def _can_take(book: Book, allocation: Allocation, side: TradeSide) -> bool:
     investor = allocation.side
     if investor.was_agreed or not collect_keys(side.lines) < allocation.needed:
         return False
-    # Agreed trades never merge. If two of them have its other funds, this one would wait for ever.
-    agreed = (one for one in list_affirmed_blocks(book, investor) if one.accounts.isdisjoint(side.accounts))
-    if sum(allocation.has(collect_keys(one.lines)) for one in agreed) > 1:
+    if not _can_complete(book, allocation, side):
         return False
     if (own := book.find(investor.counterpart)) is None:
         return True
@@ -88,6 +88,18 @@ def _can_take(book: Book, allocation: Allocation, side: TradeSide) -> bool:
     if own.is_running_total:
         return allocation.has(collect_keys(own.lines))
     return is_reported_whole(own) and not filter_orders(side.links)
+
+
+def _can_complete(book: Book, allocation: Allocation, side: TradeSide) -> bool:
+    """Return whether an allocation can gain the funds that are agreed already. Else this one would wait."""
+    blocks = list_affirmed_blocks(book, allocation.side)
+    others = [one for one in blocks if one.is_running_total and one.accounts.isdisjoint(side.accounts)]
+    fitting = [one for one in others if allocation.has(collect_keys(one.lines))]
+    earlier = [one for one in others if not contradict(one.names, side.names)] or fitting
+    # Agreed trades never merge, and an older allocation would change a trade's id.
+    return len(earlier) <= 1 and all(
+        one in fitting and get_age(one) < get_age(allocation.side) for one in earlier
+    )
 
 
 def is_reported_whole(side: TradeSide) -> bool:
