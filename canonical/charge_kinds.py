@@ -23,22 +23,34 @@ _Amounts = dict[str, Decimal]
 
 def find_unequal_charges(broker: FundFigures, investor: FundFigures, *, by_kind: bool) -> set[str]:
     """Return the fields in which two sides' charges differ. by_kind: the rules' `fees_by_kind`."""
-    broker, investor = name_unknown_charges(broker, investor), name_unknown_charges(investor, broker)
-    pairs = pair_charges(broker, investor)
+    pairs = pair_charges(name_unknown_charges(broker, investor), name_unknown_charges(investor, broker))
     unequal: set[str] = {pair.field for pair in pairs if pair.broker != pair.investor}
+    if not (fees := pair_fees(broker, investor, by_kind=by_kind)):
+        return unequal | {"fees"}
+
+    # Firms split their fees differently, which moves no money. The net amount is compared by its own rule.
+    return unequal - {"fees"} if all(ours == theirs for ours, theirs in fees) else unequal
+
+
+def pair_fees(broker: FundFigures, investor: FundFigures, *, by_kind: bool) -> list[tuple[Decimal, Decimal]]:
+    """Pair the amounts that must each match for the fees to match, the totals first; empty if none can."""
+    if broker.net.currency != investor.net.currency:
+        return []
+    broker, investor = name_unknown_charges(broker, investor), name_unknown_charges(investor, broker)
 
     # A tax is owed to one authority, so equal money does not make stamp duty a transaction tax.
     ours, theirs = _total_by_kind(broker), _total_by_kind(investor)
     if _select_own_taxes(ours, theirs) and _select_own_taxes(theirs, ours):
-        return unequal | {"fees"}
+        return []
 
-    # Firms split their fees differently. That moves no money if their total and the net amount are equal.
-    shared_taxes = _NAMED_TAXES.intersection(ours, theirs)
-    gap = total(difference(pair.broker, pair.investor) for pair in pairs if pair.field == "fees")
-    is_same_money = not gap and broker.net.amount == investor.net.amount
-    if is_same_money and not by_kind and all(ours[kind] == theirs[kind] for kind in shared_taxes):
-        return unequal - {"fees"}
-    return unequal
+    # No fee can make up for a tax that both name. The consumption tax is compared as a field of its own.
+    taxes = sorted(_NAMED_TAXES.intersection(ours, theirs) - {_CONSUMPTION_TAX})
+    fees = [pair for pair in pair_charges(broker, investor) if pair.field == "fees"]
+    return [
+        (total(pair.broker for pair in fees), total(pair.investor for pair in fees)),
+        *((ours[kind], theirs[kind]) for kind in taxes),
+        *((pair.broker, pair.investor) for pair in fees if by_kind),
+    ]
 
 
 def name_unknown_charges(own: FundFigures, other: FundFigures) -> FundFigures:

@@ -24,6 +24,7 @@ from canonical.contracts.matching.v5.calculating import calculate_sides
 from canonical.contracts.matching.v5.figures import AMOUNT, CURRENCY, figures_of
 from canonical.contracts.matching.v5.sides import TradeSides, read_sides, values_of
 from canonical.contracts.state import Entry, View, Working
+from canonical.fee_text import read_applying
 from canonical.message import Kind
 from canonical.result import Difference, FundState, Result, TradeStatus
 from canonical.rules.versions import RulesOn
@@ -206,7 +207,7 @@ def _is_calculated(line: PartLine) -> bool:
 
 
 def _applying(differences: Sequence[Difference]) -> Values:
-    return {one.field: one.holds for one in differences if one.within and one.holds}
+    return {one.field: read_applying(one.field, one.holds) for one in differences if one.within and one.holds}
 
 
 def _complete_terms(own: Terms, pair: LinePair, block: Terms) -> Terms:

@@ -17,7 +17,7 @@ from canonical.trade import Figure, FundFigures, Terms
 _SECOND_CURRENCY: Final = SecondCurrencyCompared()
 _SETTLED: Final = ("quantity", "net", "settlement_amount")
 _WITH_CHARGES: Final = Decimal("1.02")  # charges that are not compared move with the price
-_ADDED: Final = ("gross", "commission", "consumption_tax", "accrued")
+_ADDED: Final = ("gross", "commission", "consumption_tax", "fees", "accrued")
 
 
 class Deviation(NamedTuple):

@@ -48,7 +48,7 @@ SETTLEMENT_FIELDS = (
 )
 TOTAL_FIELDS = ("gross", "commission", "consumption_tax", "net")
 NUMBERS = ("quantity", "price", "gross", "commission", "consumption_tax", "accrued", "net")
-"""The fields that can match within tolerance; all others, including fees, must be equal."""
+"""The fields that can match within tolerance in every version. Fees, a list, can from matching/8 on."""
 _AMOUNT_CODES = (Code.EXCT, Code.PTOL, Code.PTMX, Code.MNMX, Code.NUFM)
 
 
@@ -65,7 +65,7 @@ class _Compared(Clause):
                     raise violation(Rule.NOT_ALLOWED, text, name=name)
             elif name == "quantity" and tolerance.by_currency:
                 raise violation(Rule.NOT_ALLOWED, "a quantity has no currency: leave by_currency out")
-            elif tolerance.allows_deviation and name not in NUMBERS:
+            elif tolerance.allows_deviation and name not in (*NUMBERS, "fees"):
                 text = "{name} is not a number: use EXCT, CPOP or NUFM"
                 raise violation(Rule.NOT_ALLOWED, text, name=name)
         return self
@@ -126,7 +126,7 @@ class FundCompared(_Compared):
 
     @model_validator(mode="after")
     def _one_holder(self) -> "FundCompared":
-        money = (self.gross, self.commission, self.consumption_tax, self.accrued, self.net)
+        money = (self.gross, self.commission, self.consumption_tax, self.fees, self.accrued, self.net)
         holders = dict.fromkeys(tolerance.holds for tolerance in money if tolerance.allows_deviation)
         if len(holders) > 1:
             text: LiteralString = "the amounts of a fund add up to its net: give them all the same `holds`"

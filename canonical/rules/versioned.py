@@ -6,6 +6,7 @@ from canonical.amounts import LATER_FEE_KINDS
 from canonical.rules import Rules
 from canonical.rules.charges import Level
 from canonical.rules.clause import Clause
+from canonical.rules.tolerance import EXACT
 from canonical.trade import OrderFormat
 
 
@@ -27,7 +28,16 @@ def list_matching7_settings(rules: Rules) -> tuple[str, ...]:
 
 def list_matching8_settings(rules: Rules) -> tuple[str, ...]:
     """List the settings that need matching/8."""
-    return tuple(_find_settings(rules, "", "SINCE_MATCHING_8"))
+    fees = ("compare.fund.fees",) if rules.compare.fund.fees.allows_deviation else ()
+    return (*_find_settings(rules, "", "SINCE_MATCHING_8"), *fees)
+
+
+def without_fee_tolerance(rules: Rules) -> Rules:
+    """Return the rules as a version before matching/8 applies them, after a vote back: fees must be equal."""
+    if not rules.compare.fund.fees.allows_deviation:
+        return rules
+    fund = rules.compare.fund.model_copy(update={"fees": EXACT})
+    return rules.model_copy(update={"compare": rules.compare.model_copy(update={"fund": fund})})
 
 
 def _find_settings(clause: Clause, path: str, since: str, codes: tuple[object, ...] = ()) -> Iterator[str]:

@@ -74,9 +74,9 @@ def test_fees_agree_by_their_total_and_taxes_by_their_names(one, other, agrees):
         assert bool(find_unequal_charges(broker, investor, by_kind=False)) is not agrees
 
 
-def test_fees_agree_by_their_total_only_with_an_equal_net_amount():
+def test_fees_agree_by_their_total_beside_another_difference():
     unequal = find_unequal_charges(fund(1, levy=8, regulatory=1), fund(2, regulatory=9), by_kind=False)
-    assert unequal == {"commission", "fees"}
+    assert unequal == {"commission"}
 
 
 @pytest.mark.parametrize(("stated", "net"), [(20, 1110), (21, 1121)])

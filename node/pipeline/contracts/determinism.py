@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "3c7901890110a3e2eb7f23aa8b22f56b72336012e43ba8b7b212bfab96ee06a6"
+JUDGED = "4249239cfc3f097f2eb188f5a97afba965afdd8305e7bb4be95ab9946d73decd"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

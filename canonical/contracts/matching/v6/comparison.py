@@ -24,12 +24,13 @@ from canonical.contracts.matching.v6.consistency import check_record
 from canonical.contracts.matching.v6.context import REMAINDER
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.fields import (
+    CHARGES,
     align_places,
     compare_block,
     compare_fields,
     compare_part,
     derive_status,
-    drop_relabelled_charges,
+    list_breaks,
 )
 from canonical.contracts.matching.v6.figures import (
     CONDITIONS,
@@ -183,8 +184,9 @@ class _Comparer:
         broker, investor = self.trade.read_part(ours), self.trade.read_part(theirs)
         if self.trade.book.has(Feature.LINKED_PLACES):
             broker, investor = align_places(broker, investor)
+        usable = figures if figures and self._fits_charges(ours.account, broker, investor, figures) else {}
         found = (
-            *compare_part(ours.account, broker, investor, self.rules, figures, charges=self._compare_charges),
+            *compare_part(ours.account, broker, investor, self.rules, usable, charges=self._compare_charges),
             *self.formats.compare_part(pair),
             *_iter_rejections(pair),
         )
@@ -200,6 +202,15 @@ class _Comparer:
             is_confirmed = not unaffirmed and not self.unaffirmable
         state = _build_state(pair, derive_status(found, is_confirmed=is_confirmed))
         return state.model_copy(update={"differences": found, "unaffirmed": unaffirmed})
+
+    def _fits_charges(self, account: str, broker: Values, investor: Values, calculated: Values) -> bool:
+        """Return whether the calculated charges match each side's, as they must before they may apply."""
+        if not (self.trade.book.has(Feature.FEE_TOLERANCE) and self.rules.compare.fund.rests_on_calculation):
+            return True
+        return not any(
+            list_breaks(account, sides, CHARGES, self.rules, self._compare_charges)
+            for sides in ((broker, calculated), (calculated, investor))
+        )
 
     def _compare_charges(self, broker: FundFigures, investor: FundFigures) -> set[str]:
         """Return the fields in which two parts' charges differ by more than their labels."""
@@ -236,11 +247,8 @@ class _Comparer:
 
     def _iter_unaffirmed(self, account: str, broker: Values, calculated: Values) -> Iterator[Difference]:
         """Yield the broker's figures that the rules cannot affirm for the investor."""
-        tolerances = {
-            name: self.rules.compare.fund.tolerances[name] for name in without_internals(calculated)
-        }
-        tolerances = drop_relabelled_charges(account, broker, calculated, tolerances, self._compare_charges)
-        yield from (one for one in compare_fields(tolerances, broker, calculated, {}) if not one.within)
+        names = without_internals(calculated)
+        yield from list_breaks(account, (broker, calculated), names, self.rules, self._compare_charges)
         ours, theirs = (one.block["price"] if one.block else None for one in (self.broker, self.investor))
         if ours and theirs and ours != theirs and not self.rules.compare.block.price.compares:
             yield Difference(field="price", broker=ours, investor=theirs)

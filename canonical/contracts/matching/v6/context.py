@@ -16,6 +16,7 @@ from canonical.result import result_id
 from canonical.rules import Rules
 from canonical.rules.reading import TOKYO_OFFSET, read_rules
 from canonical.rules.spread import Remainder
+from canonical.rules.versioned import without_fee_tolerance
 from canonical.rules.versions import RulesOn, RulesVersions, rules_before
 from canonical.trade import Terms
 
@@ -50,6 +51,8 @@ class Context:
         rules = _select_version(rules_before(self.rules, position), self.market, trade_date)
         if currency is not None:
             rules = read_rules(rules, currency, is_in_tokyo=self.entry.time.utcoffset() == TOKYO_OFFSET)
+        if self.version < FIRST_VERSION[Feature.FEE_TOLERANCE]:
+            rules = without_fee_tolerance(rules)
         calendars = select_deadline_calendars(self.version, self.entry.calendars)
         return self.market.rules_on(trade_date, rules, calendars) if self.market else rules
 

@@ -40,6 +40,7 @@ class Feature(Enum):
     TAXED_FEES = auto()
     UNOWNED_ORDERS = auto()
     COMBINED_AVERAGE = auto()
+    FEE_TOLERANCE = auto()
 
 
 FIRST_VERSION: Final = {
@@ -102,6 +103,8 @@ FIRST_VERSION: Final = {
     Feature.UNOWNED_ORDERS: 8,
     # While the calculation confirms, the allocated price may be the rounded average of several reports.
     Feature.COMBINED_AVERAGE: 8,
+    # Fees may match within a tolerance. An earlier version reads such a tolerance as exact.
+    Feature.FEE_TOLERANCE: 8,
 }
 """The first version with each feature."""
 

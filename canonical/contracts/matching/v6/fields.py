@@ -1,11 +1,12 @@
 """Compares two sides' values field by field, each by its tolerance."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
-from canonical.amounts import total
+from canonical.amounts import plain, total
 from canonical.chain_comparison import compare_chains
+from canonical.charge_kinds import pair_fees
 from canonical.conditions import compare_conditions
 from canonical.contracts.matching.v6.figures import (
     CHAINS,
@@ -20,6 +21,7 @@ from canonical.contracts.matching.v6.figures import (
 )
 from canonical.contracts.matching.v6.storage import Values
 from canonical.depositories import can_settle_between, find_depository
+from canonical.fee_text import NO_FEES
 from canonical.message import Role
 from canonical.result import Difference, Status
 from canonical.rules import Rules
@@ -31,8 +33,9 @@ from canonical.trade import FundFigures, Settlement, SettlementSide
 _BOND, _SECOND_CURRENCY, _SETTLEMENT = BondCompared(), SecondCurrencyCompared(), SettlementCompared()
 _WITH_CHARGES: Final = Decimal("1.02")  # charges that are not compared move with the price
 _PLACE: Final = "settlement_place"
-_CHARGES: Final = ("commission", "consumption_tax", "fees")
+CHARGES: Final = ("commission", "consumption_tax", "fees")
 
+FeePairs = Sequence[tuple[Decimal, Decimal]]
 ChargeComparer = Callable[[FundFigures, FundFigures], set[str]]
 """Returns the fields in which the broker's and the investor's charges differ."""
 
@@ -59,13 +62,14 @@ def compare_part(
 ) -> Iterator[Difference]:
     """Yield the differences of two parts."""
     compare = rules.compare
-    tolerances = drop_relabelled_charges(account, broker, investor, compare.fund.tolerances, charges)
+    tolerances = _drop_relabelled_charges(account, broker, investor, compare.fund.tolerances, charges)
     if "price" in broker and "price" in investor:
         if fits_derived_price(broker, investor["price"]) or fits_derived_price(investor, broker["price"]):
             investor = investor | {"price": broker["price"]}
-    yield from (found := list(compare_fields(tolerances, broker, investor, calculated)))
+    fees = _pair_tolerable_fees(account, broker, investor, rules)
+    yield from (found := list(compare_fields(tolerances, broker, investor, calculated, fees=fees)))
     if not compare.fund.net.compares and all(one.within for one in found):
-        yield from _compare_unlimited_net(broker, investor, found)
+        yield from _compare_unlimited_net(broker, investor, found, fees)
     yield from compare_settlement(broker, investor, rules)
     if "quantity_type" in broker:
         yield from compare_fields((compare.bond or _BOND).tolerances, broker, investor, {})
@@ -84,15 +88,35 @@ def compare_part(
         )
 
 
+def list_breaks(
+    account: str, sides: tuple[Values, Values], names: Iterable[str], rules: Rules, charges: ChargeComparer
+) -> list[Difference]:
+    """List the breaks in some fields of two lines, of which the first stands for the broker."""
+    tolerances = {name: rules.compare.fund.tolerances[name] for name in names}
+    tolerances = _drop_relabelled_charges(account, *sides, tolerances, charges)
+    fees = _pair_tolerable_fees(account, *sides, rules)
+    return [one for one in compare_fields(tolerances, *sides, {}, fees=fees) if not one.within]
+
+
+def _pair_tolerable_fees(account: str, broker: Values, investor: Values, rules: Rules) -> FeePairs:
+    """Pair the amounts that the tolerance of the fees must bound; none without such a tolerance."""
+    if not (rules.compare.fund.fees.allows_deviation and "fees" in broker and "fees" in investor):
+        return ()
+    ours, theirs = parse_fund(account, broker), parse_fund(account, investor)
+    return pair_fees(ours, theirs, by_kind=bool(rules.compare.fees_by_kind))
+
+
 def _compare_unlimited_net(
-    broker: Values, investor: Values, tolerated: list[Difference]
+    broker: Values, investor: Values, tolerated: list[Difference], fees: FeePairs
 ) -> Iterator[Difference]:
     """Where the rules do not compare net amounts, they may differ only as far as tolerated figures do."""
     if "net" not in broker or "net" not in investor:
         return
-    gaps = {
-        one.field: abs(Decimal(one.broker.split()[0]) - Decimal(one.investor.split()[0])) for one in tolerated
-    }
+    gaps: dict[str, Decimal] = {}
+    for one in tolerated:
+        figures = (Decimal(text.split()[0]) for text in (one.broker, one.investor))
+        ours, theirs = fees[0] if one.field == "fees" else figures
+        gaps[one.field] = abs(ours - theirs)
     of_price = gaps.pop("price", 0) * Decimal(broker["quantity"])
     gaps.pop("quantity", None)
     limit = total(({"gross": of_price} | gaps).values()) * _WITH_CHARGES
@@ -101,7 +125,7 @@ def _compare_unlimited_net(
         yield Difference(field="net", broker=broker["net"], investor=investor["net"])
 
 
-def drop_relabelled_charges(
+def _drop_relabelled_charges(
     account: str, broker: Values, investor: Values, tolerances: dict[str, Tolerance], charges: ChargeComparer
 ) -> dict[str, Tolerance]:
     """Leave out the charges that are equal although two formats label them differently."""
@@ -111,7 +135,7 @@ def drop_relabelled_charges(
     if ours.net.currency != theirs.net.currency:
         return tolerances
     unequal = charges(ours, theirs)
-    return {name: one for name, one in tolerances.items() if name in unequal or name not in _CHARGES}
+    return {name: one for name, one in tolerances.items() if name in unequal or name not in CHARGES}
 
 
 def compare_settlement(broker: Values, investor: Values, rules: Rules) -> Iterator[Difference]:
@@ -182,9 +206,17 @@ def _compare_conversion(
 
 
 def compare_fields(
-    tolerances: Mapping[str, Tolerance], broker: Values, investor: Values, calculated: Values
+    tolerances: Mapping[str, Tolerance],
+    broker: Values,
+    investor: Values,
+    calculated: Values,
+    *,
+    fees: FeePairs = (),
 ) -> Iterator[Difference]:
-    """Yield the differences in some fields. A value that one side omits is compared only under CPOP."""
+    """Yield the differences in some fields. A value that one side omits is compared only under CPOP.
+
+    fees: the amounts that stand for the text of the fees, if those have a tolerance.
+    """
     if calculated and not _is_between(tolerances, broker, investor, calculated):
         calculated = {}
     for name, tolerance in tolerances.items():
@@ -197,7 +229,7 @@ def compare_fields(
             if tolerance.code is Code.CPOP:
                 yield Difference(field=name, broker=ours or "", investor=theirs or "")
         elif ours != theirs and tolerance.code not in (Code.NUFM, Code.CPOP):
-            yield _build_difference(name, tolerance, ours, theirs, calculated.get(name, theirs))
+            yield _build_difference(name, tolerance, (ours, theirs), calculated.get(name, theirs), fees)
 
 
 def _name_security(broker: Values, investor: Values) -> tuple[str | None, str | None]:
@@ -216,19 +248,24 @@ def _is_between(
         and is_within(tolerance, value, investor.get(name, value))
         for name, value in calculated.items()
         if (tolerance := tolerances.get(name)) is not None and tolerance.compares
+        if not (name == "fees" and tolerance.allows_deviation)  # no number: judged before, with all charges
     )
 
 
 def _build_difference(
-    name: str, tolerance: Tolerance, broker: str, investor: str, calculated: str
+    name: str, tolerance: Tolerance, stated: tuple[str, str], calculated: str, fees: FeePairs
 ) -> Difference:
+    broker, investor = stated
     if tolerance.code is Code.TELL:
         return build_note(name, broker, investor)
     if tolerance.code is Code.EXCT:
         return Difference(field=name, broker=broker, investor=investor)
-    within = is_within(tolerance, broker, investor)
+    if name == "fees":
+        within = bool(fees) and all(is_within(tolerance, plain(ours), plain(theirs)) for ours, theirs in fees)
+    else:
+        within = is_within(tolerance, broker, investor)
     applying = {Holder.BROKER: broker, Holder.INVESTOR: investor, Holder.CALCULATION: calculated}
-    holds = applying[tolerance.holds] if within else ""
+    holds = (applying[tolerance.holds] or NO_FEES) if within else ""
     return Difference(
         field=name, broker=broker, investor=investor, tolerance=tolerance, within=within, holds=holds
     )

@@ -25,6 +25,7 @@ from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, get_eit
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import Values, account_of, pack_figures
 from canonical.contracts.matching.v6.trade import Trade, merge_bonds
+from canonical.fee_text import read_applying
 from canonical.message import Kind, Role
 from canonical.result import BlockState, Difference, FundState
 from canonical.trade import Allocation, FundFigures, StepOut, Terms
@@ -106,7 +107,7 @@ def _label_charges(part: AgreedPart, ours: Part, theirs: Part | None) -> AgreedP
 
 
 def _list_applying(differences: tuple[Difference, ...]) -> Values:
-    return {one.field: one.holds for one in differences if one.holds}
+    return {one.field: read_applying(one.field, one.holds) for one in differences if one.holds}
 
 
 def _choose_tolerated(
