@@ -94,3 +94,10 @@ def test_recording_replaces_only_the_durations_that_were_measured(checkout):
     assert measured[0] != "900"
     assert measured[1:] == ["7", "tests/test_b.py"]
     assert kept == ["500", "0", "tests/test_c.py"]
+
+
+def test_recording_does_not_make_a_resumed_run_start_again(checkout):
+    options = ("--resume", "--record-durations")
+    assert run(checkout, *options, failing="b1")[:2] == (1, EVERY_TEST)
+    assert "500" not in (checkout / "tests/durations.txt").read_text()
+    assert run(checkout, *options)[:2] == (0, "b1 b2")

@@ -52,6 +52,11 @@ GATE_PARTS = {
         "whole/test_typed_pages.py::test_page?README.md?",
         "adapters/links/test_promises.py",
     ),
+    "what a rehearsal reveals, sends or loosens": (
+        "node/cli/test_client_rehearsal.py::test_a_report_has_nothing_of_another_*",
+        "node/cli/test_client_rehearsal.py::test_a_made_up_message_proves_*",
+        "node/cli/test_client_rehearsal.py::test_the_terms_end_a_rounding_*",
+    ),
 }
 RELEASE_PARTS = {
     "other drills": (
@@ -72,10 +77,12 @@ RELEASE_PARTS = {
         "whole/test_demo*.py",
         "whole/test_many_guests.py",
         "whole/test_practise_beside_a_node.py",
+        "node/core/store/test_store_growth.py",
         "node/trials",
     ),
     "further weeks": (
         "week/test_week.py::test_only_known_causes_*?february?",
+        "week/test_week.py::test_only_known_causes_*?april?",
         "week/test_july.py",
         "week/test_september.py",
     ),
@@ -86,6 +93,13 @@ RELEASE_PARTS = {
     "reports": (
         "node/reporting/stats",
         "node/reporting/trade_index/test_period_trades.py",
+        "node/reporting/trade_index/test_random_days.py",
+        "node/web/page/test_reports.py::test_reports_equal_what_was_sent_on_random_days",
+    ),
+    "onboarding advice": (
+        "matrix/test_rehearsed_styles.py::test_only_a_missing_step_is_an_obstacle",
+        "node/cli/test_client_rehearsal.py",
+        "node/cli/test_swift_rehearsal.py",
     ),
     "outside peers": (
         "whole/test_external_ledger.py",
@@ -112,6 +126,8 @@ RELEASE_PARTS = {
         "whole/test_desk_truth.py::test_one_conversation_is_replayed_with_its_messages",
         "whole/test_network_simulation.py::test_a_reverted_fix_is_found",
         "whole/test_network_simulation.py::test_a_search_goes_on_after_a_finding",
+        "project/test_run_report.py",
+        "project/test_seeds.py",
         "fuzz",
     ),
 }
