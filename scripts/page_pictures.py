@@ -3,7 +3,11 @@
     .venv/bin/python scripts/page_pictures.py build/page              all of them, to be looked at
     .venv/bin/python scripts/page_pictures.py docs/pictures --docs    those that the manual shows
 
-It plays the demo first and needs Debian's chromium.
+It plays the demo first and needs Debian's chromium. When it is no business day in Tokyo, all items are
+overdue. For an ordinary afternoon, start the demo like this, and pass its first link as --address:
+
+    export FAKETIME_FORCE_MONOTONIC_FIX=0    # or waiting threads spin
+    faketime -m --exclude-monotonic '2026-12-17 16:20 +0900' yakujo demo --stay --blocks 200 --days 4
 """
 
 import argparse
@@ -31,7 +35,7 @@ VIEWS = {
     "trades": "/trades",
     "cash": "/cash",
     "reports": "/reports",
-}  # of a trade: the first whose figures differ
+}  # of a trade: the first price break, or else the first whose figures differ
 IN_DOCS = {
     ("today", "wide", "light", "en"): "page-today.png",
     ("trade", "wide", "light", "en"): "page-trade.png",
@@ -89,7 +93,9 @@ def take_screenshots(browser: Browser, address: str, folder: Path, *, docs: bool
     """Take all screenshots. address: a sign-in URL."""
     page = open_signed_in(browser, address)
     state, origin = page.context.storage_state(), page.url.rstrip("/")
-    trade = page.locator(".queue tr:has(.apart) a.go").first.get_attribute("href")
+    breaks = page.locator(".queue tr:has(.apart)")
+    of_price = breaks.filter(has_text="Price: you have")
+    trade = (of_price if of_price.count() else breaks).locator("a.go").first.get_attribute("href")
     for view, path in VIEWS.items():
         for name, look in list_variants(view, docs=docs):
             one = browser.new_context(storage_state=state, **look).new_page()
