@@ -15,6 +15,7 @@ from scenes.tooling import (
     fixed_date,
     fork_server,
     optional_programs,
+    process_caches,
     run_report,
     sql_calls,
     tiers,
@@ -120,6 +121,7 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
 sys.addaudithook(refuse_to_open)
 sql_calls.allow_plain_sql_in_tests()
 fork_server.begin()
+process_caches.begin()
 clock._clock = ContextVar("clock", default=virtual_time.LOOP_CLOCK)  # also for threads, which inherit none
 virtual_time.VirtualTime.date_offset = fixed_date.choose_offset()
 Store.__aenter__ = virtual_time.open_store_inline
@@ -129,7 +131,7 @@ gc.disable()  # what is collected stays to the end: looking through it takes lon
 def pytest_collection_finish() -> None:
     """From here on there is garbage; what all tests share is none."""
     time_budgets.stretch()
-    gc.freeze()
+    process_caches.freeze_heap()
     gc.set_threshold(20_000)
     gc.enable()
 

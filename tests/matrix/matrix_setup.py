@@ -1,12 +1,10 @@
 """Set up the providers of the matrix with the manual's commands, and run them on a ledger in memory."""
 
 import pickle
-import tomllib
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime, time
-from functools import cache
 from pathlib import Path
 from unittest.mock import patch
 
@@ -38,7 +36,6 @@ async def set_up_network(pairs: Pairs, providers: int, version: str) -> None:
     setup = MatrixSetup(week, providers)
     with (
         tuned(),
-        patch("tomllib.loads", _parse_toml_once),
         patch.dict(NEW_NETWORK_DEFAULTS, contract=version),
         patch("node.cli.client_add.run_rehearsal", lambda *_: False),
     ):
@@ -55,16 +52,6 @@ async def set_up_network(pairs: Pairs, providers: int, version: str) -> None:
             await network.collect_deliveries()
     saved = (ledger._blocks, ledger._sequences, setup.firms, guests)
     write_private(_SAVED, pickle.dumps(saved))
-
-
-def _parse_toml_once(text: str, **options) -> dict:
-    """Save a third of the set-up's time: each command parses the network file and the mappings again."""
-    return pickle.loads(_pickle_toml(text, **options))  # noqa: S301 - our own bytes
-
-
-@cache
-def _pickle_toml(text: str, parse=tomllib.loads, **options) -> bytes:
-    return pickle.dumps(parse(text, **options))
 
 
 @asynccontextmanager
