@@ -17,8 +17,8 @@ OPTIONS = {"YUNA": ("--column=allocation_id=約定番号", "--column=reference=�
 # One broker names each fund by its account at the trust bank.
 ALIASES = {fund: ssi.account for (_, fund, country), ssi in SSIS.items() if fund and country == "JP"}
 SEC_FEE = 'fees = [{ kind = "regulatory", side = "sell", currency = "USD", rate = 2.06e-5, rounding = "up" }]'
-# Fees take no tolerance, and Today offers no cure. The asset manager's MT517 ends each of these breaks.
-KNOWN_CAUSES = {"the firms round the SEC fee differently": r"WREN sells .* \| HALD counts charges"}
+# The asset manager's MT517 ends each of these breaks.
+KNOWN_CAUSES = {"the firms round the SEC fee differently": r"WREN sells .* \| HALD counts rounding USD"}
 
 
 @pytest.mark.timeout(1800)

@@ -1,5 +1,6 @@
 """The rules, deadlines and clock of a trade: its market's, or the network's if it has no market."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import date, datetime, time
 from zoneinfo import ZoneInfo
@@ -10,7 +11,10 @@ from canonical.market import Market, market_for
 from canonical.rules import Rules
 from canonical.rules.reading import TOKYO_OFFSET, read_rules
 from node.consortium.network.network_file import Network
+from node.consortium.network_state.proposals import ActRejectedError
 from node.consortium.network_state.state import NetworkState
+from node.consortium.network_state.vote_checks import check_feature, list_versions_with
+from node.core.rules.rule_cures import RoundingTolerance
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +74,18 @@ def has_tokyo_time(network: Network, day: date) -> bool:
 def reads_by_currency(state: NetworkState) -> bool:
     """Return whether the matching version that the network has chosen last reads rules by currency."""
     return state.contracts.latest_name in WITH_AGREED_TRADE
+
+
+def can_sign_tolerances(state: NetworkState, tolerances: Iterable[RoundingTolerance]) -> bool:
+    """Return whether the chosen matching version, and every member's release, support some tolerances."""
+    if all(one.field != "fees" for one in tolerances):
+        return True
+    versions = list_versions_with(Feature.FEE_TOLERANCE)
+    try:
+        check_feature("tolerances on fees", versions, state.contracts, state.installed, state.public)
+    except ActRejectedError:
+        return False
+    return True
 
 
 def list_trade_deadlines(

@@ -24,7 +24,7 @@ from canonical.rules.tolerance import Code, Holder, Tolerance
 CURRENCIES_MAX: Final = 200
 _AMOUNTS: Final = {
     "block": ("gross",),
-    "fund": ("gross", "commission", "consumption_tax", "accrued", "net"),
+    "fund": ("gross", "commission", "consumption_tax", "fees", "accrued", "net"),
     "total": ("gross", "commission", "consumption_tax", "net"),
 }
 _ZERO: Final = Decimal(0)
@@ -145,7 +145,7 @@ def _check_side_effects(old: Rules, new: Rules) -> None:
     ):
         raise MandateError(CodedText("mandate_implied_currency"))
     # A fund's amounts all come from one side. Where one of them is not compared, that choice has no bound.
-    is_unbounded = any(not _get(new, "fund", name).compares for name in (*_AMOUNTS["fund"], "fees"))
+    is_unbounded = any(not _get(new, "fund", name).compares for name in _AMOUNTS["fund"])
     if is_unbounded and _list_holders(old) != _list_holders(new):
         raise MandateError(CodedText("mandate_holder", key="rules.compare.fund"))
 

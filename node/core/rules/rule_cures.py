@@ -9,12 +9,13 @@ from pydantic import ValidationError
 
 from adapters.messages import CodedText
 from canonical.amounts import plain
+from canonical.contracts.facade import Feature, has_feature
 from canonical.rules import Rules
 from canonical.rules.reading import read_rules
 from canonical.rules.tolerance import Code, Holder, Tolerance
 
-ROUNDED_FIELDS: Final = ("gross", "commission", "consumption_tax", "accrued", "net")
-"""The amounts that may have a tolerance. Fees must always be equal."""
+ROUNDED_FIELDS: Final = ("gross", "commission", "consumption_tax", "fees", "accrued", "net")
+"""The amounts that may have a tolerance. That of the fees needs matching/8."""
 AGREEING_RULES: Final = ("confirm_by_acceptance", "confirm_by_calculation", "auto_affirm")
 _PLACES: Final = (("block", "gross"), *(("fund", field) for field in ROUNDED_FIELDS))
 
@@ -102,6 +103,11 @@ def find_added_cure(before: Rules, after: Rules) -> RuleCure:
         tolerances=tuple(one for one in new.tolerances if one.limit > limits.get(one[:3], 0)),
         agreeing=tuple(one for one in new.agreeing if one not in old.agreeing),
     )
+
+
+def tolerates_fees(contract: str | None) -> bool:
+    """Return whether a matching version, by its name or id, applies a tolerance on fees."""
+    return has_feature(contract, Feature.FEE_TOLERANCE)
 
 
 def merge_tolerances(tolerances: Iterable[RoundingTolerance]) -> tuple[RoundingTolerance, ...]:

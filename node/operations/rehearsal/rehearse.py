@@ -7,6 +7,7 @@ from typing import Final
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Kind, Role
 from canonical.rules import Rules
+from node.consortium.network_state.market_rules import can_sign_tolerances
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, merge_tolerances
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import Assumptions
@@ -99,7 +100,8 @@ def _propose_terms(
         agreeing.append("auto_affirm")
     # Only a diagnosed rounding between two real messages gets a tolerance of its size.
     rounded = (one.result for one in trades if one.result and TouchCause.ROUNDING in one.causes)
-    tolerances = [each for one in rounded for each in find_rounding(one)]
+    cures = (one for one in map(find_rounding, rounded) if can_sign_tolerances(assumed.plan.current, one))
+    tolerances = [each for one in cures for each in one]
     # Two firms that both calculate will round apart one day. A guest signs no terms.
     is_compared = TouchCause.UNCONFIRMED not in causes and (
         Kind.INVESTOR_CALCULATION in investor or not investor

@@ -118,6 +118,7 @@ class OpenTrade:
     is_confirmed_alone: bool = False  # only the broker has sent it, with figures that the investor can see
     is_crowded: bool = False  # see node.pipeline.trade_view.pairing.find_crowded
     in_process: frozenset[Role] = frozenset()  # the sides whose next message the node may have already
+    contract: str | None = None  # the matching version of its last result
 
 
 @dataclass(frozen=True, slots=True)

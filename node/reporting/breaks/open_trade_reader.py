@@ -197,6 +197,7 @@ def _with_results(view: StoreReader, trade: OpenTrade, listed: IndexedTrade) -> 
         block=standing.block.differences if standing is not None else (),
         funds=tuple(sorted(every, key=lambda fund: fund.account.code)),
         diagnosis=standing.diagnosis if standing is not None else None,
+        contract=standing.contract if standing is not None else None,
         unaffirmed=standing.unaffirmed if standing is not None else None,
         change=_find_change(view, trade.id) if trade.status is TradeStatus.CHANGE_REQUESTED else None,
         awaits=last.waiting.of if last.waiting is not None else None,

@@ -4,16 +4,18 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Final
 
-from canonical.amounts import difference, total
+from canonical.amounts import FeeKind, difference, total
 from canonical.currencies import MINOR_UNITS
 from canonical.diagnosis.cause import Aspect, Cause, Kind
+from canonical.fee_text import parse_fees
 from canonical.result import Difference, Result, parting
 from canonical.rules.tolerance import Holder
-from node.core.rules.rule_cures import ROUNDED_FIELDS, RoundingTolerance, merge_tolerances
+from node.core.rules.rule_cures import ROUNDED_FIELDS, RoundingTolerance, merge_tolerances, tolerates_fees
 from node.reporting.breaks.open_trade import OpenTrade
 from node.reporting.breaks.reasons import is_wrong
 
 UNITS_MAX: Final = 10  # minor units of a currency; no larger difference counts as rounding
+_RELABELLED: Final = "relabelled"
 _WAYS: Final = (
     Aspect.PRICE,
     Aspect.ROUNDING,
@@ -38,11 +40,20 @@ def find_rounding(trade: Result | OpenTrade) -> tuple[RoundingTolerance, ...]:
             return ()
         found.append(RoundingTolerance(currency, level, one.field, gap))
     parts, differing = _measure_parts(trade) / unit, {one.field for one in found}
+    fees = [_measure_fees(one) for _, one in _list_differences(trade) if one.field == "fees"]
+    # The diagnosis goes kind by kind, so it cannot explain a fee whose kind only one side names.
+    is_unexplained = any(abs(one[_RELABELLED]) > unit for one in fees if _RELABELLED in one)
+    if is_unexplained or (fees and not tolerates_fees(trade.contract)):
+        return ()
     for cause in diagnosis.causes:
         # The diagnosis also names equal taxes and fees that the firms only label differently.
         if cause.field in ("fees", "consumption_tax") and cause.field not in differing:
             continue
         units = sorted(one.limit / unit for one in found if one.field == cause.field)
+        if cause.fee is not None:
+            units = sorted(abs(one[cause.fee]) / unit for one in fees if one.get(cause.fee))
+            if not units:
+                continue  # this kind differs only in its label, or within its tolerance
         if not _is_rounding(cause, units, diagnosis.funds, parts):
             return ()
     return merge_tolerances(found)
@@ -64,10 +75,27 @@ def _list_differences(trade: Result | OpenTrade) -> Iterator[tuple[str, Differen
 
 def _measure(one: Difference) -> Decimal | None:
     """Return how far two amounts are apart; None if a tolerance cannot bridge them."""
+    if one.field == "fees":
+        gaps = _measure_fees(one).values()
+        return max(abs(gap) for gap in (total(gaps), *gaps)) if gaps else None
     is_plain = all(text and " " not in text for text in (one.broker, one.investor))  # else another currency
     if one.field not in ROUNDED_FIELDS or one.expected is not None or not is_plain:
         return None
     return abs(difference(Decimal(one.broker), Decimal(one.investor)))
+
+
+def _measure_fees(one: Difference) -> dict[str, Decimal]:
+    """Return the broker's fees less the investor's, by kind; empty unless both charge the same fees."""
+    ours, theirs = parse_fees(one.broker), parse_fees(one.investor)
+    # One side may call a single fee just "Fees".
+    if len(ours) == len(theirs) == len(ours.keys() & theirs.keys()) + 1:
+        [own], [other] = ours.keys() - theirs.keys(), theirs.keys() - ours.keys()
+        if FeeKind.OTHER in (own, other):
+            ours[_RELABELLED], theirs[_RELABELLED] = ours.pop(own), theirs.pop(other)
+    # A missing fee is no rounding, however small. Nor is an amount in another currency.
+    if ours.keys() != theirs.keys() or any(" " in text for text in (*ours.values(), *theirs.values())):
+        return {}
+    return {kind: difference(Decimal(ours[kind]), Decimal(theirs[kind])) for kind in ours}
 
 
 def _measure_parts(trade: Result | OpenTrade) -> Decimal:
@@ -93,7 +121,9 @@ def _is_rounding(cause: Cause, units: Sequence[Decimal], funds: int, parts: Deci
     if cause.kind is Kind.EXPLAINED:
         return cause.parts_at in _WAYS
     # The rules give the exact amount, and no way of rounding it leads to one side's figure.
-    if cause.kind is Kind.UNEXPLAINED:
+    # For a fee that they do not list they give zero, which explains neither side's.
+    is_unlisted = cause.fee is not None and not (cause.broker.conventions or cause.investor.conventions)
+    if cause.kind is Kind.UNEXPLAINED and not is_unlisted:
         return False
     # No tariff gives the exact amount. Two roundings of it are one unit apart, and a side that shares out the
     # block's amount may give one fund the remainders of all the others.

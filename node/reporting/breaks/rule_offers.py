@@ -11,7 +11,7 @@ from canonical.message import Kind, Role
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.rules.tolerance import Holder
-from node.consortium.network_state.market_rules import has_tokyo_time, reads_by_currency
+from node.consortium.network_state.market_rules import can_sign_tolerances, has_tokyo_time, reads_by_currency
 from node.core.rules.document import RulesDocument
 from node.core.rules.rule_cures import RuleCure, apply_cure, merge_tolerances
 from node.core.store import outcome_table
@@ -119,6 +119,7 @@ def _find_cure(
         closed = sorted(days.keys() - {one.id for one in trades}, key=lambda name: (days[name], name))
         results = outcome_table.released_mismatches(view.connection, closed[-_EXAMINED_MAX:])
         breaks: list[OpenTrade | Result] = [*trades, *filter(find_rounding, results)]
+        breaks = [one for one in breaks if can_sign_tolerances(view.network_state, find_rounding(one))]
         tolerances = merge_tolerances(one for each in breaks for one in find_rounding(each))
         # One odd trade must not choose whose amounts settle for all.
         is_investor = all(choose_holder(one) is Holder.INVESTOR for one in breaks)

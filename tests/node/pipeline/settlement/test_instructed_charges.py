@@ -77,6 +77,27 @@ async def test_fix_charges(tmp_path, broker, manager, settings, instructed):
 
 
 @pytest.mark.parametrize(
+    ("fees", "holds", "charges", "net"),
+    [
+        ("stamp=2 regulatory=21", "broker", "REGF=21 STAM=2", "2001123"),
+        ("stamp=2 regulatory=21", "investor", "REGF=20 STAM=2", "2001122"),
+        ("stamp=2 regulatory=22", "broker", "", ""),
+    ],
+)
+async def test_both_custodians_get_the_fees_that_apply(tmp_path, fees, holds, charges, net):
+    limits = {"fees": 1, "net": 5}
+    fund = {
+        name: {"code": "MNMX", "below": one, "above": one, "holds": holds} for name, one in limits.items()
+    }
+    async with running(scene := build_scene(tmp_path, compare={"fund": fund})):
+        await scene.sp2.arrives("fix", allocation("6=2", in_fix("consumption=100 stamp=2 regulatory=20")))
+        await scene.sp1.arrives("broker", report("6=2", in_fix(f"consumption=100 {fees}")))
+        await scene.settled()
+        assert list_instructed(scene) == [charges and f"COAX=100 {charges}"] * 2
+        assert list_instructed(scene, NETS) == [net] * 2
+
+
+@pytest.mark.parametrize(
     ("broker", "heading", "contract", "instructed"),
     [
         ("stamp=100 levy=2", "Tax", NEWEST, "STAM=100 LEVY=2"),

@@ -6,8 +6,10 @@ import pytest
 from scenes.trading.amended_trades import figures, report
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.rules import Rules
 from canonical.rules.reading import read_rules
+from node.core.rules.mandate import measure_change, parse_bounds
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, withdraw_cure
 from node.reporting.breaks.cures import CURES, describe_cure, name_cause
 from node.reporting.breaks.rounding import find_rounding
@@ -56,6 +58,48 @@ def test_rounding_is_cured_and_a_larger_difference_still_stops(rules, commission
 )
 def test_a_real_difference_has_no_cure_however_small(rules, commissions, price):
     result = match(rules, commissions, price)
+    assert (result.status, find_rounding(result)) == ("MISM", ())
+
+
+LEVY = Rules.model_validate({"fees": [{"kind": "levy", "rate": "0.001"}]}, strict=False)  # 300.75 yen
+
+
+def match_fees(rules, broker, manager, contract=NEWEST):
+    replica = Replica(stored=True, rules=rules, contract=contract)
+    for lei, build, fees in ((INVESTOR, figures, manager), (BROKER, report, broker)):
+        step = build("M", [f"A 1000 {fees}"], price="300.75")
+        outcomes = replica.apply(submission(lei, *map(message, step.messages)))
+    return outcomes[-1].model_copy(update={"contract": contract})
+
+
+@pytest.mark.parametrize("rules", [Rules(), LEVY])
+@pytest.mark.parametrize(
+    ("broker", "manager", "limit"),
+    [("levy=301", "levy=300", 1), ("levy=301", "other=300", 1), ("levy=301 stamp=6", "levy=300 stamp=5", 2)],
+)
+def test_rounded_fees_are_cured_within_a_mandate_from_matching_8_on(rules, broker, manager, limit):
+    found = find_rounding(match_fees(rules, broker, manager))
+    assert found == (("JPY", "fund", "fees", limit), ("JPY", "fund", "net", limit))
+    cured = apply_cure(rules, RuleCure(found))
+    sent = (broker, broker.replace("301", "302"))
+    assert [match_fees(cured, one, manager).status for one in sent] == ["MAGR", "MISM"]
+    assert measure_change([rules], apply_cure(rules, RuleCure(found[:1]))) == parse_bounds([f"JPY={limit}"])
+    assert find_rounding(match_fees(rules, broker, manager, "matching/7")) == ()
+
+
+@pytest.mark.parametrize(
+    ("rules", "broker", "manager"),
+    [
+        pytest.param(LEVY, "levy=303", "levy=300", id="another rate"),
+        pytest.param(LEVY, "levy=299", "levy=300", id="no rounding of the rate"),
+        pytest.param(Rules(), "levy=302", "levy=300", id="two units"),
+        pytest.param(Rules(), "levy=302", "other=300", id="two units of unknown kind"),
+        pytest.param(Rules(), "levy=300 exchange=1", "levy=300", id="a missing fee"),
+        pytest.param(Rules(), "stamp=301", "transaction_tax=300", id="another tax"),
+    ],
+)
+def test_another_fee_has_no_cure(rules, broker, manager):
+    result = match_fees(rules, broker, manager)
     assert (result.status, find_rounding(result)) == ("MISM", ())
 
 
