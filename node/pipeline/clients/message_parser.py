@@ -112,6 +112,13 @@ class ParsedSubmission:
         plaintext, digests = serialize_submission(submission)
         return replace(self, submission=submission, plaintext=plaintext, digests=digests)
 
+    def check_size(self) -> Problem | None:
+        """Return the problem of a submission that no ledger entry can hold, or None."""
+        if len(self.plaintext) <= PLAINTEXT_BYTES_MAX:
+            return None
+        text = f"with its SSIs, the message is larger than {PLAINTEXT_BYTES_MAX} bytes: split its block trade"
+        return Problem(field="message", rule=Rule.TOO_LARGE, text=text)
+
 
 @dataclass(frozen=True, slots=True)
 class ParsedCustodianResponse:
@@ -401,12 +408,10 @@ class MessageParser:
         if problems:  # the version has changed since the message was checked
             return build_rejection(client, name, mapped, source, echo, problems)
         submission = Submission(sender=client.institution.lei, source=source, messages=messages)
-        plaintext, digests = serialize_submission(submission)
-        if len(plaintext) > PLAINTEXT_BYTES_MAX:
-            text = f"the message is larger than {PLAINTEXT_BYTES_MAX} bytes: split its block trade"
-            problem = Problem(field="message", rule=Rule.TOO_LARGE, text=text)
+        ready = ParsedSubmission(name, source, echo, submission, *serialize_submission(submission))
+        if problem := ready.check_size():
             return build_rejection(client, name, mapped, source, echo, (problem,))
-        return ParsedSubmission(name, source, echo, submission, plaintext, digests)
+        return ready
 
     def reject_unread(self, client: Client, source: str, *problems: Problem) -> DirectReply:
         """Build the rejection of input that was not even decoded."""

@@ -16,7 +16,6 @@ from canonical.amounts import total
 from canonical.answer import AnswerStatus
 from canonical.message import Cancellation, Message
 from canonical.problems import Problem
-from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, reject_valid_message
@@ -361,7 +360,7 @@ class _KeyedChanges:
             row_keys=() if block or self._identity.is_numbered else tuple(one.key for one in rows),
         ).model_dump_json(exclude_defaults=True)
         built = replace(self._ready, echo=echo).saying(replace(self._ready.submission, messages=messages))
-        if len(built.plaintext) > PLAINTEXT_BYTES_MAX:
+        if built.check_size():
             raise BlockError("block_too_large")
         return built
 

@@ -401,14 +401,16 @@ class MessageProcessor:
                 return self.process_item(connection, raw, 0, meant)
             case Problem():
                 return self.process_item(connection, raw, 0, reject_valid_message(client, ready, meant))
-        if meant is not ready.submission:
-            for old in list_corrected_rejections(connection, client, ready, raw.raw):
-                record(old)
-            note_uncovered_markets(connection, self._parser().directory.securities, meant)
-            if may_reuse_reference(client, ready.name):
-                ready = replace(ready, echo=ready.echo | echo_own_references(ready.submission, meant))
-            ready = ready.saying(meant)
-        return self._queue(connection, raw, ready)
+        if meant is ready.submission:
+            return self._queue(connection, raw, ready)
+        rewritten = ready.saying(meant)
+        if problem := rewritten.check_size():  # each fund has gained its SSI
+            return self.process_item(connection, raw, 0, reject_valid_message(client, ready, problem))
+        for old in list_corrected_rejections(connection, client, ready, raw.raw):
+            record(old)
+        note_uncovered_markets(connection, self._parser().directory.securities, meant)
+        own = echo_own_references(ready.submission, meant) if may_reuse_reference(client, ready.name) else {}
+        return self._queue(connection, raw, replace(rewritten, echo=ready.echo | own))
 
     def _queue(self, connection: sqlite3.Connection, raw: StoredArrival, ready: ParsedSubmission) -> str:
         """Put a submission in the outbox, behind the note of its delay if it has one."""

@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 from adapters.clock import monotonic
 from canonical.encoding import canonical_bytes, digest_of_bytes
 from canonical.submission import ReadSubmission, Submission
-from node.consortium.encryption.cipher import encrypt_entry
+from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX, encrypt_entry
 from node.consortium.encryption.day_secrets import DaySecrets
 from node.core.ledger.block import count_fitting_entries
 from node.core.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
@@ -282,7 +282,12 @@ def list_queued_sizes(
 def queue_submission(
     connection: sqlite3.Connection, plaintext: bytes, sender: str, broker: str, investor: str
 ) -> None:
-    """Queue a submission, in canonical bytes, of `sender`, who is one of the two parties."""
+    """Queue a submission, in canonical bytes, of `sender`, who is one of the two parties.
+
+    Raises ValueError if no entry can hold it: in the outbox, it would stop the node at every start.
+    """
+    if len(plaintext) > PLAINTEXT_BYTES_MAX:
+        raise ValueError(f"a submission may have at most {PLAINTEXT_BYTES_MAX} bytes")
     connection.execute(
         "INSERT INTO outbox (kind, body, sender, broker, investor) VALUES ('submission', ?, ?, ?, ?)",
         (plaintext, sender, broker, investor),
@@ -383,6 +388,12 @@ def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
     query = """DELETE FROM outbox WHERE kind = 'submission'
         AND CAST(body AS TEXT) IN (SELECT expand(submission) FROM said WHERE sp = ?)"""
     connection.execute(declare(query, "said"), (sp,))
+
+
+def remove_oversized(connection: sqlite3.Connection) -> bool:
+    """Remove the submissions that no entry can hold, which releases before 0.8.0 queued. False if none."""
+    query = "DELETE FROM outbox WHERE kind = 'submission' AND length(body) > ?"
+    return bool(connection.execute(query, (PLAINTEXT_BYTES_MAX,)).rowcount)
 
 
 def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:

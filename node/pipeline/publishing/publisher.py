@@ -36,7 +36,7 @@ from node.pipeline.publishing.block_builder import BlockBuilder, UnconfirmedBloc
 from node.pipeline.publishing.host_state import RESTORING as RESTORING  # noqa: PLC0414 - also imported from here
 from node.pipeline.publishing.host_state import HostSupersededError, is_following, read_active_host
 from node.pipeline.publishing.origins import OriginRecorder
-from node.pipeline.publishing.outbox import remove_published_by, remove_rows
+from node.pipeline.publishing.outbox import remove_oversized, remove_published_by, remove_rows
 from node.pipeline.publishing.unconfirmed_blocks import confirm_block, drop_stale_blocks
 
 READ_BACK_SECONDS = 5.0
@@ -145,6 +145,8 @@ class OwnBlockTracker:
         Raises HostSupersededError if another host of this member is active.
         """
         self._check_active(read_active_host(connection, self._sp).name)
+        if remove_oversized(connection) and not self._is_restoring:
+            requeue_lost_messages(connection)  # so that their senders get a rejection
         if self._is_restoring:
             self.after_replay(connection)
             remove_published_by(connection, self._sp)
