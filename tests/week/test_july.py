@@ -17,7 +17,7 @@ OPTIONS = {"YUNA": ("--column=allocation_id=約定番号", "--column=reference=�
 # One broker names each fund by its account at the trust bank.
 ALIASES = {fund: ssi.account for (_, fund, country), ssi in SSIS.items() if fund and country == "JP"}
 SEC_FEE = 'fees = [{ kind = "regulatory", side = "sell", currency = "USD", rate = 2.06e-5, rounding = "up" }]'
-# The asset manager's MT517 ends each of these breaks.
+# The asset manager's MT517 ends the first break. Today then offers a tolerance, which prevents the others.
 KNOWN_CAUSES = {"the firms round the SEC fee differently": r"WREN sells .* \| HALD counts rounding USD"}
 
 
@@ -33,7 +33,7 @@ async def test_only_known_causes_touch_a_sound_trade_between_two_providers(tmp_p
     assert (outcome.wrong, outcome.objections, outcome.unsettled) == ([], {}, {})
     assert (outcome.list_unnoticed_breaks(), outcome.list_provider_actions()) == ([], [])
     causes = outcome.group_by_cause(KNOWN_CAUSES)
-    assert {name: len(touches) for name, touches in causes.items()} == dict.fromkeys(KNOWN_CAUSES, 3)
+    assert {name: len(touches) for name, touches in causes.items()} == dict.fromkeys(KNOWN_CAUSES, 1)
     # The two real breaks that a firm corrects are instructed too.
     assert [str(one) for one in outcome.touches if re.search("instruction is (missing|live)", one.text)] == []
 

@@ -125,6 +125,7 @@ class Provider(Node):
             yield replace(view, rules=self.desk.get_rules)
 
     def _read_queue(self, view: StoreReader, lei: str) -> WorkQueue:
+        self.index.catch_up(view, 600)  # as the page's server does in the background; offers need it
         return self.queues.setdefault(lei, WorkQueueReader(lei)).read(view, self.index, current_time(), 600)
 
 
