@@ -32,6 +32,7 @@ from node.pipeline.settlement.position_check import PositionCheck
 from node.pipeline.settlement.profile_needs import check_needs
 from node.pipeline.settlement.quarantine import check_quarantine
 from node.pipeline.trade_notes.clearance import (
+    Clearance,
     count_answers,
     find_cleared_position,
     request_clearance,
@@ -92,12 +93,20 @@ def _check_approval(
     connection: sqlite3.Connection, result: Result, fund: AgreedFund | None, new: SettlementInstruction
 ) -> Iterator[Finding]:
     """Yield each party that has stated other details than its SSI, until its second person approves them."""
+    for request, is_given in list_approvals(connection, result, fund, new):
+        if not is_given:
+            request_clearance(connection, request)
+            yield build_finding(UNAPPROVED, Supplier(request.role.value), firm=request.role.value)
+
+
+def list_approvals(
+    connection: sqlite3.Connection, result: Result, fund: AgreedFund | None, new: SettlementInstruction
+) -> Iterator[tuple[Clearance, bool]]:
+    """Yield the request for each approval that a fund's stated details need, and whether it is given."""
     for author, one in fund.annotations if fund is not None else ():
         if one.kind is AnnotationKind.UNAPPROVED:
             request = start_request(connection, result, new, author, UNAPPROVED, one.value)
-            if find_cleared_position(connection, request) < 0:
-                request_clearance(connection, request)
-                yield build_finding(UNAPPROVED, Supplier(author.value), firm=author.value)
+            yield request, find_cleared_position(connection, request) >= 0
 
 
 class BasisReader:

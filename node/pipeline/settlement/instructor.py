@@ -13,6 +13,7 @@ from functools import partial
 
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
+from canonical.release.finding import UNAPPROVED
 from canonical.result import Result
 from canonical.settlement.identifiers import cancellation_reference, instruction_reference
 from canonical.settlement.instruction import SettlementInstruction
@@ -155,6 +156,9 @@ class SettlementInstructor:
             return
         if note.addressee in self._network_state.served_by(self._deliveries.sp):
             answer_from_record(connection, note)
+        # The counterparty's instruction may wait for the banks that go with the approved details.
+        if note.is_answer and note.question == UNAPPROVED:
+            self._disclosure.answer(connection, note.addressee, find_trade(connection, note, note.trade))
 
     def _apply_ssi_note(self, connection: sqlite3.Connection, note: Clearance) -> None:
         """Answer a request for SSIs, or complete the instructions that wait for this answer."""

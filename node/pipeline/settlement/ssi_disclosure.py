@@ -19,6 +19,7 @@ from canonical.depositories import is_same_depository
 from canonical.guest_ids import is_guest_id
 from canonical.message import Role
 from canonical.result import Result
+from canonical.settlement.agreed import AgreedFund
 from canonical.settlement.disclosed_ssis import DisclosedSsi, build_draft, name_fund
 from canonical.settlement.disputes import is_same_detail
 from canonical.settlement.instruction import SettlementInstruction
@@ -34,13 +35,14 @@ from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.store import fetch_all
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.capabilities import Capability, list_lacking
-from node.pipeline.settlement.contradictions import differs_from_ssi, was_sent
+from node.pipeline.settlement.checks import list_approvals
+from node.pipeline.settlement.contradictions import differs_from_ssi, has_outdated_ssi, was_sent
 from node.pipeline.settlement.facts import FactLoader, is_following
 from node.pipeline.settlement.final_results import is_agreed, last_final_result
 from node.pipeline.settlement.holds import get_need, list_held_messages
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
 from node.pipeline.settlement.ssi import has_ssis
-from node.pipeline.settlement.ssi_enrichment import find_own_ssi
+from node.pipeline.settlement.ssi_enrichment import find_own_ssi, with_stated_account
 from node.pipeline.trade_notes.clearance import (
     SSI_REQUEST,
     Clearance,
@@ -82,6 +84,13 @@ class SsiDisclosure:
         if not (held := [one.instruction for one in latest if _awaits_counterparty(one)]):
             return
         other = Role.INVESTOR if held[0].role is Role.BROKER else Role.BROKER
+        # The answer may need the counterparty's approval. The checks ask for that only once an instruction is
+        # complete, so each would wait for the other.
+        for one in held:
+            fund = self._facts.find_fund(connection, result, account_key(one.account))
+            for approval, is_given in list_approvals(connection, result, fund, one):
+                if approval.role is other and not is_given:
+                    request_clearance(connection, approval)
         request = start_request(connection, result, held[0], other, SSI_REQUEST, "")
         earlier = list_ssi_requests(connection, request.addressee, trade=result.trade)
         asked = {one.fund for note in earlier for one in note.ssis or ()}
@@ -160,6 +169,8 @@ class SsiDisclosure:
             if (name := name_fund(due)) not in asked:
                 continue
             ssi = find_own_ssi(connection, result.trade, due)
+            if ssi is not None and _has_approved_details(connection, result, fund, due):
+                ssi = with_stated_account(ssi, due)
             # The two instructions must match. If the firm's own has left with other details, it is queued as
             # contradicted, and a person decides for both sides.
             if any(_contradicts_sent(connection, ssi, one) for one in instructions.get(key, ())[-1:]):
@@ -181,6 +192,19 @@ def _awaits_counterparty(record: InstructionRecord) -> bool:
     if record.standing is not Standing.INSTRUCTED or record.hold is None or record.hold.is_final:
         return False
     return any(get_need(one) in ("participant", "account") for one in record.hold.findings)
+
+
+def _has_approved_details(
+    connection: sqlite3.Connection, result: Result, fund: AgreedFund, due: SettlementInstruction
+) -> bool:
+    """Return whether a firm has approved the details that it now states for a fund, in place of its SSI's."""
+    approvals = list_approvals(connection, result, fund, due)
+    given = [is_given for request, is_given in approvals if request.role is due.role]
+    if not given or not all(given):
+        return False
+    # An SSI that has changed since the message may name a bank that does not keep the stated account.
+    source = fund.stated_in.get(due.role)
+    return source is not None and not has_outdated_ssi(connection, due, source)
 
 
 def _contradicts_stated(ssi: StandingDetail, due: SettlementInstruction) -> bool:

@@ -15,6 +15,7 @@ from itertools import chain
 from canonical.chain_comparison import flatten_side
 from canonical.depositories import can_settle_between, is_same_depository
 from canonical.guest_ids import is_guest_of
+from canonical.release.finding import UNAPPROVED
 from canonical.settlement.approved_details import has_all, list_stated_values
 from canonical.settlement.disclosed_ssis import DisclosedSsi, name_fund
 from canonical.settlement.disputes import Dispute, find_disputes, is_same_detail
@@ -38,7 +39,7 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.ssi import find_ssis, list_ssi_changes
 from node.pipeline.settlement.ssi_market import choose_by_terms
-from node.pipeline.trade_notes.clearance import read_disclosures
+from node.pipeline.trade_notes.clearance import list_answers, read_disclosures
 
 _DAYS = """
     SELECT time, COALESCE((
@@ -66,7 +67,7 @@ def enrich_instruction(
     disclosed = find_disclosed(connection, trade, due) if trade else None
     # A first instruction, or the successor of a cancelled one, has no details that must be kept.
     if not before or before[-1].standing is Standing.CANCELLED:
-        return _apply_current_ssis(connection, due, disclosed)
+        return _apply_current_ssis(connection, due, disclosed, trade)
 
     last = before[-1]
     stated, recorded = _keep_guest_details(connection, due, last), last.instruction
@@ -81,14 +82,14 @@ def enrich_instruction(
     # The last instruction is held or rejected. If the trade has changed since, its replacement is due
     # anyway, and should have today's details.
     if not _is_unchanged(as_recorded, last):
-        return _apply_current_ssis(connection, due, disclosed)
+        return _apply_current_ssis(connection, due, disclosed, trade)
     # After a rejection, or once a held instruction is overdue, the firm may have settled by hand. A new SSI
     # alone must not send it then, or the trade would settle twice.
     # The exception is the counterparty's SSI for a held one, about which `late_releases` asks the firm.
     if may_be_settled_manually(connection, last, network) and not _is_completed_by(disclosed, last):
         return as_recorded
     # The instruction is held and still in time, so a new SSI may complete it.
-    return _apply_current_ssis(connection, due, disclosed)
+    return _apply_current_ssis(connection, due, disclosed, trade)
 
 
 def find_disclosed(
@@ -137,10 +138,10 @@ def _fill_blanks(
 
 
 def _apply_current_ssis(
-    connection: sqlite3.Connection, due: SettlementInstruction, disclosed: DisclosedSsi | None
+    connection: sqlite3.Connection, due: SettlementInstruction, disclosed: DisclosedSsi | None, trade: str
 ) -> SettlementInstruction:
     """Complete an instruction from the SSIs that are approved now, whatever was instructed before."""
-    completed, is_approved = _apply_own_ssi(connection, due, disclosed)
+    completed, is_approved = _apply_own_ssi(connection, due, disclosed, trade)
     if disclosed is not None:
         completed = _with_disclosed(completed, disclosed)
     # A guest's details come only from the SSI that its sponsor has approved, since no second person has
@@ -165,17 +166,45 @@ def _with_guest_ssi(due: SettlementInstruction, ssi: StandingDetail) -> Settleme
 
 
 def _apply_own_ssi(
-    connection: sqlite3.Connection, due: SettlementInstruction, disclosed: DisclosedSsi | None
+    connection: sqlite3.Connection, due: SettlementInstruction, disclosed: DisclosedSsi | None, trade: str
 ) -> tuple[SettlementInstruction, bool]:
     """Fill in the owner's place and accounts. Also return whether an SSI has a place."""
     book = find_ssis(connection, due.owner.lei or "", due.account.code)
     ssi = _choose_own(book, due, disclosed)
+    # After an approval, both sides' instructions name the SSI's banks. If a correction states yet another
+    # account, the checks hold the instruction for a new approval.
+    if ssi is not None and trade:
+        adapted = with_stated_account(ssi, due)
+        if adapted is not ssi and list_answers(connection, trade, due.owner.lei or "", UNAPPROVED):
+            ssi = adapted
     ssi_place, ssi_side = (ssi.place, ssi.own) if ssi is not None else (None, None)
 
     # An SSI never overwrites what its owner has stated: it only fills the gaps.
     own_place = due.place or ssi_place
     own_side = _complete_own(due.own, ssi_side, own_place)
     return due.model_copy(update={"place": own_place, "own": own_side}), ssi_place is not None
+
+
+def with_stated_account(ssi: StandingDetail, due: SettlementInstruction) -> StandingDetail:
+    """Return an SSI as it applies once its firm has approved another safekeeping account for one trade."""
+    stated = due.own
+    if stated is None or ssi.own is None or stated.account is None:
+        return ssi
+    # The SSI has this account, if perhaps in another role.
+    if stated.account in list_details(ssi.own):
+        return ssi
+    # The SSI says nothing about the banks at another depository.
+    if due.place and ssi.place and not is_same_depository(due.place, ssi.place):
+        return ssi
+    parties = ssi.own.chain
+    if parties is not None:  # its last party has the safekeeping account
+        parties = (*parties[:-1], replace(parties[-1], account=stated.account))
+    # The SSI's account name and cash account go with its own safekeeping account.
+    side = replace(stated, agent=ssi.own.agent, participant=ssi.own.participant, chain=parties)
+    # The message names another bank, so the account is not at the SSI's.
+    if any(compare_sides(stated, side, ssi.place)):
+        return ssi
+    return replace(ssi, own=side)
 
 
 def _choose_own(

@@ -332,3 +332,86 @@ def test_a_hold_counts_the_days_of_its_market(isin: str, day: int):
     terms = replace(held.terms, instrument=Instrument(isin=isin), trade_date=date(2026, 11, 20))
     moment = to_microseconds(datetime(2026, 11, 24, 15, 30, tzinfo=UTC))  # 00:30 in Tokyo, 10:30 in New York
     assert find_market_day(network, replace(held, terms=terms), moment) == date(2026, 11, day)
+
+
+def state_account(account: str, **head: str) -> bytes:
+    """Return an allocation whose only settlement detail is the fund's safekeeping account."""
+    party = f"85=1|165=2|787=S|781=1|782=ASMGJPJT|783=B|784=27|801=1|785={account}|786=10"
+    return allocation("6=2", f"{NET}|{party}", **head)
+
+
+async def approve_details(scene: Scene, node: Node) -> None:
+    with closing(open_sqlite(node.folder / STORE_FILE)) as connection, connection:
+        [question] = list_open_requests(connection, INVESTOR)
+        give_clearance(connection, INVESTOR, question.trade, question.name)
+    await scene.settled()
+
+
+def list_parties(node: Node, client: str) -> list[str]:
+    """List the receiver, function, accounts, banks and place in all that a custodian has got."""
+    return list_sent_to(node, client, r"(?:\{2:I54.|:23G:|(?:SAFE|CASH|[DR]EAG|[DR]ECU|PSET)/\w*/)(\w{1,8})")
+
+
+async def agree_on_another_account(scene: Scene, manager: Node, approved: StandingDetail) -> None:
+    place = approved.place or ""
+    await approve_ssis(scene, scene.sp1, BROKER, ssi("BAGTJPJT", place, account="B1", participant="11111"))
+    await approve_ssis(scene, manager, INVESTOR, approved)
+    await send(scene, manager, "fix", state_account("A2"))
+    await send(scene, scene.sp1, "broker", report("6=2", NET))
+
+
+@pytest.mark.parametrize(
+    ("sp", "approved", "banks"),
+    [
+        ("sp1", ssi("CUSTJPJT"), ["CUSTJPJT"]),
+        ("sp2", ssi("CUSTJPJT", cash_account="CASHOFA1"), ["CUSTJPJT"]),
+        ("sp2", ssi("LOCLJPJT", custodian="CUSTJPJT"), ["CUSTJPJT", "LOCLJPJT"]),
+        ("sp2", ssi("CUSTJPJT", "MGTCBEBE", participant="22222"), ["CUSTJPJT", "22222"]),
+    ],
+    ids=["one provider", "two providers", "chain", "participant"],
+)
+async def test_an_account_approved_for_one_trade_reaches_both_custodians(tmp_path: Path, sp, approved, banks):
+    together = {"sp1": (BROKER, INVESTOR), "sp2": (RIVAL,), "sp3": ()}
+    scene = build_scene(tmp_path, served=together if sp == "sp1" else WITH_BACKUP)
+    if sp == "sp1":
+        scene.sp1.clients, scene.sp2.clients = scene.sp1.clients + scene.sp2.clients, ()
+    scene.sp1.clients += (custodian_settings("mt", {}, name="agent", institution=BROKER),)
+    manager = scene.nodes[sp]
+    async with running(scene):
+        await agree_on_another_account(scene, manager, approved)
+        assert list_parties(manager, "custodian") == list_parties(scene.sp1, "agent") == []
+        assert [is_answer for is_answer, _ in scene.sp1.rows(NOTES)] == [0]
+
+        await approve_details(scene, manager)
+        brokers = ["BAGTJPJT", "11111"] if approved.place == "MGTCBEBE" else ["BAGTJPJT"]
+        ours, theirs = list_parties(manager, "custodian"), list_parties(scene.sp1, "agent")
+        assert (ours[:3], sorted(ours[3:])) == (
+            ["CUSTJPJT", "NEWM", "A2"],
+            sorted([*brokers, "B1", approved.place]),
+        )
+        assert (theirs[:3], sorted(theirs[3:])) == (
+            ["BAGTJPJT", "NEWM", "B1"],
+            sorted([*banks, "A2", approved.place]),
+        )
+        assert "CASHOFA1" not in str(scene.sp1.rows(NOTES))
+        assert list_steps(manager) == list_steps(scene.sp1, BROKER) == []
+        if sp == "sp2":
+            query = "SELECT reference, instruction, standing FROM instruction ORDER BY number"
+            assert scene.sp3.rows(query) == (before := manager.rows(query))
+            await restore(scene, manager)
+            assert manager.rows(query) == before
+
+
+@pytest.mark.parametrize("has_moved", [False, True])
+async def test_a_firm_that_instructs_elsewhere_is_asked_to_approve_its_account(tmp_path: Path, has_moved):
+    scene = build_scene(tmp_path)
+    scene.sp2.clients = scene.sp2.clients[:1]
+    scene.sp1.clients += (custodian_settings("mt", {}, name="agent", institution=BROKER),)
+    async with running(scene):
+        await agree_on_another_account(scene, scene.sp2, ssi("CUSTJPJT"))
+        if has_moved:  # the stated account is not known to be at the new bank
+            await approve_ssis(scene, scene.sp2, INVESTOR, ssi("NEXTJPJT"))
+        await approve_details(scene, scene.sp2)
+        assert list_sent_to(scene.sp1, "agent", THEIRS) == (
+            [] if has_moved else ["NEWM", "CUSTJPJT", "JJSDJPJT"]
+        )
