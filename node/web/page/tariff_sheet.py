@@ -17,7 +17,7 @@ from adapters.formats.delimited.table import column_letter, texts_of
 from adapters.links.http.call import HttpResponse, http_error
 from adapters.mapping.human_input import is_dash
 from adapters.messages import LANGUAGES, TEXTS, CodedText
-from canonical.problems import Problem, Rule
+from canonical.problems import Problem, Rule, shortened
 from canonical.rules.charges import Tariff
 from node.web.page.export import table_response
 from node.web.page.tariff_cells import AMOUNTS, COLUMNS, RATES, SCALE, UNIT
@@ -125,6 +125,7 @@ class _SheetReader:
         self._places: dict[str, int] = {}
         self._units: dict[str, str] = {}
         self._problems: list[Problem] = []
+        self._as_written: dict[tuple[int, str], str] = {}  # the texts that have got their heading's unit
 
     def read(self, parser: TariffParser) -> ImportedTariffs:
         """Parse the sheet, and name the cell of each problem."""
@@ -162,6 +163,8 @@ class _SheetReader:
         if row.is_hidden and filled:
             self._problems.append(report_cell(found, next(iter(filled)), CodedText("tariff_bad_hidden")))
         for column, cell in filled.items():
+            if not cell.is_number and cell.text != found.cells[column]:
+                self._as_written[row.line, column] = shortened(cell.text)
             if cause := self._find_doubt(column, cell, found.cells[column]):
                 self._problems.append(report_cell(found, column, cause))
         return found
@@ -215,9 +218,9 @@ class _SheetReader:
 
     def _locate(self, problem: Problem) -> Problem:
         place = self._places.get(problem.field)
-        return problem.model_copy(
-            update={"path": "" if place is None else f"{column_letter(place)}{problem.line}"}
-        )
+        path = "" if place is None else f"{column_letter(place)}{problem.line}"
+        value = self._as_written.get((problem.line or 0, problem.field), problem.value)
+        return problem.model_copy(update={"path": path, "value": value})
 
 
 def _continues(first: Mapping[str, str], cells: Mapping[str, str]) -> bool:

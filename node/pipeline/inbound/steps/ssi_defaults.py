@@ -73,7 +73,8 @@ def apply_ssis(
             for one in (with_own_places(stated, role, find_book) for stated in submission.messages)
         )
     except TwoFitError as error:
-        text = f"two SSIs fit this fund equally well: correct one of them, or state {error}"
+        remedy = "correct one of them, or state the settlement details in the message"
+        text = f"two SSIs fit this fund equally well ({error}): {remedy}"
         return Problem(field="settlement", rule=Rule.DUPLICATE, text=text[:512], path="settlement")
     if messages == submission.messages:
         return submission

@@ -208,6 +208,10 @@ def test_all_bad_cells_are_named_and_nothing_is_imported(text: str, cells: str):
     assert ([one.path for one in found.problems], found.tariffs) == (cells.split(" "), ())
 
 
+def test_a_bad_cell_is_quoted_without_its_headings_unit():
+    assert [one.value for one in read("Currency,Per share (cents)\nUSD,$3").problems] == ["$3"]
+
+
 def test_an_older_network_refuses_each_newer_field_with_the_cause():
     text = "Funds,Order format,Price below,Maximum rate,Rate\nF1,program,1,1%,1bp\n,basic,,,1bp\n"
     found, older = read(text, contract="matching/6"), parser("matching/6")
