@@ -128,3 +128,35 @@ def test_no_report_takes_a_fund_that_two_different_allocations_have():
         desks.allocate(funds, orders=order, name=f"J{order}")
     play(desks, list_steps(desks, BOTH) + list_steps(desks, other, "U"))
     assert desks.agreed == sorted(nets(BOTH, "10") + nets(other, "10"))
+
+
+@pytest.mark.parametrize("place", [2, 4])
+@pytest.mark.parametrize("is_tolerated", [False, True])
+def test_an_allocation_with_other_amounts_holds_up_no_affirmed_fund(place, is_tolerated):
+    limit = {"code": "MNMX", "below": "1", "above": "1", "holds": "broker"}
+    desks = Desks(
+        currency="USD", compare={"fund": {"commission": limit, "net": limit} if is_tolerated else {}}
+    )
+    steps = list_steps(desks, THREE, extra=1)
+    steps.insert(place, lambda: desks.allocate(THREE))
+    play(desks, steps[:-1])
+    assert is_tolerated or ("F3", 1002) not in desks.agreed
+    steps[-1]()
+    assert desks.agreed == [("F1", 6007), ("F2", 4005), ("F3", 1002)]
+    assert desks.still_open == ([] if is_tolerated else ["J"])
+
+
+@pytest.mark.parametrize(("last", "still_open"), [(100, []), (90, ["JF1"])])
+def test_a_named_allocation_that_comes_fund_by_fund_joins_the_affirmed_block(last, still_open):
+    desks = Desks()
+    play(desks, list_steps(desks, THREE))
+    for fund, quantity in (THREE | {"F3": last}).items():
+        words = {"quantity": str(quantity), "price": "10", "funds": [f"{fund} {quantity}"]}
+        desks.send(INVESTOR, "instruction", f"J{fund}", [("investor_block", "M")], **words)
+    assert (desks.agreed, desks.still_open) == (nets(THREE, "10"), still_open)
+
+
+def test_affirming_another_split_agrees_it_and_leaves_the_allocation_open():
+    desks, split = Desks(), {"F1": 500, "F2": 500}
+    play(desks, [desks.allocate, *list_steps(desks, split)])
+    assert (desks.agreed, desks.still_open) == (nets(split, "10"), ["J"])

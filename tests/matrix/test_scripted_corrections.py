@@ -158,3 +158,16 @@ async def test_funds_that_are_affirmed_in_turn_follow_their_allocation(scene, st
     deal.check(REDIVIDED)
     await deal.send(manager.state({}), broker.state({}))
     deal.check()
+
+
+@pytest.mark.parametrize("style", ["mt-b", "AK"])
+async def test_an_allocation_that_repeats_affirmed_corrections_asks_for_nothing(scene, style):
+    deal = Deal(scene, "J", style)
+    manager, broker = deal.manager, deal.broker
+    await deal.send(manager.state(FIRST))
+    for lines in ({"F1": FIRST["F1"]}, FIRST, FIRST | {"F1": REPRICED["F1"]}, REPRICED):
+        await deal.send(broker.state(lines), manager.affirm(broker, always=True))
+    await deal.send(manager.state(REPRICED))
+    deal.check(REPRICED)
+    query = "SELECT status FROM outcome WHERE kind = 'result' ORDER BY position DESC LIMIT 1"
+    assert scene.sp2.rows(query) == [("MAGR",)]

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "4249239cfc3f097f2eb188f5a97afba965afdd8305e7bb4be95ab9946d73decd"
+JUDGED = "a7da0b8733622f89a34abc45b8bb8bcb8bcbe7bc5ddcbb4798e3235b7d957ee0"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

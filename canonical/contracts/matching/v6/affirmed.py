@@ -61,6 +61,12 @@ def join_affirmed(book: Book, context: Context, effects: Effects) -> None:
             if _matches_together(book, context, agreed, broker, investor):
                 _extend(book, context, effects, agreed, broker, investor)
                 break
+            # The allocation differs from what was affirmed before it. It stays open, and holds up no fund.
+            if _completes(agreed, broker, investor) and _matches_together(
+                book, context, agreed, broker, None
+            ):
+                _extend(book, context, effects, agreed, broker, None)
+                break
 
 
 def find_affirmed_lines(book: Book, investor: TradeSide) -> TradeSide | None:
@@ -108,6 +114,17 @@ def _separate_prices(book: Book, side: TradeSide) -> None:
             book.split_off(side, *statements)
 
 
+def _completes(agreed: TradeSide, broker: TradeSide | None, investor: TradeSide | None) -> bool:
+    """Return whether further confirmations of an agreed trade's slice give it all lines of an allocation."""
+    if broker is None or investor is None or not broker.lines or not _is_one_slice(agreed, broker):
+        return False
+    return collect_keys((*agreed.lines, *broker.lines)) == Allocation(investor).needed
+
+
+def _is_one_slice(*sides: TradeSide) -> bool:
+    return len({_describe_slice(one) for side in sides for one in side.statements if one.lines}) == 1
+
+
 def _describe_slice(statement: Statement) -> tuple[date, tuple[str, ...]]:
     return statement.header.terms.settlement_date, tuple(collect_prices(statement.lines.values()))
 
@@ -121,10 +138,7 @@ def _iter_agreed(book: Book, broker: TradeSide | None, investor: TradeSide | Non
         if agreed.phase is not Phase.AGREED or (broker and not agreed.accounts.isdisjoint(broker.accounts)):
             continue
         if investor is None:
-            if (
-                len({_describe_slice(one) for one in (*agreed.statements, *side.statements) if one.lines})
-                == 1
-            ):
+            if _is_one_slice(agreed, side):
                 yield agreed
         # A trade has the id of its earlier side, and an agreed one must keep it.
         elif get_age(agreed) < get_age(investor) and Allocation(investor).has(collect_keys(agreed.lines)):
@@ -136,7 +150,7 @@ def _list_growing(book: Book, side: TradeSide, broker: TradeSide | None) -> list
     if side is broker and not ((side.is_running_total or _is_only_confirmed(side)) and side.responses):
         return []
     found = [] if side.is_running_total else list_affirmed(book, side)
-    if broker is not None and (broker.is_running_total or is_reported_whole(broker)):
+    if broker is None or broker.is_running_total or is_reported_whole(broker):
         found += (one for one in list_affirmed_blocks(book, side) if one.is_running_total)
     return found
 

@@ -1,5 +1,6 @@
 """Compares a party's funds before and after a change, to find the messages that only restate its consent."""
 
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import (
     CHAINS,
     CONDITIONS,
@@ -7,7 +8,8 @@ from canonical.contracts.matching.v6.figures import (
     STEP_OUT,
     without_internals,
 )
-from canonical.contracts.matching.v6.parts import Part
+from canonical.contracts.matching.v6.parts import Part, Parts, derive_parts
+from canonical.contracts.matching.v6.statement import Reason
 from canonical.contracts.matching.v6.storage import Values
 from canonical.contracts.matching.v6.trade import Position, Trade
 from canonical.encoding import digest_of_bytes
@@ -51,7 +53,7 @@ def digest_details(trade: Trade, role: Role) -> dict[str, str]:
     """Return a digest of the settlement details that a party has last stated, for each fund it has named."""
     position, digests = _get_position(trade, role), dict[str, str]()
     superseded = position.side.superseded if position.side else None
-    for account, parts in position.parts.items():
+    for account, parts in _read_unaffirmed(trade, position).items():
         own = [
             trade.read_part(one) for one in parts if not superseded or superseded.consent not in one.sources
         ]
@@ -63,6 +65,22 @@ def digest_details(trade: Trade, role: Role) -> dict[str, str]:
         elif superseded and account in superseded.details:
             digests[account] = superseded.details[account]
     return digests
+
+
+def _read_unaffirmed(trade: Trade, position: Position) -> Parts:
+    """Read a party's own parts. An affirmed one has the broker's details, which it has never stated."""
+    statements = position.side.statements if position.side and trade.book.has(Feature.NEEDLESS) else ()
+    if not any(each.reason is Reason.AFFIRMED for one in statements for each in one.adjustments):
+        return position.parts
+    own = derive_parts(
+        [
+            one.with_adjustments(
+                tuple(each for each in one.adjustments if each.reason is not Reason.AFFIRMED)
+            )
+            for one in statements
+        ]
+    )
+    return {account: own[account] for account in position.parts}
 
 
 def _get_position(trade: Trade, role: Role) -> Position:
