@@ -59,7 +59,7 @@ CONTRACTS = {
 NEWEST = "matching/8"
 """The matching version that new networks start with."""
 
-DRAFTS = frozenset({"matching/8"})
+DRAFTS = frozenset[str]()
 """Versions that may still change. A release has none."""
 
 SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6", "matching/7", "matching/8"})

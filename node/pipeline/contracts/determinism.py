@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "a7da0b8733622f89a34abc45b8bb8bcb8bcbe7bc5ddcbb4798e3235b7d957ee0"
+JUDGED = "1cbe1a92788ecb4dca04653c77adebe6644868c4b137331163ff716f1a0e50a6"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -28,6 +28,7 @@ RELEASED = {
     "matching/5": "322956a1af58e17f421943c6f741b2cc1a82564d11b5048f8a78e1e85feefb4e",
     "matching/6": "515fd6c58814b09e8923fad5d6926d299661d1e9b325862dc8a746f742375c89",
     "matching/7": "8ef885b2934d094c71e1a0e36470383d7cd4795eb4d5c8de5aa3cccb740d86f7",
+    "matching/8": "5c44015d96459f76e24d00b71a2d63f2103423b85c94cf2bb4a48a246fc71b31",
 }
 """The digests of the versions that are closed, by their names: networks vote for these."""
 
