@@ -409,8 +409,8 @@ class MessageParser:
             return build_rejection(client, name, mapped, source, echo, problems)
         submission = Submission(sender=client.institution.lei, source=source, messages=messages)
         ready = ParsedSubmission(name, source, echo, submission, *serialize_submission(submission))
-        if problem := ready.check_size():
-            return build_rejection(client, name, mapped, source, echo, (problem,))
+        if too_large := ready.check_size():
+            return build_rejection(client, name, mapped, source, echo, (too_large,))
         return ready
 
     def reject_unread(self, client: Client, source: str, *problems: Problem) -> DirectReply:
