@@ -1,10 +1,11 @@
-"""Record the calls that freeze a matching version's decisions: `record_calls.py matching/8 [TESTS...]`.
+"""Record the calls that freeze a matching version's decisions: `record_calls.py matching/9 [TESTS...]`.
 
 It runs the tests (by default tests/canonical), and keeps each call of the version that takes a branch in
 canonical/ that no earlier call took. It extends an existing recording, so delete that to begin again.
 Use it only for a version that no network runs yet.
 """
 
+import inspect
 import sys
 from collections.abc import Callable
 from dataclasses import replace
@@ -45,7 +46,10 @@ class Recorder:
         self.left = 0 if "monkeypatch" in item.fixturenames else CALLS_PER_TEST_MAX
 
     def _wrap(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
-        def record(view: View, *arguments: Any) -> Any:
+        def record(view: View, *given: Any, **named: Any) -> Any:
+            bound = inspect.signature(function).bind(view, *given, **named)
+            bound.apply_defaults()
+            arguments = bound.args[1:]
             read: dict[str, Canonical | None] = {}
             self.left -= 1
             if self.left < 0:
@@ -54,8 +58,7 @@ class Recorder:
                 lambda: function(lambda key: read.setdefault(key, view(key)), *arguments)
             )
             if not branches <= self.taken:
-                whole = (*arguments, (), ())[:5] if name == "due" else arguments
-                call = calls.encode_call(name, whole, read, returned)
+                call = calls.encode_call(name, arguments, read, returned)
                 if len(str(call)) <= BYTES_MAX:
                     self.kept.append((call, branches))
                     self.taken |= branches

@@ -51,7 +51,7 @@ def agree(funds, **terms):
     ).agreed
 
 
-@pytest.mark.parametrize(("first", "then"), [(6, 7), (7, 7), (7, 6)])
+@pytest.mark.parametrize(("first", "then"), [(6, 7), (7, 7), (7, 6), (7, 8), (8, 8)])
 def test_an_agreed_trade_keeps_its_tariff_across_a_vote_and_an_amendment(first, then):
     replica = Replica(stored=True, contract=f"matching/{first}", rules=RulesVersions(OLD))
     play(replica, *CALCULATED)
