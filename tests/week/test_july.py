@@ -54,7 +54,6 @@ def correct_drafts(_):
 
     # The MT513 has its parties in a sequence that the standard lacks there, so it is only acknowledged.
     path = copy_mappings("HALD", "mt") / "MT513.toml"
-    edit(path, "36CONF", "36ADVI")
     edit(path, "informs = .*", 'informs = { "GENL/23/function" = ["NEWM", "CANC"] }')
 
     # The broker is its own agent in Tokyo, and has another in New York, so no single `bic` fits.

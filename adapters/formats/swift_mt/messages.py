@@ -221,7 +221,7 @@ MESSAGES: Final = {
             22 F PRIC PROC RPOR* PRIR SETG TTCO* COST CATB TRCN* ?
             11 A FXIB FXIS
             CONFPRTY!*
-            36! BD CONF ?
+            36! BD CONF ADVI ?
             35! B
             FIA
             13 B CERT*

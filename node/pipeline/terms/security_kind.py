@@ -61,7 +61,14 @@ _NO_DATE: Final = "9999"  # the year that some systems give a security without a
 
 _MT_TYPES: Final = tuple(
     compile_getter(parse_path(f"{place}/type"))
-    for place in ("CONFDET/36CONF", "CONFDET/36ALLO", "ORDRDET/36CONF", "ORDRDET/36EXEC", "ORDRDET/36ORDR")
+    for place in (
+        "CONFDET/36CONF",
+        "CONFDET/36ALLO",
+        "ORDRDET/36CONF",
+        "ORDRDET/36ADVI",
+        "ORDRDET/36EXEC",
+        "ORDRDET/36ORDR",
+    )
 )
 _MT_IS_FACE: Final = {"UNIT": False, "FAMT": True, "AMOR": True}
 _ISO_IS_FACE: Final = tuple(
