@@ -62,15 +62,7 @@ US = """
 commission.tariffs = [{ currency = "USD", bands = [{ per_share = 0.0225 }] }]
 fees = [{ kind = "regulatory", side = "sell", currency = "USD", rate = 0.0000206, rounding = "up" }]
 """
-# Kinlarig rounds the SEC fee in its own way, and accepts the broker's net amount within 1.00.
-BROKERS_FEES = """
-[rules]
-currency = "USD"
-compare.fund.fees = { code = "NUFM", holds = "broker" }
-compare.fund.net = { code = "MNMX", below = 1, above = 1, holds = "broker" }
-compare.total.net = { code = "MNMX", below = 4, above = 4, holds = "broker" }
-"""
-RULES = {"HALB QUIN": AFFIRMED + EUROPE, "WEST QUIN": AFFIRMED + US, "WEST KINL": BROKERS_FEES}
+RULES = {"HALB QUIN": AFFIRMED + EUROPE, "WEST QUIN": AFFIRMED + US}
 OFF_EXCHANGE = """
 [[constant]]
 at = "TRADDET/94TRAD/code"
