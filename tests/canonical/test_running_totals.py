@@ -144,6 +144,7 @@ def test_an_allocation_with_other_amounts_holds_up_no_affirmed_fund(place, is_to
     steps[-1]()
     assert desks.agreed == [("F1", 6007), ("F2", 4005), ("F3", 1002)]
     assert desks.still_open == ([] if is_tolerated else ["J"])
+    assert (desks.withdraw(), len(desks.agreed)) == ("CREQ" if is_tolerated else "CANC", 3)
 
 
 @pytest.mark.parametrize(("last", "still_open"), [(100, []), (90, ["JF1"])])
