@@ -279,7 +279,7 @@ CREATE TABLE IF NOT EXISTS reference (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX IF NOT EXISTS reference_in_short ON reference (short) WHERE short IS NOT NULL;
 -- The matching's output for each submission, as JSON. kind: receipt, rejection or result. Only a result has a trade and
--- a status. agreed: the record of the revision that a result starts (node.pipeline.history.agreed_encoding); empty if it
+-- a status. agreed: the record of the revision that a result starts (node.core.store.agreed_encoding); empty if it
 -- starts none, 'null' if the figures are not available, NULL if a release before 0.5.0 stored the result.
 CREATE TABLE IF NOT EXISTS outcome (
     id TEXT PRIMARY KEY,

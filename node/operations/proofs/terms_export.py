@@ -10,6 +10,7 @@ from node.consortium.network.act import ACT, Delegate, ReplaceIdentity
 from node.consortium.network_state.replay import load_network_state
 from node.core.keys.keyring import KeyRing
 from node.core.store import outcome_table
+from node.core.store.agreed_encoding import read_digests
 from node.core.store.store import fetch_all
 from node.operations.proofs.attestation_lookup import find_attestations, stored_secret
 from node.operations.proofs.check import verify
@@ -17,7 +18,6 @@ from node.operations.proofs.disclosure import disclose, read_key_id
 from node.operations.proofs.export import list_vote_blocks, prove
 from node.operations.proofs.proof import PROOF_BYTES_MAX, ProofInvalidError, write_proof
 from node.operations.proofs.terms import ProvenAttestation, TermsProof, TermsVerdict, verify_terms
-from node.pipeline.history.agreed_encoding import read_digests
 from node.pipeline.history.agreed_trades import find_agreed
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace

@@ -11,10 +11,10 @@ from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.state import Decision, View
 from canonical.message import TrustBankAffirmation
 from canonical.result import Result
+from node.core.store.agreed_encoding import encode_agreed
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.outcome_table import NO_RECORD, NO_REVISION, previous_result
 from node.pipeline.contracts.matcher import MatchedSubmission
-from node.pipeline.history.agreed_encoding import encode_agreed
 from node.pipeline.history.agreed_trades import (
     load_agreed,
     load_last_revision,

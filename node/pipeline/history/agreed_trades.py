@@ -11,7 +11,7 @@ from canonical.agreed.from_messages import rebuild_trade
 from canonical.agreed.record import AgreedTrade
 from canonical.result import Result, TradeStatus
 from node.core.store import decrypted_table, outcome_table
-from node.pipeline.history.agreed_encoding import decode_agreed, encode_agreed
+from node.core.store.agreed_encoding import decode_agreed, encode_agreed
 from node.pipeline.history.sides import open_state
 from node.pipeline.history.trade_results import gives_trade_state, is_reply_only, iter_results
 
