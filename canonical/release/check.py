@@ -14,7 +14,7 @@ from canonical.message import CalculationRequest, ExecutionNotice, Role
 from canonical.release.arithmetic import CONTEXT, find_amount_error, price_step
 from canonical.release.comparison import Deviation, compare_claim, compare_terms, format_number
 from canonical.release.evidence import Claim, Evidence, Portion, Statement
-from canonical.release.finding import Finding, Supplier, build_finding
+from canonical.release.finding import OWN_TERMS, Finding, Supplier, build_finding
 from canonical.release.order_format import find_ignored_formats
 from canonical.release.signed_rules import TradeRules, is_tolerated
 from canonical.settlement.annotations import list_parts
@@ -77,7 +77,9 @@ class ReleaseCheck:
         if fund is not None and code not in self._findings:
             self._findings[code] = self.check_fund(fund)
         found = self._findings.get(code)
-        if found is None and (fund is None or not _is_as_recorded(instruction, fund)):
+        # The firm can waive the finding about its own terms, which must therefore hide no other.
+        is_proved = found is None or ("variant", OWN_TERMS) in found.values
+        if is_proved and (fund is None or not _is_as_recorded(instruction, fund)):
             return build_finding("record", Supplier.BOTH)
         return found
 
@@ -85,7 +87,16 @@ class ReleaseCheck:
         """Check the parts of one fund, and that all funds together make up the block."""
         with localcontext(CONTEXT):
             found = next(chain.from_iterable(map(self._check_part, fund.parts)), self._block_finding)
-        return found or self._check_prices(fund)
+        return found or self._check_prices(fund) or self._check_own_terms(fund)
+
+    def _check_own_terms(self, fund: AgreedFund) -> Finding | None:
+        """Check that no bare affirmation has overruled the side or security of the investor's allocation."""
+        for statement in self._evidence.list_overruled(fund.account):
+            for deviation in compare_terms(fund.terms, statement.terms):
+                if deviation.field in ("side", "instrument"):
+                    found = _describe(deviation, None, fund.parts[0], Role.INVESTOR)
+                    return found.model_copy(update={"values": (*found.values, ("variant", OWN_TERMS))})
+        return None
 
     def _check_prices(self, fund: AgreedFund) -> Finding | None:
         """Check that no part stands in for another: the fund has as many prices as a side has stated."""

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from canonical.amounts import Price, total
 from canonical.identifiers import FundAccount, LinkKind
+from canonical.journal.acceptance import Acceptance, read_acceptance
 from canonical.message import (
     Affirmation,
     AllocationInstruction,
@@ -129,6 +130,14 @@ class Evidence:
         """Return whether a side's affirmation or consent is in force for a fund."""
         messages = self._in_force(role, account).items()
         return any(isinstance(one, _Response) and self._accepts_amounts(key, one) for key, one in messages)
+
+    def list_overruled(self, account: FundAccount) -> list[Statement]:
+        """List the investor's statements of a fund that are in force beside its system's affirmation."""
+        messages = self._in_force(Role.INVESTOR, account).values()
+        marks = [read_acceptance(one) for one in messages if one.kind is Kind.AFFIRMATION]
+        if not marks or Acceptance.STAFF in marks:
+            return []
+        return [one for one in messages if isinstance(one, Statement)]
 
     def list_amendments(self) -> list[Statement]:
         """List the replacing statements in force that the counterparty has accepted or crossed."""

@@ -20,6 +20,8 @@ DUPLICATE: Final = "possible_duplicate"
 UNAPPROVED: Final = "unapproved_details"  # a message contradicts its sender's SSI
 CLOSED_DAY: Final = "closed_day"  # the market is closed on the settlement date
 LATE_RELEASE: Final = "late_release"  # its owner may have instructed the trade by hand already
+CONFLICT: Final = "conflict"  # a firm's own message contradicts the trade: see canonical.journal
+OWN_TERMS: Final = "own_terms"  # a variant: an affirmation has overruled the firm's own side or security
 
 
 class Supplier(Term):
@@ -64,12 +66,12 @@ class Finding(Canonical):
     @property
     def needs_clearance(self) -> bool:
         """Whether an answer of its supplier ends it."""
-        return self.code in (DUPLICATE, UNAPPROVED, CLOSED_DAY, LATE_RELEASE)
+        return self.code in (DUPLICATE, UNAPPROVED, CLOSED_DAY, LATE_RELEASE, CONFLICT)
 
     @property
     def is_wait(self) -> bool:
         """Whether it is part of the firms' daily work, and so needs no alarm."""
-        return self.is_of_position or self.code in (OWN_REQUEST, UNAPPROVED, CLOSED_DAY, LATE_RELEASE)
+        return self.is_of_position or self.needs_clearance or self.code == OWN_REQUEST
 
 
 def build_finding(code: str, supplier: Supplier, /, **values: str) -> Finding:

@@ -69,6 +69,7 @@ class Act(StrEnum):
     CONFIRM_DATE = "confirm_date"  # instruct a settlement date on which the market is closed
     NOT_INSTRUCTED = "not_instructed"  # release a late trade: the firm has not instructed it by hand
     INSTRUCTED_BY_HAND = "instructed_by_hand"  # it has: nothing is ever sent for the trade
+    CONFIRM_FIGURES = "confirm_figures"  # the agreed figures are right, although a message contradicts them
 
 
 class ApprovalSettings(BaseModel):

@@ -5,6 +5,7 @@ file, connections, reader_pool, errors  opening and closing the file; no other c
 schema.sql, migrations                   the tables, and upgrades from earlier releases
 lifetimes                               what each table and setting survives, and who writes it
 *_table                                  the writes and queries of one table or a few
+agreed_encoding, journal_rows           the stored form of agreed trades, and of the journal of each deal
 compression, compression_dictionary     the codec of the large columns
 replicated_rows                         copies of the rows that a standby cannot make from the ledger
 write_lock                              the lock that lets one process write at a time

@@ -36,6 +36,7 @@ _TEXT_COLUMNS: Final = {
     "submission": ("source",),
     "delivery": ("id", "source"),
     "said": ("source",),
+    "journal": ("deal",),
     "outcome": ("id", "trade"),
     "state": ("key",),
     "instruction": ("reference", "taken_back", "trade"),

@@ -69,6 +69,7 @@ def collect_bundle(connection: sqlite3.Connection, keys: BundleKeys) -> Bundle:
         "decided": rows("decided", f"position {_AMONG}", positions),
         "attested": rows("attested", f"position {_AMONG}", positions),
         "reference": rows("reference", f"reference {_AMONG} AND +position {_AMONG}", references, positions),
+        "journal": rows("journal", f"position {_AMONG}", positions),
         "outcome": rows("outcome", f"position {_AMONG} OR trade {_AMONG}", positions, halves),
         "state": rows("state", _OF_HALVES, halves, indexes),
     }

@@ -215,6 +215,10 @@ TABLES: Final = {
         destroyed=_BY_MESSAGE,
         audit=Audit.READ,
     ),
+    # It is destroyed after `outcome`, whose deleted records it follows.
+    "journal": StoreTable(
+        "core.store.journal_table", archive_key=("deal", "position"), destroyed=_BY_MESSAGE
+    ),
     "outcome": StoreTable(
         "core.store.outcome_table", archive_key=("rowid",), destroyed=_BY_MESSAGE, audit=Audit.READ
     ),

@@ -409,6 +409,28 @@ def _index_open_work(connection: sqlite3.Connection) -> None:
     connection.execute("ALTER TABLE custodian_answer ADD COLUMN is_manual INTEGER DEFAULT NULL")
 
 
+def _add_journal(connection: sqlite3.Connection) -> None:
+    """Each firm's own messages are indexed by deal, so that stored trades are checked against them too."""
+    from node.core.store.journal_rows import fill_journal  # noqa: PLC0415 - its tables import this module
+
+    connection.execute(
+        "CREATE TABLE journal (deal TEXT NOT NULL, position INTEGER NOT NULL, traits INTEGER NOT NULL,"
+        " doubted INTEGER NOT NULL, due TEXT NOT NULL, watchers TEXT NOT NULL, entry TEXT NOT NULL,"
+        " PRIMARY KEY (deal, position)) STRICT"
+    )
+    connection.execute("CREATE INDEX journal_position ON journal (position)")
+    connection.execute(
+        "CREATE INDEX journal_watched ON journal (deal, watchers, due, position) WHERE watchers <> ''"
+    )
+    fill_journal(connection)
+
+
+def _bytes_of_journal(connection: sqlite3.Connection) -> int:
+    """Estimate a row for each submission, about as long as the compressed submission."""
+    query = "SELECT TOTAL(length(submission) + ?) FROM said"
+    return int(connection.execute(query, (_REFERENCE_BYTES,)).fetchall()[0][0])
+
+
 # In order, starting from FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -424,6 +446,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_add_agreed_records, _bytes_of_inherited),
     Migration(add_positions, _bytes_of_positions),
     Migration(_index_open_work, _bytes_of_positions),
+    Migration(_add_journal, _bytes_of_journal),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

@@ -293,6 +293,21 @@ CREATE TABLE IF NOT EXISTS outcome (
 CREATE INDEX IF NOT EXISTS outcome_position ON outcome (position);
 CREATE INDEX IF NOT EXISTS outcome_trade ON outcome (trade, position);
 
+-- Each firm's own lines, and the revisions of agreed trades, by deal. entry: JSON (canonical.journal.entry). The other
+-- columns sum up the deal so far: see DealSummary in node.core.store.journal_table.
+CREATE TABLE IF NOT EXISTS journal (
+    deal TEXT NOT NULL,
+    position INTEGER NOT NULL,
+    traits INTEGER NOT NULL,
+    doubted INTEGER NOT NULL,
+    due TEXT NOT NULL,
+    watchers TEXT NOT NULL,
+    entry TEXT NOT NULL,
+    PRIMARY KEY (deal, position)
+) STRICT;
+CREATE INDEX IF NOT EXISTS journal_position ON journal (position);
+CREATE INDEX IF NOT EXISTS journal_watched ON journal (deal, watchers, due, position) WHERE watchers <> '';
+
 -- The durable queue to clients. delivered: NULL while it waits. sealed_key: as in `raw`.
 CREATE TABLE IF NOT EXISTS delivery (
     number INTEGER PRIMARY KEY,

@@ -56,7 +56,7 @@ def draft_fix_client(
     link: the session's settings that no log shows; None if the client exchanges files.
     """
     found = analyze_log(log, None, sender, lei, counterparty)
-    settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name}
+    settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name, "affirmations": "automatic"}
     logged = [*map(RecordedHeader.of, read_fix_log(log).messages)]
     _, *notes = re.findall(r"^# (.*)$", found.file, re.MULTILINE)  # the first comment is a heading
     unwanted = _learn_from_log(settings, logged, found.client)
@@ -139,7 +139,7 @@ def draft_file_client(
         client = _draft_swift(found.format, [raw, *further.values()], firm.role)
     else:
         raise SampleError(f"no client can be drafted for the format {found.format}: copy an example's file")
-    client.settings.update(name=name, institution=firm.lei)
+    client.settings.update(name=name, institution=firm.lei, affirmations="automatic")
     suffix, *others = {one.suffix for one in samples}
     client.settings["link"].update(_name_folders(name), pattern="*" if others else f"*{suffix}")
     return replace(client, further_samples=further)

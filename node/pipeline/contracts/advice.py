@@ -27,6 +27,7 @@ from canonical.problems import Problem, Rule
 from canonical.result import AnyOutcome, Receipt, Rejection, Result, TradeStatus
 from node.core.store import decrypted_table, outcome_table
 from node.pipeline.contracts.ambiguous_matches import add_ambiguity_advice
+from node.pipeline.contracts.conflict_answers import report_still_agreed
 from node.pipeline.contracts.in_force import find_replacement, is_covered, iter_messages_in_force
 from node.pipeline.contracts.late_cancellations import find_cancelled_trade, report_cancelled
 from node.pipeline.contracts.likely_corrections import find_agreed_duplicates, find_unpaired_duplicates
@@ -34,6 +35,7 @@ from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.outbound.after_consent import ASK_OTHER, CONSENTS
 
 Adviser = Callable[[Answer], Answer]
+_LIVE = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
 
 
 def find_adviser(
@@ -43,7 +45,9 @@ def find_adviser(
     if not isinstance(outcome, Result) and (
         trade := find_cancelled_trade(connection, alone.working, outcome)
     ):
-        return partial(report_cancelled, trade)
+        # The matching drops an allocation that differs from an affirmed trade, and that trade lives on.
+        is_live = outcome_table.last_status(connection, trade) in _LIVE
+        return partial(report_still_agreed if is_live else report_cancelled, trade)
     if isinstance(outcome, Rejection):
         found = next(filter(_is_of_nothing, outcome.problems), None)
         if found is None:

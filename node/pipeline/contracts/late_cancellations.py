@@ -33,7 +33,7 @@ from node.pipeline.outbound.after_consent import CONSENTS
 def find_cancelled_trade(
     connection: sqlite3.Connection, working: Working, outcome: Receipt | Rejection
 ) -> str | None:
-    """Return the id of an ended trade, if an entry without effect asks only for its end."""
+    """Return the id of the trade whose side has ended, if an entry without effect asks only for that."""
     if not _may_be_late(connection, working, outcome):
         return None
     [submission] = decrypted_table.submissions_at(connection, outcome.position)

@@ -27,9 +27,10 @@ from canonical.settlement.annotations import list_parts
 from canonical.submission import Submission
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
-from node.core.store import decrypted_table, outcome_table
+from node.core.store import decrypted_table, journal_table, outcome_table
 from node.core.store.decrypted_table import DecryptedRow
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.core.store.journal_rows import build_rows
 from node.core.store.set_aside import WorkItem, WorkKind, set_aside
 from node.pipeline.clients.trust_bank import strip_owner_suffix
 from node.pipeline.contracts.agreed_records import build_records, without_records
@@ -128,6 +129,7 @@ class SubmissionProcessor:
             decrypted_table.insert(connection, row)
             copies = self._find_copies(connection, opened, decided, late=late)
             agreed = build_records(connection, partial(self._records.get, connection), decided)
+            journal = build_rows(connection, submission, decided.decision.outcomes, agreed, secret.day)
             decided = without_records(decided)
         except Exception as error:
             raise_if_fatal(error)
@@ -136,6 +138,7 @@ class SubmissionProcessor:
         self._note_route(connection, opened, submission, late=late)
         for outcome, encoded in zip(decided.decision.outcomes, decided.written.outcomes, strict=True):
             outcome_table.insert(connection, outcome, encoded, agreed.get(outcome.id))
+        journal_table.insert(connection, journal)
         self._keep_decided(connection, opened, decided, copies, late=late)
 
     def adopt_judgements(

@@ -33,18 +33,6 @@ _LAST_HEADERS = f"""
     AND NOT EXISTS (SELECT 1 FROM outcome WHERE trade = last.trade AND position >= last.position
         AND (position > last.position OR outcome.rowid > last.rowid) AND {_IS_RELEASED})
 """  # noqa: S608 - constants
-_PARTIAL_CANCELLATIONS = """
-    SELECT DISTINCT trade, source.value ->> 'raw'
-    FROM outcome, json_each(outcome, '$.block.sources') AS source
-    WHERE status = 'CREQ' AND instr(outcome, '"kind":"cancellation"')
-    AND outcome ->> '$.change.by' = 'broker' AND NOT outcome ->> '$.change.cancels'
-    AND source.value ->> 'kind' = 'cancellation' AND ? IN (outcome ->> 'broker', outcome ->> 'investor')
-"""
-_REJECTED_REQUESTS = """
-    SELECT DISTINCT trade, position FROM outcome
-    WHERE trade IN (SELECT trade FROM outcome WHERE status = 'CREQ')
-    AND status = 'MAGR' AND instr(outcome, '"refused":true') AND outcome ->> (outcome ->> '$.change.by') = ?
-"""
 _HISTORY = """
     SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position), position, rowid
     FROM outcome WHERE trade = ? ORDER BY position, rowid
@@ -161,16 +149,6 @@ def read_progress(connection: sqlite3.Connection, trades: Iterable[str]) -> dict
                 status, counts = before.status, [before.funds_matched, before.funds_total]
         found[trade] = TradeProgress(TradeStatus(status), position, *counts)
     return found
-
-
-def list_partial_cancellations(connection: sqlite3.Connection, lei: str) -> list[tuple[str, str]]:
-    """List trade and raw message of each broker's request to cancel only part of a firm's live trade."""
-    return fetch_all(connection, declare(_PARTIAL_CANCELLATIONS, "outcome"), lei)
-
-
-def list_rejected_requests(connection: sqlite3.Connection, lei: str) -> list[tuple[str, int]]:
-    """List trade and position of each result that rejects a firm's request to change a live trade."""
-    return fetch_all(connection, declare(_REJECTED_REQUESTS, "outcome"), lei)
 
 
 def has_results(connection: sqlite3.Connection, trade: str) -> bool:

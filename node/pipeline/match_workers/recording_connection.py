@@ -44,6 +44,7 @@ _READ_AGAIN: Final = (
     "attested",
     "instruction",
     "manual_fund",
+    "journal",
 )
 """Tables in which an entry may read the writes of an earlier entry of the batch."""
 _WRITTEN_ALONE: Final = ("delivery", "refused", "alarm", "outbox", "due_message")

@@ -201,12 +201,14 @@ class DeliveryRouter:
         day: datetime.date,
         again: Answer | None = None,
         waited: WithheldCheck = nothing_withheld,
+        *,
+        correct: Callable[[Answer], Answer] = lambda answer: answer,
     ) -> None:
         """Queue an answer for the institution's clients that sent the answered message here.
 
         day: that message's business day. Another institution that sent the same bytes gets nothing. again:
         what most clients get instead if the answer rejects a duplicate. waited: the counterparty's figures
-        that were withheld from the institution.
+        that were withheld from the institution. correct: makes it true of an earlier message that gets it.
         """
         if answer.status is AnswerStatus.ALLEGED:
             self._queue_alleged(connection, lei, answer)
@@ -215,7 +217,7 @@ class DeliveryRouter:
         queue = partial(self._queue_if_new, connection, lei, waited=waited, is_awaited=is_awaited)
         deliveries = queue(answer, again, {})
         for own in readdress_to_replaced(connection, answer):
-            queue(own, None, deliveries)
+            queue(correct(own), None, deliveries)
 
     def _queue_if_new(
         self,

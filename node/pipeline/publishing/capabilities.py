@@ -29,6 +29,7 @@ class Capability(StrEnum):
     CLEARANCES = "clearances"  # node.pipeline.trade_notes.clearance, and the findings that need one
     DISCLOSED_SSIS = "disclosed-ssis"  # node.pipeline.settlement.ssi_disclosure, and its late release
     CLOSED_DAYS = "closed-days"  # node.pipeline.settlement.closed_days: its hold, question and answer
+    CONFLICTS = "conflicts"  # node.pipeline.settlement.conflicts: its hold and answer
 
 
 class Announcement(NamedTuple):

@@ -18,9 +18,11 @@ from canonical.settlement.annotations import AnnotationKind
 from canonical.settlement.instruction import SettlementInstruction
 from node.consortium.network_state.state import NetworkState
 from node.core.store.instruction_table import read_version
+from node.core.store.journal_table import read_summary
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.closed_days import check_closed_day
+from node.pipeline.settlement.conflicts import ConflictReader
 from node.pipeline.settlement.correction_check import check_corrections, list_correction_findings
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.guest_details import check_guest_details
@@ -47,6 +49,7 @@ class InstructionChecks:
         self._facts = facts
         self._network_state = network_state
         self.positions = PositionCheck(network_state, deliveries, facts)
+        self.conflicts = ConflictReader(network_state)
         self.late_releases = LateReleaseGuard(network_state)
 
     def run(
@@ -59,8 +62,9 @@ class InstructionChecks:
         """Return all reasons to hold an instruction."""
         fund = self._facts.find_fund(connection, result, account_key(instruction.account))
         asks_always = any(one.settings.ask_about_further_trades for one in custodians)
+        unproven = self._facts.gate.check(connection, result, instruction)
         findings = (
-            *self._facts.gate.check(connection, result, instruction),
+            *self.conflicts.check(connection, result, instruction.role, unproven),
             *check_parties(connection, fund, instruction, custodians),
             *check_guest_details(connection, fund, instruction),
             *check_needs(instruction, custodians),
@@ -115,6 +119,7 @@ class BasisReader:
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._answers = cache(partial(count_answers, connection))
         self._other = cache(partial(read_version, connection))
+        self._deal = cache(partial(read_summary, connection))
         self._corrections = cache(partial(list_correction_findings, connection))
 
     def read(self, trade: str, hold: InstructionHold) -> str:
@@ -124,6 +129,8 @@ class BasisReader:
             values = dict(one.values)
             if "source" in values:
                 facts.append(one in self._corrections())
+            if "deal" in values:
+                facts.append(self._deal(values["deal"]).position)
             if one.needs_clearance:
                 facts += (self._answers(trade), self._answers(values.get("trade", trade)))
             if one.is_of_position:

@@ -7,12 +7,16 @@ from dataclasses import replace
 from typing import Final
 
 from canonical.encoding import canonical_bytes
+from canonical.message import Role
+from canonical.release.finding import CONFLICT
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
 from canonical.settlement.identifiers import cancellation_reference, name_stand_in
 from canonical.settlement.lifecycle import progress_of
 from canonical.settlement.next_step import Standing
+from canonical.trade_ids import plain_id
 from node.consortium.setup.page_settings import Act
 from node.core.store.store import fetch_all
+from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.notes import CustodianResponseNote, name_reversal
 from node.pipeline.settlement.records import (
@@ -20,7 +24,7 @@ from node.pipeline.settlement.records import (
     find_instruction,
     load_responses,
 )
-from node.pipeline.trade_notes.clearance import give_clearance
+from node.pipeline.trade_notes.clearance import Clearance, give_clearance, request_clearance
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 
 CLEARING: Final = (
@@ -30,7 +34,7 @@ CLEARING: Final = (
     Act.NOT_INSTRUCTED,
     Act.INSTRUCTED_BY_HAND,
 )
-DECISIONS: Final = (*CLEARING, Act.CUSTODIAN_CANCELLED, Act.RELEASE)
+DECISIONS: Final = (*CLEARING, Act.CONFIRM_FIGURES, Act.CUSTODIAN_CANCELLED, Act.RELEASE)
 BY_BOOKS: Final = "_books"
 """Follows a question's name in that of an answer that rests on the firm's blotter, and lapses with it."""
 ALREADY_SENT: Final = "_sent"
@@ -58,6 +62,8 @@ def publish_decision(connection: sqlite3.Connection, action: UserAction) -> None
         question = action.offer.removesuffix(BY_BOOKS).removesuffix(ALREADY_SENT)
         is_by_hand = action.act == Act.INSTRUCTED_BY_HAND
         give_clearance(connection, action.institution, action.trade, question, is_by_hand=is_by_hand)
+    elif action.act == Act.CONFIRM_FIGURES:
+        _confirm_figures(connection, action)
     elif action.act == Act.CUSTODIAN_CANCELLED:
         # An approval lists no instructions: its proposal, which has the same offer, lists those the user saw.
         references = set[str]()
@@ -66,6 +72,33 @@ def publish_decision(connection: sqlite3.Connection, action: UserAction) -> None
                 references.update(one.action.instructions or ())
         for reference in sorted(references):
             _confirm_by_telephone(connection, action, position, reference)
+
+
+def name_conflict_answer(firm: Role, upto: int) -> str:
+    """Name the answer to a firm's conflicts up to a position. A further conflict changes the name."""
+    return f"{firm.value}_{upto}"
+
+
+def _confirm_figures(connection: sqlite3.Connection, action: UserAction) -> None:
+    """Queue the clearance that ends a conflict. An earlier release stores it, and never reads it."""
+    record = load_last_revision(connection, action.trade, action.position)
+    if record is None:  # its day is destroyed
+        return
+    firm, _, upto = action.offer.partition("_")
+    answer = Clearance(
+        institution=action.institution,
+        broker=record.broker,
+        investor=record.investor,
+        role=Role.BROKER if action.institution == record.broker else Role.INVESTOR,
+        question=CONFLICT,
+        trade=plain_id(action.trade),
+        subject=firm,
+        position=record.position,
+        settlement_date=record.terms.settlement_date,
+        upto=int(upto),
+        is_answer=True,
+    )
+    request_clearance(connection, answer)
 
 
 def _confirm_by_telephone(

@@ -19,15 +19,16 @@ from node.consortium.network.network_file import Institution
 from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.core.store.delivery_table import DispatchedRow
 from node.core.store.instruction_table import InstructionRow
+from node.pipeline.publishing.capabilities import list_lacking
 from node.pipeline.publishing.outbox import queue_dispatch
 from node.pipeline.settlement.holds import (
+    EARLIER_CODES,
     InstructionHold,
     find_hold,
     format_hold,
     record_hold,
 )
 from node.pipeline.settlement.records import InstructionRecord
-from node.pipeline.trade_notes.clearance import list_unaware
 
 MESSAGES: Final[Mapping[Function, Callable[[SettlementInstruction], SettlementInstruction]]] = {
     Function.NEW: lambda instruction: instruction,
@@ -135,7 +136,10 @@ def hold_message(
 ) -> None:
     """Hold a message, and record that on the ledger unless it is already held so. firm: its owner."""
     if find_hold(connection, message.reference) != hold:
-        shared = hold.for_earlier_release() if firm and list_unaware(connection, firm) else hold
+        providers = {one.sp for one in firm.delegations} if firm else ()
+        shared = hold.for_earlier_release(
+            [c for c in EARLIER_CODES if list_lacking(connection, c, providers)]
+        )
         publish_record(connection, replace(start_record(connection, message), hold=format_hold(shared)))
     record_hold(connection, message.owner.lei or "", message.reference, hold)
 

@@ -17,6 +17,7 @@ from canonical.base import Term
 from canonical.encoding import canonical_bytes
 from canonical.release.finding import (
     CHANGING,
+    CONFLICT,
     DUPLICATE,
     LATE_RELEASE,
     UNAPPROVED,
@@ -33,6 +34,7 @@ from node.core.store.alarms import sync_alarms
 from node.core.store.instruction_table import touch_instructions
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_setting, save_setting
+from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.instructing_range import load_instructing_range
 from node.pipeline.settlement.notes import CustodianResponseNote
@@ -44,6 +46,11 @@ _HELD: Final = "held/"  # a setting that outlasts the hold of a reference; the v
 WAS_HELD: Final = f"EXISTS (SELECT 1 FROM setting WHERE name = '{_HELD}' || instruction.reference)"  # noqa: S608 - a constant
 """SQL condition on a row of `instruction`."""
 _LACKS_SSI: Final = ("release_no_ssi", "release_undisclosed", "release_guest_ssi")
+EARLIER_CODES: Final = {
+    Capability.CLEARANCES: {DUPLICATE: CHANGING, UNAPPROVED: "unread_details"},
+    Capability.CONFLICTS: {CONFLICT: "record"},
+}
+"""The codes of findings that need a capability, each with the code that stands for it otherwise."""
 
 
 class HoldReason(Term):
@@ -109,9 +116,9 @@ class InstructionHold(NamedTuple):
             return InstructionHold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
         return InstructionHold(HoldReason.OVERDUE, findings=self.findings)
 
-    def for_earlier_release(self) -> "InstructionHold":
-        """Return the hold with the nearest findings that a release without clearances can show."""
-        codes = {DUPLICATE: CHANGING, UNAPPROVED: "unread_details"}
+    def for_earlier_release(self, lacking: Collection[Capability]) -> "InstructionHold":
+        """Return the hold with the nearest findings that a release without some capabilities can show."""
+        codes = {new: old for one in lacking for new, old in EARLIER_CODES[one].items()}
         return self._replace(
             findings=tuple(replace(one, code=codes.get(one.code, one.code)) for one in self.findings)
         )

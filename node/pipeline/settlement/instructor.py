@@ -85,6 +85,7 @@ class SettlementInstructor:
         self._facts = FactLoader(network_state, deliveries)
         self.gate = self._facts.gate
         self._checks = InstructionChecks(network_state, deliveries, self._facts)
+        self.conflicts = self._checks.conflicts
         self._dispatcher = InstructionDispatcher(network_state, deliveries, self._facts, self._checks)
         self._disclosure = SsiDisclosure(network_state, deliveries, self._facts)
         self._announced = set[str]()
@@ -319,6 +320,7 @@ class SettlementInstructor:
     def release_held(self, connection: sqlite3.Connection, *, is_changed: bool) -> None:
         """Check again the held messages whose basis has changed, or all if the set-up `is_changed`."""
         self._facts.reset()
+        self.conflicts.reset()
         self._checks.late_releases.reset()
         review_corrections(connection)
         if is_changed:

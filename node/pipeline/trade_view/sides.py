@@ -16,18 +16,15 @@ from canonical.contracts.facade import (
 )
 from canonical.hearing import waits
 from canonical.identifiers import Link
-from canonical.message import Cancellation, Kind, Message, Role
+from canonical.message import Message, Role
 from canonical.result import Source
 from canonical.submission import Submission
 from canonical.trade import FundFigures, Terms
 from node.core.store import decrypted_table
-from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.drafts import find_draft, list_drafts
 from node.pipeline.history.sides import (
-    find_message_records,
     has_history,
     list_messages_in_force,
-    list_superseded,
     load_side,
     open_state,
 )
@@ -106,15 +103,3 @@ def list_cancelled_funds(
         is_single = len(drafts) == len(one.requests) == 1
         accounts |= find_cancelled_funds(open_state(connection), agreed) if is_single else one.cancelled
     return tuple(one.figures for one in agreed.parts if account_key(one.figures.account) in accounts)
-
-
-def has_ended_notice(connection: sqlite3.Connection, cancellation: Cancellation) -> bool:
-    """Return whether a cancellation has ended a notice without funds, and left its side with none."""
-    between = pair_key(cancellation)
-    records = find_message_records(connection, between, Role.BROKER, cancellation.cancels)
-    if [one.source.kind for one in records] != [Kind.EXECUTION_NOTICE]:
-        return False
-    side = load_side(connection, records[0].half)
-    if side is None or any(one.kind is Kind.EXECUTION_NOTICE for one in list_superseded(connection, side)):
-        return False
-    return all(one.source.kind is not Kind.EXECUTION_NOTICE for one in side.statements)

@@ -12,11 +12,11 @@ from typing import Final, NamedTuple
 
 from canonical.amounts import plain, total
 from canonical.currencies import MINOR_UNITS
+from canonical.journal.assignment import ROUNDING_UNITS
 from node.pipeline.tables.book_rows import BookRow
 from node.reporting.breaks.book_models import BookDifferenceKind as Kind
 from node.reporting.breaks.book_models import TradeLineState
 
-ROUNDING_UNITS: Final = 2
 PRICE_ROUNDING_MAX: Final = Decimal("0.00005")  # of the price
 _PRICE_DECIMALS_MIN: Final = 2
 _PARTS_OF_NET: Final = ("gross", "commission", "consumption_tax", "fees", "accrued")

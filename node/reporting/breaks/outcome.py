@@ -12,7 +12,7 @@ from node.pipeline.history.trade_results import find_last
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.cancelled_notices import list_cancelled_notice_items, list_rejected_request_items
+from node.reporting.breaks.conflict_items import list_trade_items
 from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.models import (
@@ -70,7 +70,7 @@ def decide_outcome(
     kind = QueueCause.OTHER if trade.is_open else QueueCause.SETTLEMENT
     deadlines = [builder.find_deadline(trade, kind)] if step.acts else []
     items = [] if trade.is_open else _list_items(builder, trade, approvals)
-    if items and (cause is None or cause.acts is Acts.THEY):
+    if items and (cause is None or cause.acts is Acts.THEY or items[0].conflict):
         item = items[0]
         step = NextStep(item.title, Acts.YOU, words("party_you"), item.step)
         if item.cause is not QueueCause.SETTLEMENT:
@@ -102,9 +102,8 @@ def _list_items(
     view, lei = builder.view, builder.institution
     items = (
         *approvals,
+        *list_trade_items(builder, trade),
         *list_question_items(builder, trade.id),
-        *list_cancelled_notice_items(builder, trade.id),
-        *list_rejected_request_items(builder, trade.id),
         *list_waiting_items(builder, trade),
         *(build_rejection_item(builder, one, {}) for one in list_trade_rejections(view, lei, trade)),
         *filter(None, [build_revision_item(builder, trade)]),

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from canonical.guest_ids import is_guest_id
 from canonical.problems import Rule
+from canonical.release.finding import CONFLICT
 from node.core.store.instruction_table import list_undelivered_trades
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
@@ -207,6 +208,8 @@ def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakVie
         issues = list(find(is_late=True))  # the instruction has failed, and the other side must be chased
     ssi = describe_fail("fail_contradicted_ssi"), describe_fail("fail_contradicted_guest_ssi")
     issues = [one for one in issues if one.text not in ssi]  # ssi_items lists each of these instructions
+    # So does conflict_items with a conflict, at both firms.
+    issues = [one for one in issues if one.finding is None or one.finding.code != CONFLICT]
     if issues and list_due_questions(builder, trade.id):  # each has an item of its own
         issues = [
             one

@@ -12,6 +12,7 @@ from pydantic.json_schema import SkipJsonSchema
 
 from canonical.amounts import plain, total
 from canonical.identifiers import Lei
+from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.core.base.output_model import OutputModel
@@ -84,6 +85,46 @@ class ComparedTrade(OutputModel):
     more_funds: int
 
 
+class ConflictFigures(OutputModel):
+    """One version of a fund's figures, or of the block's if `account` is None. security: its ISIN.
+
+    net: None if it is not stated, or is the counterparty's unmatched amount.
+    """
+
+    account: str | None
+    side: Side
+    security: str
+    trade_date: date
+    settlement_date: date
+    quantity: str
+    price: str
+    currency: str
+    net: str | None
+    safekeeping_account: str | None
+
+
+class ConflictLine(OutputModel):
+    """Agreed figures beside those that the firm has last stated. stated: None if it has withdrawn them."""
+
+    agreed: ConflictFigures
+    stated: ConflictFigures | None
+
+
+class TradeConflict(OutputModel):
+    """A contradiction between an agreed trade and the message `reference` of the party `firm`.
+
+    cause: cancelled, replaced, other_figures, other_amount, other_account, report_changed, notice_cancelled
+    or refused. holds: unsent instructions wait. more_lines: the number of funds that are left out.
+    """
+
+    firm: Role
+    cause: str
+    reference: str
+    holds: bool
+    lines: tuple[ConflictLine, ...]
+    more_lines: int
+
+
 class RevisedFund(OutputModel):
     """A fund's net amount as agreed, and by corrected rules.
 
@@ -141,6 +182,7 @@ class QueueItem(OutputModel):
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.
+    conflict: both versions of the figures, if a firm's own message contradicts the agreed trade.
     """
 
     key: str
@@ -177,6 +219,7 @@ class QueueItem(OutputModel):
     # The trade of a proposal that was entered for a guest, with the guest as its counterparty.
     guest_trade: SkipJsonSchema[QueuedTrade | None] = Field(default=None, exclude=True)
     books: BookDifference | None = None
+    conflict: TradeConflict | None = None
     # For the page's columns, where no field above has the values. The page reads an amendment's itself.
     columns: SkipJsonSchema[ColumnValues | None] = Field(default=None, exclude=True)
     is_amendment: SkipJsonSchema[bool] = Field(default=False, exclude=True)
@@ -194,7 +237,7 @@ class Backlog(OutputModel):
 
 
 class WorkQueue(OutputModel):
-    """A firm's work queue: differences from its books first, then by deadline, currency and largest amount.
+    """A firm's work queue: conflicts and differences from its books, then by deadline, currency and amount.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
     the `offset` of the following items; None at the end. complete: false while archived days are being read.
@@ -241,12 +284,13 @@ class QueueFilter(OutputModel):
 def sort_items(items: Iterable[QueueItem]) -> tuple[QueueItem, ...]:
     """Sort by deadline, then by currency and the largest amount. Items without an amount come last.
 
-    Differences from the books come before all others: no other check sees them.
+    Conflicts come first, and then differences from the books: in both, wrong money may be on its way.
     """
     return tuple(
         sorted(
             items,
             key=lambda one: (
+                one.conflict is None,
                 (0, one.books.rank) if one.books else (1, 0),
                 one.deadline,
                 one.amount is None,

@@ -64,7 +64,9 @@ def _classify_decision(offer: TradeAction) -> tuple[ActionEffect, ...]:
     currencies = {one.currency for one in nets}
     amounts = {code: total(abs(one.amount) for one in nets if one.currency == code) for code in currencies}
     act = Act.FURTHER_TRADE if offer.further else offer.act
-    return (ActionEffect(frozenset({act}), amounts),) if nets else ()
+    # Confirming figures against one's own message accepts them, so a rule for `accept` covers it.
+    acts = {act, Act.ACCEPT} if act is Act.CONFIRM_FIGURES else {act}
+    return (ActionEffect(frozenset(acts), amounts),) if nets else ()
 
 
 def build_arrivals(institution: str, person: str, one: ChosenAction) -> tuple[Arrival, ...]:

@@ -6,7 +6,7 @@ from typing import Final
 
 from node.reporting.books.book_items import add_book_items
 from node.reporting.breaks.book_models import BooksStatus
-from node.reporting.breaks.cancelled_notices import list_cancelled_notice_items, list_rejected_request_items
+from node.reporting.breaks.conflict_items import ConflictItems
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.models import WaitsFor
 from node.reporting.breaks.position_items import list_question_items
@@ -40,6 +40,7 @@ class CachingListers:
     revisions: RevisionItems = field(default_factory=RevisionItems)
     approvals: ApprovalItems = field(default_factory=ApprovalItems)
     settlement: SettlementItems = field(default_factory=SettlementItems)
+    conflicts: ConflictItems = field(default_factory=ConflictItems)
     unsettled: UnsettledItems = field(default_factory=UnsettledItems)
     uploads: UnsentUploadItems = field(default_factory=UnsentUploadItems)
 
@@ -119,8 +120,9 @@ ITEM_SOURCES: Final[tuple[ItemSource, ...]] = (
     _unless_dismissed(list_gap_items),
     _unless_dismissed(list_question_items),
     _unless_dismissed(list_relationship_items),
-    _unless_dismissed(list_cancelled_notice_items),
-    _unless_dismissed(list_rejected_request_items),
+    lambda reading: _drop_dismissed(
+        reading.builder, list(reading.listers.conflicts.list_items(reading.builder))
+    ),
     lambda reading: _drop_dismissed(reading.builder, list(reading.of_guests)),
     #
     # The books come last: a difference is noted on its trade's settlement item, where there is one.

@@ -15,10 +15,11 @@ from canonical.trade import FundFigures
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.conflict_items import describe_conflict, list_open_conflicts
 from node.reporting.breaks.due_revisions import DueRevision, find_due_revision
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.position_items import compare_trades, find_earlier_trade
-from node.reporting.breaks.queue_models import ComparedTrade
+from node.reporting.breaks.queue_models import ComparedTrade, TradeConflict
 from node.reporting.breaks.ssi_items import build_keep_key
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
@@ -108,6 +109,7 @@ class ActionPanel:
     keep_keys: tuple[str, ...] = ()  # the queue items of the instructions that an SSI contradicts
     warnings: AmendmentWarnings | None = None
     compared: tuple[ComparedTrade, ...] = ()  # the trade for which this one waits, and this one
+    conflicts: tuple[TradeConflict, ...] = ()
     revision: DueRevision | None = None  # by corrected rules or calendars, unless a button shows it
     typed_breaches: RuleBreaches | None = None  # of the figures in the correction form
     drafts: DraftTables | None = None
@@ -129,9 +131,13 @@ def build_action_panel(
     found = find_available_actions(view, rights, trade)
     earlier = find_earlier_trade(view, rights.institution, trade) if rights.copy_scope is None else None
     compared = compare_trades(view, rights.institution, earlier[0], trade) if earlier else ()
+    opened = list_open_conflicts(view, rights.institution, trade) if rights.copy_scope is None else ()
+    conflicts = tuple(map(describe_conflict, opened))
     revision = _find_revision(view, rights, trade, found)
     if found.standing is None or found.is_under_way:
-        return ActionPanel(is_under_way=found.is_under_way, compared=compared, revision=revision)
+        return ActionPanel(
+            is_under_way=found.is_under_way, compared=compared, conflicts=conflicts, revision=revision
+        )
     own = build_figure_form(found.standing, typed)
     pairings = [_content(one) for one in found.offers if one.act is Act.PAIR]
     offers = (
@@ -150,6 +156,7 @@ def build_action_panel(
             if one.is_sent and not (found.standing.requested or found.standing.asked)
         ),
         compared=compared,
+        conflicts=conflicts,
         revision=revision,
         warnings=find_amendment_warnings(view, rights.institution, found, own.offer),
         is_agreed=found.standing.is_agreed,

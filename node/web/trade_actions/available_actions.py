@@ -144,7 +144,9 @@ def _does_its_job(standing: PartyTradeState, offer: TradeAction, result: MatchRu
     if offer.partner is not None:
         return any(half.other == offer.partner.trade for half in result.sides)
     if offer.act is Act.WITHDRAW and standing.is_agreed:
-        return result.change is not None and (result.change.cancels or bool(offer.successor))
+        # Withdrawn affirmations reopen the trade, which cancels its instructions too.
+        is_partial = bool(offer.successor) or not standing.has_sent
+        return result.change is not None and (result.change.cancels or is_partial)
     if offer.is_by_tariff or (offer.act is Act.RETRACT and standing.is_agreed):
         return True
     return not result.agrees  # a trade must not become agreed by a cancellation

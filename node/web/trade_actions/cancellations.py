@@ -32,8 +32,12 @@ def list_withdrawn(standing: PartyTradeState) -> list[str]:
 
     On an open trade its affirmations go first: left alone, they would agree to the counterparty's figures.
     """
-    if standing.asked or standing.requested or not standing.has_sent:
+    if standing.asked or standing.requested:
         return []
+    if not standing.has_sent:
+        # The firm's own message is not part of the trade, so only its affirmations bind it.
+        is_in_conflict = any(one.act is Act.CONFIRM_FIGURES for one in standing.decisions)
+        return [one.reference for one in standing.responses if one.agreed and is_in_conflict]
     affirmed = () if standing.is_agreed else (one.reference for one in standing.responses if one.agreed)
     stated = (one.reference for together in standing.own_groups for one in together)
     return [*affirmed, *stated]

@@ -20,6 +20,7 @@ from node.pipeline.settlement.on_hold import list_releasable
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_open_requests
 from node.reporting.books.results import is_proved_by_books
+from node.reporting.breaks.conflict_items import list_open_conflicts
 from node.reporting.breaks.position_items import find_earlier_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.offers import REFERENCE_CHARACTERS, TradeAction
@@ -34,6 +35,9 @@ def list_decisions(
     funds = tuple(one.figures for one in agreed.parts) if agreed is not None else ()
     for one in list_open_requests(view.connection, lei, trade=trade):
         yield from _list_answers(view, lei, one, funds)
+    for conflict in list_open_conflicts(view, lei, trade) if agreed is not None else ():
+        if conflict.answer:
+            yield TradeAction(Act.CONFIRM_FIGURES, (), funds, key=conflict.answer)
     if on_hold := list_releasable(view.connection, lei, trade):
         yield TradeAction(
             Act.RELEASE, (), instructions=on_hold, key=_digest(*(one.reference for one in on_hold))

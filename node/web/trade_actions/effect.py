@@ -280,7 +280,8 @@ def _classify_endings(trade: _Trade, messages: Group, *, is_refusal: bool) -> It
     if cancelled := {one.cancels for one in messages if isinstance(one, Cancellation)}:
         yield Act.CANCEL
         stated = {one.reference for one in chain.from_iterable(trade.own) if not isinstance(one, _Answer)}
-        yield Act.RETRACT if stated.isdisjoint(cancelled) or trade.has_asked else Act.WITHDRAW
+        ends_trade = trade.is_agreed or not stated.isdisjoint(cancelled)
+        yield Act.WITHDRAW if ends_trade and not trade.has_asked else Act.RETRACT
     if trade.gets_paired:
         yield Act.PAIR
     known = [None, *(one for message in chain.from_iterable(trade.own) for one in list_settlements(message))]

@@ -21,6 +21,7 @@ from node.pipeline.history.short_references import expand_aliases
 from node.pipeline.history.waiting_messages import SupersededMessage
 from node.pipeline.inbound.decisions import Action, Intent, requires
 from node.pipeline.inbound.part_records import CancellationRequest, extract_cancellation
+from node.pipeline.inbound.steps.acceptances import mark_acceptances
 from node.pipeline.inbound.steps.affirmable import (
     check_consent,
     with_agreed_parts,
@@ -216,6 +217,7 @@ REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (_correct_rejected,),
     (_add_implied_block, "all_fields"),  # a correction that has just become a new message needs its block too
     (_with_store(with_earlier_names),),
+    (lambda sent, submission: mark_acceptances(sent.client, submission), "party", "all_fields"),
     (_apply_ssis, "all_fields", "ssis"),
     (lambda sent, submission: mark_unapproved(sent.connection, submission, sent.client.institution), "ssis"),
     (_add_earlier_format, "cumulative"),

@@ -1,0 +1,13 @@
+"""Each firm's own messages about a deal, and the rule that no agreed trade may contradict them.
+
+A deal is all business of two firms in one security on one trade date. The matching compares only the messages
+that it has paired, and lets an affirmation prevail. The journal has every message, paired or not.
+
+    entry       what the journal keeps of a ledger entry
+    acceptance  whether an affirmation is a decision, as its sender's node has marked it
+    deal        the replay of a deal's entries: the lines in force, and the trades' revisions
+    assignment  which lines belong to which trade
+    conflicts   the rule
+    reports     its part about execution reports
+    differences the figure to show for a conflict
+"""

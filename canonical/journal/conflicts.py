@@ -1,0 +1,313 @@
+"""The rule that no agreed trade may contradict what one of its firms has last said.
+
+Silence contradicts nothing, because a firm may only affirm, accept or consent. So the rule looks for a line
+that the firm has withdrawn, or for one that it still states and that no trade has.
+
+For example, a manager allocates 600 and 400, the broker confirms, and the manager corrects to 500 and 500.
+Another desk then affirms the first confirmations. The trade is agreed, on lines that are withdrawn.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from decimal import localcontext
+from enum import IntEnum
+from functools import cached_property
+from typing import NamedTuple, TypeAlias
+
+from canonical.base import Term
+from canonical.journal.acceptance import Acceptance
+from canonical.journal.assignment import Assignment, TradeFund
+from canonical.journal.deal import Deal, StatedLine, Trade, replay_deal
+from canonical.journal.entry import AgreedLine, Entry, Line, Revision, Subject
+from canonical.journal.reports import find_shortfalls, total_trade
+from canonical.message import Role
+from canonical.release.arithmetic import CONTEXT
+from canonical.rules import Rules
+
+AccountLookup: TypeAlias = Callable[[str, Role, str], str | None]
+"""Gives a firm's safekeeping account in a trade, by trade, firm and fund; None if no message has it."""
+
+
+class Cause(Term):
+    """The way in which a firm's message contradicts a trade."""
+
+    CANCELLED = "cancelled"
+    REPLACED = "replaced"
+    OTHER_FIGURES = "other_figures"
+    OTHER_AMOUNT = "other_amount"
+    OTHER_ACCOUNT = "other_account"
+    REPORT_CHANGED = "report_changed"  # a bust or correction
+    NOTICE_CANCELLED = "notice_cancelled"  # the notice names no execution, so this may be no bust
+    REFUSED = "refused"  # the counterparty has refused the firm's request
+
+
+class Effect(IntEnum):
+    """The consequence of a conflict. Each includes those before it."""
+
+    ANSWER = 1  # the firm has accepted the difference, so only the answer to its message mentions it
+    SHOW = 2  # in the work queue
+    HOLD = 3  # the trade's unsent instructions
+
+
+class Figures(NamedTuple):
+    """A line with the terms of its message or trade."""
+
+    subject: Subject
+    line: Line
+
+
+class Conflict(NamedTuple):
+    """A contradiction between a trade and a firm's message `reference`. stated: None if nothing is left.
+
+    position: since which it exists; the firm's answer covers those up to its own.
+    sources: of that message, and of the one that has ended it.
+    """
+
+    trade: str
+    firm: Role
+    cause: Cause
+    effect: Effect
+    position: int
+    reference: str
+    agreed: Figures
+    stated: Figures | None = None
+    sources: tuple[str, ...] = ()
+
+
+def find_conflicts(
+    entries: Sequence[Entry], rules: Rules, find_account: AccountLookup, only: str | None = None
+) -> list[Conflict]:
+    """List the conflicts of a deal's agreed trades. entries: in ledger order. only: one trade's id."""
+    with localcontext(CONTEXT):
+        deal = replay_deal(entries)
+        conflicts = list(_check_deal(deal, rules, find_account, only))
+        if not any(trade.refusals for trade in deal.trades.values()):
+            return conflicts
+
+        # After a refusal the agreed terms stand, so nothing is held. But the firm's books may still differ,
+        # also after a later amendment that has not done what the firm asked for.
+        wishes = _check_deal(replay_deal(entries, with_refused=True), rules, find_account, only)
+        unmet = {(one.trade, one.firm): one for one in reversed(list(wishes))}
+        for trade in _list_trades(deal, only):
+            for firm, position in trade.refusals.items():
+                wish, last = unmet.get((trade.id, firm)), trade.revisions[-1]
+                if wish is not None:
+                    figures = (wish.agreed, wish.stated)
+                elif last.position < position:
+                    figures = (Figures(last.subject, total_trade(trade)),) * 2
+                else:
+                    continue
+                conflicts.append(Conflict(trade.id, firm, Cause.REFUSED, Effect.SHOW, position, "", *figures))
+        return conflicts
+
+
+def _list_trades(deal: Deal, only: str | None) -> list[Trade]:
+    return [one for one in deal.trades.values() if one.is_agreed and only in (None, one.id)]
+
+
+def _check_deal(
+    deal: Deal, rules: Rules, find_account: AccountLookup, only: str | None
+) -> Iterator[Conflict]:
+    trades = _list_trades(deal, only)
+    for role in (one for one in Role if deal.lines[one]):
+        assignment = Assignment(deal, role, rules)
+        for trade in trades:
+            yield from _TradeCheck(deal, assignment, trade, find_account).run()
+    for trade in trades:
+        subject = trade.revisions[-1].subject
+        for report, by, reported in find_shortfalls(deal, trade):
+            is_notice = report.is_cancelled and not report.statement.is_execution
+            yield Conflict(
+                trade.id,
+                Role.BROKER,
+                Cause.NOTICE_CANCELLED if is_notice else Cause.REPORT_CHANGED,
+                Effect.HOLD,
+                by.position,
+                report.statement.references[0],
+                Figures(subject, total_trade(trade)),
+                Figures(subject, reported) if reported is not None else None,
+                (report.entry.source, by.source),
+            )
+
+
+class _TradeCheck:
+    """The comparison of one trade with one firm's lines."""
+
+    def __init__(self, deal: Deal, lines: Assignment, trade: Trade, find_account: AccountLookup) -> None:
+        self._deal, self._lines, self._trade, self._find_account = deal, lines, trade, find_account
+        self._revision = trade.revisions[-1]
+        self._history = dict[str, list[TradeFund]]()
+        for revision in trade.revisions:
+            for agreed in revision.funds:
+                self._history.setdefault(agreed.line.fund, []).append(TradeFund(trade, revision, agreed))
+
+    def run(self) -> Iterator[Conflict]:
+        """Yield the conflicts of each fund."""
+        for agreed in self._revision.funds:
+            fund = TradeFund(self._trade, self._revision, agreed)
+            if backing := self._lines.backing.get(fund.key):
+                yield from self._check_backed(fund, backing[-1])
+                continue
+            for one in self._list_candidates(fund):
+                if one.ended_by is None:
+                    yield from self._check_stated(fund, one)
+                elif self._is_withdrawn(fund, one, one.ended_by):
+                    yield self._describe_withdrawal(fund, one, one.ended_by)
+
+    def _check_backed(self, fund: TradeFund, own: StatedLine) -> Iterator[Conflict]:
+        """Compare the net amount and account of a line that has the fund's quantity and price."""
+        if self._lines.was_compared(own, fund):
+            return
+        # A line that is only a part of the fund, or its total in several trades, has no comparable amount.
+        is_whole = own.line.quantity == fund.agreed.line.quantity
+        if is_whole and not self._lines.has_amount(own.line, fund) and self._is_last_word(fund, own):
+            yield self._describe(fund, own, Cause.OTHER_AMOUNT, Effect.HOLD)
+
+        # A message that the record names supplies the account itself.
+        if own.line.account is None or own.entry.source in self._revision.sources:
+            return
+        # If no message of the trade has the account, the firm's first line shows that of its SSI.
+        account = self._find_account(self._trade.id, self._lines.role, own.line.fund)
+        account = account or next((one.line.account for one in self._list_corrected(own)), None)
+        if account not in (None, own.line.account):
+            agreed = AgreedLine(fund.agreed.line._replace(account=account))
+            yield self._describe(fund._replace(agreed=agreed), own, Cause.OTHER_ACCOUNT, Effect.HOLD)
+
+    def _is_last_word(self, fund: TradeFund, own: StatedLine) -> bool:
+        """Return whether a line's amount prevails over the affirmation, which may accept other charges."""
+        first = next(one for one in self._history[own.line.fund] if one.agreed.line == fund.agreed.line)
+        # The amount was agreed after the firm had stated it, so the present one has had its consent.
+        later = [one for one in self._history[own.line.fund] if one.revision in self._list_since(own)]
+        if any(self._lines.has_amount(own.line, one) for one in later):
+            return False
+        return own.entry.position > _get_acceptance_position(first) or self._is_later_correction(first, own)
+
+    def _list_since(self, own: StatedLine) -> list[Revision]:
+        return self._trade.list_since(own.entry.position)
+
+    def _is_later_correction(self, fund: TradeFund, own: StatedLine) -> bool:
+        """Return whether a line changes the firm's figures after the counterparty had sent its own."""
+        confirmed_at = self._deal.positions.get(fund.agreed.origin, fund.revision.position)
+        if own.entry.position < confirmed_at:
+            return False
+        corrected = self._list_corrected(own)
+        if not corrected:
+            return bool(own.entry.endings)  # the correction has brought the fund into the deal
+        before = corrected[-1]
+        return (before.statement.subject, before.line) != (own.statement.subject, own.line)
+
+    def _list_corrected(self, own: StatedLine) -> list[StatedLine]:
+        """List the fund's lines that the firm had replaced or cancelled when it stated this one."""
+        same = (one for one in self._by_fund.get(own.line.fund, ()) if one.trade in (None, self._trade))
+        return [one for one in same if one.ended_by and one.ended_by.position <= own.entry.position]
+
+    @cached_property
+    def _by_fund(self) -> dict[str, list[StatedLine]]:
+        """The lines that may concern the trade: not those of other orders, or of other agreed trades."""
+        found = dict[str, list[StatedLine]]()
+        for one in self._lines.lines:
+            is_taken = one.trade is not None and one.trade is not self._trade and one.trade.is_agreed
+            if not is_taken and not one.is_apart(self._trade):
+                found.setdefault(one.line.fund, []).append(one)
+        return found
+
+    @cached_property
+    def _strays(self) -> list[StatedLine]:
+        """One line of each message, among the lines that no trade has ever had."""
+        lines = (one for same in self._by_fund.values() for one in same if not one.was_agreed)
+        return list({one.entry.position: one for one in lines if one.line.fund not in self._history}.values())
+
+    def _list_candidates(self, fund: TradeFund) -> list[StatedLine]:
+        """List the fund's own lines, and from other messages a fund that may have been meant instead."""
+        same = self._by_fund.get(fund.agreed.line.fund, [])
+        known = {one.entry.position for one in same}
+        return [*same, *(one for one in self._strays if one.entry.position not in known)]
+
+    def _check_stated(self, fund: TradeFund, own: StatedLine) -> Iterator[Conflict]:
+        """Yield a line in force that no trade has had, beside a fund that the firm has not stated."""
+        if not own.was_agreed and self._may_mean(fund, own):
+            yield self._describe(fund, own, Cause.OTHER_FIGURES, self._weigh(fund, own))
+
+    def _may_mean(self, fund: TradeFund, own: StatedLine) -> bool:
+        """Return whether a line with other figures may be about this trade."""
+        if own.trade not in (None, self._trade):
+            return False
+        if own.is_linked(self._trade):
+            return True
+        # A firm may buy and sell on one day, so only the same fund and quantity suggest a mistaken side.
+        if own.statement.subject != self._revision.subject:
+            return (own.line.fund, own.line.quantity) == (fund.agreed.line.fund, fund.agreed.line.quantity)
+        return True
+
+    def _weigh(self, fund: TradeFund, own: StatedLine) -> Effect:
+        """Decide whether an affirmation has overruled a line with other figures."""
+        stated, agreed = own.statement.subject, self._revision.subject
+        # Nobody means to accept a sale for a purchase, or one security for another.
+        if (stated.side, stated.security) != (agreed.side, agreed.security):
+            return Effect.HOLD
+        # Only an investor affirms, and only a later affirmation overrules a line.
+        later = (one for one in self._history[fund.key[1]] if one.agreed.affirmed_at > own.entry.position)
+        affirmed = next(later, None)
+        if affirmed is None or self._lines.role is Role.BROKER:
+            return Effect.HOLD
+        # The affirmation may have crossed the correction, as when another desk or a custodian affirms.
+        if self._is_later_correction(affirmed, own):
+            return Effect.HOLD
+        match affirmed.agreed.acceptance:
+            case Acceptance.DELIBERATE:
+                return Effect.ANSWER
+            case Acceptance.UNDECLARED:
+                # The link may rely on its affirmations to accept other figures.
+                return Effect.SHOW
+            case _:
+                # A system has not compared them, and a user sees only the lines that are paired.
+                return Effect.HOLD
+
+    def _is_withdrawn(self, fund: TradeFund, own: StatedLine, by: Entry) -> bool:
+        """Return whether an ended line speaks against a fund that the firm does not state any more."""
+        revisions = self._trade.list_since(by.position)
+        since = [one for one in self._history[fund.key[1]] if one.revision.position >= revisions[0].position]
+        # The trade has done without the fund since, and has regained it by consent.
+        if len(since) < len(revisions) and self._history[fund.key[1]][0].revision.position < by.position:
+            return False
+        is_equal = own.line.fund == fund.key[1] and all(self._lines.is_equal(own, one) for one in since)
+
+        # The line has ended with another trade. It counts only if that very line is then confirmed anew.
+        if own.trade not in (None, self._trade):
+            return is_equal and own.is_cancelled and by.position < self._trade.revisions[0].position
+        if is_equal:
+            return True
+        # Other figures that were replaced or rebooked are judged by the new line.
+        if not own.is_cancelled or any(one.ended_by is None for one in self._lines.list_owned(fund)):
+            return False
+        # Cancelling a line that differs must not release the trade. One that was gone before the
+        # counterparty sent its figures is about this trade only if a reference says so.
+        confirmed_at = self._deal.positions.get(self._history[fund.key[1]][0].agreed.origin, 0)
+        return self._may_mean(fund, own) and (own.is_linked(self._trade) or by.position > confirmed_at)
+
+    def _describe_withdrawal(self, fund: TradeFund, own: StatedLine, by: Entry) -> Conflict:
+        found = self._describe(fund, own, Cause.REPLACED if by.statements else Cause.CANCELLED, Effect.HOLD)
+        new = (one for one in self._by_fund.get(own.line.fund, ()) if one.entry is by)
+        return found._replace(
+            position=max(found.position, by.position),
+            stated=next((Figures(one.statement.subject, one.line) for one in new), None),
+            sources=(own.entry.source, by.source),
+        )
+
+    def _describe(self, fund: TradeFund, own: StatedLine, cause: Cause, effect: Effect) -> Conflict:
+        # An answer does not cover a fund that has joined the trade after it.
+        position = max(own.entry.position, self._history[fund.key[1]][0].revision.position)
+        return Conflict(
+            self._trade.id,
+            self._lines.role,
+            cause,
+            effect,
+            position,
+            own.statement.references[0],
+            Figures(self._revision.subject, fund.agreed.line),
+            Figures(own.statement.subject, own.line),
+            (own.entry.source,),
+        )
+
+
+def _get_acceptance_position(fund: TradeFund) -> int:
+    return fund.agreed.affirmed_at or fund.revision.position

@@ -1,0 +1,112 @@
+"""Find the busted or corrected execution reports that leave an agreed trade uncovered.
+
+Trades need no reports, so a missing one proves nothing. But once the broker has changed a report, the
+remaining ones must cover what is agreed. For example, 15 orders of 100 are booked as 1,500, and one is bust.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from canonical.journal.deal import Deal, StatedLine, Trade
+from canonical.journal.entry import Entry, Line, add_lines
+
+
+class Shortfall(NamedTuple):
+    """A changed report. by: its bust or correction. reported: the total that remains, if any."""
+
+    report: StatedLine
+    by: Entry
+    reported: Line | None
+
+
+def find_shortfalls(deal: Deal, trade: Trade) -> Iterator[Shortfall]:
+    """Yield the changed reports that concern an agreed trade, unless the others cover it."""
+    subject = trade.revisions[-1].subject
+    reports = [one for one in deal.reports if one.statement.subject == subject]
+    if all(one.ended_by is None or one.is_apart(trade) for one in reports):
+        return
+    trades = [one for one in deal.trades.values() if one.is_agreed and one.revisions[-1].subject == subject]
+
+    is_linked = any(one.is_linked(trade) for one in reports)
+    reports, trades = (_select_linked if is_linked else _select_unlinked)(trade, reports, trades)
+    if trade not in trades:
+        return
+    own, booked = total_trade(trade), add_lines([total_trade(one) for one in trades])
+
+    for report in reports:
+        by = report.ended_by
+        # A notice that is replaced by a message with funds lives on in those.
+        if by is None or any(one.lines[0].fund for one in by.statements):
+            continue
+        # A block's notice only repeats its executions, so it cannot stand in for one.
+        peers = [one for one in reports if one.statement.is_execution or not report.statement.is_execution]
+        left = [one.line for one in peers if one.ended_by is None]
+        is_concerned = report.is_linked(trade) if is_linked else _was_booked(report, by, peers, own)
+        if is_concerned and not _is_covered(report.line, left, own, booked):
+            yield Shortfall(report, by, add_lines(left) if left else None)
+
+
+def total_trade(trade: Trade) -> Line:
+    """Add up the funds of a trade's last revision."""
+    return add_lines([one.line for one in trade.revisions[-1].funds])._replace(fund="", net=None)
+
+
+def _select_linked(
+    trade: Trade, reports: Sequence[StatedLine], trades: Sequence[Trade]
+) -> tuple[list[StatedLine], list[Trade]]:
+    """Select the trades that share a report with one, and all their reports."""
+    own = [one for one in reports if one.is_linked(trade)]
+    sharing = [other for other in trades if any(one.is_linked(other) for one in own)]
+    return [one for one in reports if any(map(one.is_linked, sharing))], sharing
+
+
+def _select_unlinked(
+    trade: Trade, reports: Sequence[StatedLine], trades: Sequence[Trade]
+) -> tuple[list[StatedLine], list[Trade]]:
+    """Select the reports and trades that no order number ties together, less those that are equal."""
+    spare = [one for one in reports if not one.is_apart(trade) and not any(map(one.is_linked, trades))]
+    uncovered = list[Trade]()
+    for other in (each for each in trades if not any(one.is_linked(each) for one in reports)):
+        booked = total_trade(other)
+        equal = (one for one in spare if one.ended_by is None and _is_equal(one.line, booked))
+        if (report := next(equal, None)) is not None:
+            spare.remove(report)
+        else:
+            uncovered.append(other)
+    return spare, uncovered
+
+
+def _was_booked(report: StatedLine, by: Entry, peers: Sequence[StatedLine], own: Line) -> bool:
+    """Return whether a trade without order numbers has a report's price, or the reports' former total."""
+    if _has_price(report.line, own):
+        return True
+    earlier = (one for one in peers if one.entry.position < by.position)
+    before = [one.line for one in earlier if one.ended_by is None or one.ended_by.position >= by.position]
+    return _is_equal(add_lines(before), own)
+
+
+def _is_covered(changed: Line, left: Sequence[Line], own: Line, booked: Line) -> bool:
+    """Return whether the reports that are `left` cover what is `booked`, which includes the `own` trade."""
+    if not left:
+        return False
+    reported = add_lines(left)
+    if reported.quantity < booked.quantity:
+        return False
+    # The correction has moved the settlement date, and the trade still has the old one.
+    day = own.settlement_date
+    if day == changed.settlement_date and all(one.settlement_date != day for one in left):
+        return False
+    if reported.quantity == booked.quantity:
+        return _has_price(reported, booked)
+    # The order is booked only in part. Further fills change its average, but a mere correction must not.
+    is_repriced = reported.quantity == changed.quantity and not _has_price(reported, own)
+    return not (is_repriced and _has_price(changed, own))
+
+
+def _is_equal(one: Line, other: Line) -> bool:
+    is_same_day = one.settlement_date == other.settlement_date
+    return is_same_day and one.quantity == other.quantity and _has_price(one, other)
+
+
+def _has_price(one: Line, other: Line) -> bool:
+    return abs(one.price - other.price) < max(one.step, other.step)

@@ -1,0 +1,181 @@
+"""Build the journal's rows for a matched submission: one for each deal that it concerns."""
+
+import sqlite3
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date, timedelta
+from typing import Final
+
+from canonical.agreed.record import AgreedTrade
+from canonical.journal.acceptance import Acceptance, read_acceptance
+from canonical.journal.entry import (
+    Entry,
+    EventKind,
+    Line,
+    Revision,
+    TradeEvent,
+    read_entry,
+    read_event,
+    read_revision,
+)
+from canonical.message import Kind, Role
+from canonical.result import OUTCOME, AnyOutcome, Receipt, Result
+from canonical.submission import Submission
+from node.core.store import decrypted_table, journal_table, outcome_table
+from node.core.store.agreed_encoding import decode_agreed
+from node.core.store.bundle_names import NUMBER_MAX
+from node.core.store.journal_table import DealSummary, JournalRow, name_deal
+from node.core.store.statements import declare
+
+_SHOWN_FOR: Final = timedelta(days=7)  # after a message, even if its trade has settled
+_WITH_FUNDS: Final = (Kind.ALLOCATION_INSTRUCTION, Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION)
+# The bits of `DealSummary.traits`. A conflict needs a change, or both of one firm's bits.
+_CHANGED: Final = 1  # a message was cancelled or replaced, or a request was made
+_STATES: Final = {Role.BROKER: 2, Role.INVESTOR: 4}  # the firm has stated a fund
+_UNBACKED: Final = {Role.BROKER: 8, Role.INVESTOR: 16}  # a fund was agreed without its equal line
+
+
+def build_rows(
+    connection: sqlite3.Connection,
+    submission: Submission,
+    outcomes: Sequence[AnyOutcome],
+    records: Mapping[str, str | None],
+    day: date,
+) -> list[JournalRow]:
+    """Build a submission's rows. records: the column `outcome.agreed`, by result. day: its business day."""
+    results = [one for one in outcomes if isinstance(one, Result) and one.deadline is None]
+    if not results and not any(isinstance(one, Receipt) for one in outcomes):
+        return []
+    first = outcomes[0]
+    builder = _RowBuilder(connection, (first.broker, first.investor), read_entry(first.position, submission))
+    for result in results:
+        builder.add_result(result, records.get(result.id))
+    return list(builder.iter_rows(day))
+
+
+def fill_journal(connection: sqlite3.Connection) -> None:
+    """Build the journal of the unarchived submissions that a release without one has stored."""
+    valid = declare("SELECT position FROM said WHERE fault IS NULL ORDER BY position", "said")
+    query = "SELECT id, outcome, expand(agreed) FROM outcome WHERE position = ? ORDER BY rowid"
+    for (position,) in connection.execute(valid).fetchall():
+        rows = connection.execute(declare(query, "outcome"), (position,)).fetchall()
+        outcomes = [OUTCOME.validate_json(text) for _, text, _ in rows]
+        records = {name: record for name, _, record in rows}
+        for submission in decrypted_table.submissions_at(connection, position):
+            # Without the message's day, a trade that has settled comes into no work queue.
+            journal_table.insert(connection, build_rows(connection, submission, outcomes, records, date.min))
+
+
+class _RowBuilder:
+    """Collects the deals that one entry concerns, and what it adds to their summaries."""
+
+    def __init__(self, connection: sqlite3.Connection, parties: tuple[str, str], entry: Entry) -> None:
+        self._connection, self._parties, self._entry = connection, parties, entry
+        self._events = {name_deal(*parties, one.subject): list[TradeEvent]() for one in entry.statements}
+        self._copies = dict[tuple[str, int], Entry]()
+        self._traits, self._doubted = 0, -1
+        if any(one.lines[0].fund for one in entry.statements):
+            self._traits |= _STATES[entry.author]
+
+        sides = parties if entry.author is Role.BROKER else parties[::-1]
+        for ending in entry.endings:
+            self._doubt(_CHANGED)
+            for deal, ended in journal_table.find_cited(connection, ending.reference, *sides):
+                self._events.setdefault(deal, [])
+                # A changed report also concerns the trades that are agreed after it.
+                if not all(one.lines[0].fund for one in ended.statements):
+                    self._doubted = NUMBER_MAX
+
+    def add_result(self, result: Result, stored: str | None) -> None:
+        """Add a result, if its trade is or was agreed. stored: its column `agreed`."""
+        earlier = outcome_table.list_agreed(self._connection, result.trade, result.position - 1)
+        before, record = _decode(earlier[0][0]) if earlier else None, result.agreed or _decode(stored)
+        if (last := record or before) is None:
+            return
+        deal = name_deal(*self._parties, last.terms)
+        event = read_event(result, self._read_record(deal, record) if record is not None else None)
+        self._events.setdefault(deal, []).append(event)
+        if event.kind is EventKind.REQUESTED:
+            self._doubt(_CHANGED)
+        if before is not None and record is not None:
+            # An amendment may rest on lines that a request had withdrawn.
+            self._doubt(0)
+            if (former := name_deal(*self._parties, before.terms)) != deal:
+                self._events.setdefault(former, []).append(TradeEvent(result.trade, EventKind.ENDED))
+
+    def iter_rows(self, day: date) -> Iterator[JournalRow]:
+        """Yield the rows to store."""
+        for (deal, position), entry in self._copies.items():
+            yield JournalRow(deal, DealSummary(position), entry)
+        for deal, events in self._events.items():
+            last = journal_table.read_summary(self._connection, deal)
+            traits = last.traits | self._traits
+            is_watched = traits & _CHANGED or any(traits & _STATES[r] and traits & _UNBACKED[r] for r in Role)
+            days = (
+                fund.line.settlement_date for one in events if one.revision for fund in one.revision.funds
+            )
+            summary = DealSummary(
+                self._entry.position,
+                traits,
+                max(last.doubted, self._doubted),
+                max(last.due, max([day + _SHOWN_FOR, *days]).isoformat()),
+                " ".join(self._parties) if is_watched else "",
+            )
+            yield JournalRow(deal, summary, self._entry._replace(events=tuple(events)))
+
+    def _doubt(self, traits: int) -> None:
+        self._traits |= traits
+        self._doubted = max(self._doubted, self._entry.position)
+
+    def _read_record(self, deal: str, record: AgreedTrade) -> Revision:
+        """Read a new revision, and note each firm that has not stated all its funds as they are agreed."""
+        affirmations, allocations = dict[str, None](), dict[str, None]()
+        for part in record.parts:
+            stating = [one for one in part.sources if one.kind in _WITH_FUNDS]
+            for role in Role:
+                if all(one.author is not role for one in stating):
+                    self._doubt(_UNBACKED[role])
+            affirmations |= dict.fromkeys(one.raw for one in part.sources if one.kind is Kind.AFFIRMATION)
+            allocations |= dict.fromkeys(one.raw for one in stating if one.author is Role.INVESTOR)
+
+        marks = dict[str, tuple[int, Acceptance]]()
+        for raw in affirmations:
+            for position, submission in self._load_investors(raw):
+                own = next(one for one in submission.messages if one.kind is Kind.AFFIRMATION)
+                marks[raw] = position, read_acceptance(own)
+        revision = read_revision(record, marks)
+
+        # The matching has compared the investor's lines, unless an affirmation has overruled them.
+        if affirmations:
+            entries = [read_entry(*one) for raw in allocations for one in self._load_investors(raw)]
+            if not _is_stated(revision, entries):
+                self._doubt(_UNBACKED[Role.INVESTOR])
+                self._copy_foreign(deal, entries)
+        return revision
+
+    def _load_investors(self, raw: str) -> list[tuple[int, Submission]]:
+        return decrypted_table.submissions_by(self._connection, raw, self._parties[1], accepted=True)
+
+    def _copy_foreign(self, deal: str, entries: Sequence[Entry]) -> None:
+        """Copy the allocations for another security or trade date into the deal that was affirmed instead."""
+        for one in (each for each in entries if each.position < self._entry.position):
+            if deal not in journal_table.find_entries(self._connection, one.position):
+                self._copies[deal, one.position] = one
+                self._traits |= _STATES[Role.INVESTOR]
+
+
+def _decode(stored: str | None) -> AgreedTrade | None:
+    return decode_agreed(stored) if stored and stored != outcome_table.NO_RECORD else None
+
+
+def _is_stated(revision: Revision, entries: Sequence[Entry]) -> bool:
+    """Return whether some entries have exactly a revision's funds, and no other net amounts."""
+    statements = [one for entry in entries for one in entry.statements]
+    if any(one.subject != revision.subject for one in statements):
+        return False
+    agreed = {_list_figures(one.line): one.line.net for one in revision.funds}
+    stated = [(_list_figures(line), line.net) for one in statements for line in one.lines]
+    return agreed.keys() == dict(stated).keys() and all(net in (None, agreed[key]) for key, net in stated)
+
+
+def _list_figures(line: Line) -> tuple[object, ...]:
+    return line.fund, line.quantity, line.price, line.settlement_date

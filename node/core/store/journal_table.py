@@ -1,0 +1,118 @@
+"""Writes and queries the table `journal`: each deal's entries (canonical.journal).
+
+Almost all trades rest on equal lines of both firms, and nothing contradicts them. So each row also sums up
+its deal so far, and readers replay only a deal whose last row says that a conflict is possible.
+"""
+
+import hashlib
+import sqlite3
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from pydantic import TypeAdapter
+
+from canonical.journal.entry import Entry, Subject, name_security
+from canonical.trade import Terms
+from node.core.store.bundle_names import NUMBER_MAX
+from node.core.store.statements import declare
+
+_ENTRY: Final = TypeAdapter(Entry)
+
+
+class DealSummary(NamedTuple):
+    """A deal up to the entry at `position`. traits: see node.core.store.journal_rows.
+
+    doubted: only a revision from this position or an earlier one can have a conflict.
+    due: the last day on which a conflict matters without an unsettled instruction.
+    watchers: both parties' LEIs, once a conflict is possible; else empty.
+    """
+
+    position: int = -1
+    traits: int = 0
+    doubted: int = -1
+    due: str = ""
+    watchers: str = ""
+
+
+class JournalRow(NamedTuple):
+    """An entry of a deal, with the deal's summary after it."""
+
+    deal: str
+    summary: DealSummary
+    entry: Entry
+
+
+class WatchedDeal(NamedTuple):
+    """A deal that may have a conflict: see `DealSummary`. The last two fields change with its entries."""
+
+    deal: str
+    watchers: str
+    due: str
+    position: int
+    rows: int
+
+
+def name_deal(broker: str, investor: str, terms: Terms | Subject) -> str:
+    """Return a deal's key. It must never change: archived days are found by it."""
+    security = terms.security if isinstance(terms, Subject) else name_security(terms)
+    return hashlib.sha256(f"{broker} {investor} {security} {terms.trade_date}".encode()).hexdigest()[:20]
+
+
+def insert(connection: sqlite3.Connection, rows: Iterable[JournalRow]) -> None:
+    """Store rows."""
+    statement = declare("INSERT INTO main.journal VALUES (?, ?, ?, ?, ?, ?, ?)", "journal")
+    for deal, summary, entry in rows:
+        connection.execute(statement, (deal, *summary, _ENTRY.dump_json(entry).decode()))
+
+
+def read_summary(connection: sqlite3.Connection, deal: str) -> DealSummary:
+    """Return the summary in a deal's last row."""
+    query = """SELECT position, traits, doubted, due, watchers FROM journal
+        WHERE deal = ? ORDER BY position DESC LIMIT 1"""
+    rows = connection.execute(declare(query, "journal", text=1), (deal,)).fetchall()
+    return DealSummary(*rows[0]) if rows else DealSummary()
+
+
+def list_entries(connection: sqlite3.Connection, deal: str, upto: int = NUMBER_MAX) -> list[Entry]:
+    """List a deal's entries up to a position, in ledger order."""
+    query = "SELECT entry, position FROM journal WHERE deal = ? AND position <= ? ORDER BY position"
+    rows = connection.execute(declare(query, "journal", text=1), (deal, upto)).fetchall()
+    return [_parse(text) for text, _ in rows]
+
+
+def find_entries(connection: sqlite3.Connection, position: int) -> dict[str, Entry]:
+    """Return the entry at a position, by each deal that it concerns."""
+    statement = declare("SELECT deal, entry FROM journal WHERE position = ?", "journal", position=1)
+    return {deal: _parse(text) for deal, text in connection.execute(statement, (position,)).fetchall()}
+
+
+def find_cited(
+    connection: sqlite3.Connection, reference: str, sender: str, counterparty: str
+) -> list[tuple[str, Entry]]:
+    """List deal and entry of a sender's messages with a reference."""
+    query = "SELECT position FROM reference WHERE reference = ? AND sender = ? AND counterparty = ?"
+    statement = declare(query, "reference", reference=1, party=(2, 3))
+    rows = connection.execute(statement, (reference, sender, counterparty)).fetchall()
+    return [one for (position,) in sorted(set(rows)) for one in find_entries(connection, position).items()]
+
+
+def list_watched(connection: sqlite3.Connection, lei: str) -> list[WatchedDeal]:
+    """List a firm's unarchived deals that may have a conflict."""
+    query = """SELECT deal, watchers, MAX(due), MAX(position), COUNT(*)
+        FROM main.journal INDEXED BY journal_watched
+        WHERE watchers <> '' AND instr(watchers, ?) GROUP BY deal"""
+    return [WatchedDeal(*row) for row in connection.execute(declare(query, "journal"), (lei,)).fetchall()]
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the entries at the positions in the table `gone`, and later ones whose record was deleted."""
+    _parse.cache_clear()
+    query = """DELETE FROM journal WHERE position IN (SELECT position FROM gone UNION
+        SELECT position FROM outcome WHERE position > (SELECT MIN(position) FROM gone) AND agreed = 'null')"""
+    connection.execute(declare(query, "journal outcome"))
+
+
+@lru_cache(maxsize=2048)  # each slice of an order replays the same entries
+def _parse(text: str) -> Entry:
+    return _ENTRY.validate_json(text)

@@ -1,0 +1,156 @@
+"""Apply the rule of canonical.journal to the store: for holds, answers, the work queue and the firm's answer.
+
+Both parties' nodes find the same conflicts from the ledger, so no question is published. The answer is a
+clearance that covers the firm's messages up to a position. A later message can raise a new conflict.
+"""
+
+import sqlite3
+from collections.abc import Iterable, Iterator
+from functools import cache, partial
+from typing import Final, NamedTuple
+
+from canonical.journal.conflicts import Conflict, Effect, find_conflicts
+from canonical.journal.entry import Revision
+from canonical.message import Role
+from canonical.release.finding import CONFLICT, OWN_TERMS, Finding, Supplier, build_finding
+from canonical.result import Result
+from canonical.rules import Rules
+from canonical.settlement.agreed import AgreedFund, add_settlement_details
+from node.consortium.network_state.market_rules import read_for_currency
+from node.consortium.network_state.rules_history import RulesUnavailableError
+from node.consortium.network_state.state import NetworkState
+from node.core.store import journal_table
+from node.core.store.bundle_names import NUMBER_MAX
+from node.core.store.journal_table import name_deal
+from node.pipeline.history.agreed_trades import load_last_revision
+from node.pipeline.history.trade_results import find_current_result
+from node.pipeline.publishing.capabilities import Capability, list_lacking
+from node.pipeline.settlement.facts import load_detail_inputs
+from node.pipeline.trade_notes.clearance import list_answers
+
+_DEFAULT_RULES: Final = Rules()
+
+
+class Parties(NamedTuple):
+    """The LEIs of a trade's firms."""
+
+    broker: str
+    investor: str
+
+    def get_lei(self, role: Role) -> str:
+        """Return the firm that has a role."""
+        return self.broker if role is Role.BROKER else self.investor
+
+    def get_role(self, lei: str) -> Role:
+        """Return a firm's role."""
+        return Role.BROKER if lei == self.broker else Role.INVESTOR
+
+
+class ConflictReader:
+    """Reads conflicts, and keeps those of the last result for its funds and answers. Single-threaded."""
+
+    def __init__(self, state: NetworkState) -> None:
+        self._state = state
+        self._last: tuple[object, list[Conflict]] = (None, [])
+
+    def reset(self) -> None:
+        """Drop what is kept, as rules may have been signed or a day destroyed since."""
+        self._last = (None, [])
+
+    def check(
+        self, connection: sqlite3.Connection, result: Result, role: Role, unproven: Iterable[Finding]
+    ) -> Iterator[Finding]:
+        """Yield a conflict that holds one side's instructions, and then the release check's findings."""
+        parties = Parties(result.broker, result.investor)
+        conflicts = [one for one in self.read_trade(connection, result) if one.effect is Effect.HOLD]
+        for one in list_unanswered(connection, parties, conflicts, role)[:1]:
+            values = {
+                "firm": one.firm.value,
+                "name": one.reference,
+                "deal": name_deal(*parties, result.terms),
+            }
+            yield build_finding(CONFLICT, Supplier(one.firm.value), **values)
+        # Both checks find another side or security. The firm is asked once, and its answer ends both holds.
+        is_asked = any(one.stated and one.stated.subject != one.agreed.subject for one in conflicts)
+        yield from (one for one in unproven if not (is_asked and ("variant", OWN_TERMS) in one.values))
+
+    def read_trade(
+        self, connection: sqlite3.Connection, result: Result, upto: int = NUMBER_MAX
+    ) -> list[Conflict]:
+        """List the conflicts of a result's trade as of a position, answered or not."""
+        parties = Parties(result.broker, result.investor)
+        summary = journal_table.read_summary(connection, deal := name_deal(*parties, result.terms))
+        if not summary.watchers:
+            return []
+        key = (result.id, min(summary.position, upto))
+        if key != self._last[0]:
+            record = load_last_revision(connection, result.trade, result.position)
+            is_doubted = record is not None and record.position <= summary.doubted
+            self._last = (
+                key,
+                self.read_deal(connection, parties, deal, result.trade, upto) if is_doubted else [],
+            )
+        return self._last[1]
+
+    def read_deal(
+        self,
+        connection: sqlite3.Connection,
+        parties: Parties,
+        deal: str,
+        only: str | None = None,
+        upto: int = NUMBER_MAX,
+    ) -> list[Conflict]:
+        """List a deal's conflicts as of a position, answered or not. only: a trade's id."""
+        entries = journal_table.list_entries(connection, deal, upto)
+        revisions = (event.revision for entry in reversed(entries) for event in entry.events)
+        if (last := next(filter(None, revisions), None)) is None:
+            return []
+        load_funds = cache(partial(_load_funds, connection))
+
+        def find_account(trade: str, role: Role, code: str) -> str | None:
+            fund = load_funds(trade).get(code)
+            side = fund and (fund.sides.get(role) or fund.answered.get(role))
+            return side.account if side else None
+
+        return find_conflicts(entries, self._load_rules(parties, last), find_account, only)
+
+    def _load_rules(self, parties: Parties, revision: Revision) -> Rules:
+        """Return the rules whose tolerances apply. A reader without the signed documents tolerates less."""
+        day = revision.subject.trade_date
+        try:
+            rules = self._state.rules_for(*parties, day, revision.position)
+        except RulesUnavailableError:
+            return _DEFAULT_RULES
+        return read_for_currency(rules, self._state.now, day, revision.subject.currency)
+
+
+def _load_funds(connection: sqlite3.Connection, trade: str) -> dict[str, AgreedFund]:
+    result = find_current_result(connection, trade, unreleased=True)
+    inputs = load_detail_inputs(connection, result, None) if result is not None else None
+    return {one.account.code: one for one in add_settlement_details(*inputs)} if inputs else {}
+
+
+def list_unanswered(
+    connection: sqlite3.Connection, parties: Parties, conflicts: Iterable[Conflict], reader: Role
+) -> list[Conflict]:
+    """List the conflicts that are open for one firm.
+
+    The answer of the firm whose message it is ends a conflict for both. The counterparty answers only beside
+    an earlier release, and only for its own instructions.
+    """
+
+    @cache
+    def find_answered(trade: str, firm: Role) -> int:
+        authors = {parties.get_lei(firm), parties.get_lei(reader)}
+        notes = (one for lei in authors for one in list_answers(connection, trade, lei, CONFLICT))
+        own = (one for one in notes if (one.broker, one.investor, one.subject) == (*parties, firm.value))
+        return max((one.upto for one in own), default=-1)
+
+    return [one for one in conflicts if one.position > find_answered(one.trade, one.firm)]
+
+
+def has_earlier_release(connection: sqlite3.Connection, state: NetworkState, lei: str) -> bool:
+    """Return whether a provider of a firm may neither hold a conflict nor let the firm answer it."""
+    firm = state.now.by_lei.get(state.now.sponsors.get(lei, lei))
+    providers = {one.sp for one in firm.delegations} if firm is not None else ()
+    return bool(list_lacking(connection, Capability.CONFLICTS, providers))
