@@ -208,6 +208,7 @@ Act = Literal[
     "confirm_date",
     "not_instructed",
     "instructed_by_hand",
+    "confirm_figures",
 ]
 Acts = Literal["you", "they", "both"]
 AnswerStatus = Literal[
@@ -1226,6 +1227,31 @@ class Confirmation(TypedDict):
     remarks: NotRequired[str]
     replaces: NotRequired[str]
     terms: Terms
+
+
+class ConflictFigures(TypedDict):
+    """One version of a fund's figures, or of the block's if `account` is None. security: its ISIN.
+
+    net: None if it is not stated, or is the counterparty's unmatched amount.
+    """
+
+    account: NotRequired[str]
+    side: Side
+    security: str
+    trade_date: str
+    settlement_date: str
+    quantity: str
+    price: str
+    currency: str
+    net: NotRequired[str]
+    safekeeping_account: NotRequired[str]
+
+
+class ConflictLine(TypedDict):
+    """Agreed figures beside those that the firm has last stated. stated: None if it has withdrawn them."""
+
+    agreed: ConflictFigures
+    stated: NotRequired[ConflictFigures]
 
 
 class ConsumptionTax(TypedDict):
@@ -2259,6 +2285,7 @@ class QueueItem(TypedDict):
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.
+    conflict: both versions of the figures, if a firm's own message contradicts the agreed trade.
     """
 
     key: str
@@ -2292,6 +2319,7 @@ class QueueItem(TypedDict):
     revised_funds: NotRequired[list[RevisedFund]]
     revised_date: NotRequired[str]
     books: NotRequired[BookDifference]
+    conflict: NotRequired[TradeConflict]
 
 
 class QueuedGroup(TypedDict):
@@ -3500,6 +3528,21 @@ class TradeActs(TypedDict):
     on_approval: NotRequired[dict[str, ActionPreview]]
 
 
+class TradeConflict(TypedDict):
+    """A contradiction between an agreed trade and the message `reference` of the party `firm`.
+
+    cause: cancelled, replaced, other_figures, other_amount, other_account, report_changed, notice_cancelled
+    or refused. holds: unsent instructions wait. more_lines: the number of funds that are left out.
+    """
+
+    firm: Role
+    cause: str
+    reference: str
+    holds: bool
+    lines: list[ConflictLine]
+    more_lines: int
+
+
 class TradeNote(TypedDict):
     """A note on a trade. institution: the LEI of the author's side."""
 
@@ -3622,7 +3665,7 @@ class Words(TypedDict):
 
 
 class WorkQueue(TypedDict):
-    """A firm's work queue: differences from its books first, then by deadline, currency and largest amount.
+    """A firm's work queue: conflicts and differences from its books, then by deadline, currency and amount.
 
     count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
     the `offset` of the following items; None at the end. complete: false while archived days are being read.

@@ -17,7 +17,7 @@ from canonical.base import Term
 from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import Assignment, TradeFund
 from canonical.journal.deal import Deal, StatedLine, Trade, replay_deal
-from canonical.journal.entry import AgreedLine, Entry, Line, Revision, Subject
+from canonical.journal.entry import AgreedLine, Entry, Line, Subject
 from canonical.journal.reports import find_shortfalls, total_trade
 from canonical.message import Role
 from canonical.release.arithmetic import CONTEXT
@@ -76,28 +76,39 @@ class Conflict(NamedTuple):
 def find_conflicts(
     entries: Sequence[Entry], rules: Rules, find_account: AccountLookup, only: str | None = None
 ) -> list[Conflict]:
-    """List the conflicts of a deal's agreed trades. entries: in ledger order. only: one trade's id."""
+    """List the conflicts of a deal's agreed trades, the gravest first. only: one trade's id."""
     with localcontext(CONTEXT):
         deal = replay_deal(entries)
         conflicts = list(_check_deal(deal, rules, find_account, only))
-        if not any(trade.refusals for trade in deal.trades.values()):
-            return conflicts
+        if refused := [one for one in _list_trades(deal, only) if one.refusals]:
+            unmet = _check_deal(replay_deal(entries, with_refused=True), rules, find_account, only)
+            conflicts += _list_refusals(refused, sorted(unmet, key=_rank))
+    return sorted(conflicts, key=_rank)
 
-        # After a refusal the agreed terms stand, so nothing is held. But the firm's books may still differ,
-        # also after a later amendment that has not done what the firm asked for.
-        wishes = _check_deal(replay_deal(entries, with_refused=True), rules, find_account, only)
-        unmet = {(one.trade, one.firm): one for one in reversed(list(wishes))}
-        for trade in _list_trades(deal, only):
-            for firm, position in trade.refusals.items():
-                wish, last = unmet.get((trade.id, firm)), trade.revisions[-1]
-                if wish is not None:
-                    figures = (wish.agreed, wish.stated)
-                elif last.position < position:
-                    figures = (Figures(last.subject, total_trade(trade)),) * 2
-                else:
-                    continue
-                conflicts.append(Conflict(trade.id, firm, Cause.REFUSED, Effect.SHOW, position, "", *figures))
-        return conflicts
+
+def _rank(conflict: Conflict) -> tuple[int, bool, int]:
+    """Order by effect. A message in force says more than the withdrawn one before it."""
+    return -conflict.effect, conflict.cause is not Cause.OTHER_FIGURES, -conflict.position
+
+
+def _list_refusals(trades: Sequence[Trade], unmet: Sequence[Conflict]) -> Iterator[Conflict]:
+    """Yield the refused requests. unmet: the conflicts that there are if those count as their authors' word.
+
+    After a refusal the agreed terms stand, so nothing is held. But the firm's books may still differ.
+    """
+    for trade in trades:
+        last = trade.revisions[-1]
+        whole = Figures(last.subject, total_trade(trade))
+        for firm, position in trade.refusals.items():
+            # These outlast an amendment that has not done what the firm asked for.
+            versions = [
+                (one.agreed, one.stated) for one in unmet if (one.trade, one.firm) == (trade.id, firm)
+            ]
+            # The request was about something that the journal does not have, such as a condition.
+            if not versions and last.position < position:
+                versions = [(whole, whole)]
+            for agreed, stated in versions:
+                yield Conflict(trade.id, firm, Cause.REFUSED, Effect.SHOW, position, "", agreed, stated)
 
 
 def _list_trades(deal: Deal, only: str | None) -> list[Trade]:
@@ -174,15 +185,14 @@ class _TradeCheck:
 
     def _is_last_word(self, fund: TradeFund, own: StatedLine) -> bool:
         """Return whether a line's amount prevails over the affirmation, which may accept other charges."""
-        first = next(one for one in self._history[own.line.fund] if one.agreed.line == fund.agreed.line)
-        # The amount was agreed after the firm had stated it, so the present one has had its consent.
-        later = [one for one in self._history[own.line.fund] if one.revision in self._list_since(own)]
-        if any(self._lines.has_amount(own.line, one) for one in later):
+        history = self._history[own.line.fund]
+        # The trade has had this amount since, so the present one has had the firm's consent.
+        start = self._trade.list_since(own.entry.position)[0].position
+        if any(self._lines.has_amount(own.line, one) for one in history if one.revision.position >= start):
             return False
-        return own.entry.position > _get_acceptance_position(first) or self._is_later_correction(first, own)
-
-    def _list_since(self, own: StatedLine) -> list[Revision]:
-        return self._trade.list_since(own.entry.position)
+        first = next(one for one in history if one.agreed.line == fund.agreed.line)
+        accepted_at = first.agreed.affirmed_at or first.revision.position
+        return own.entry.position > accepted_at or self._is_later_correction(first, own)
 
     def _is_later_correction(self, fund: TradeFund, own: StatedLine) -> bool:
         """Return whether a line changes the firm's figures after the counterparty had sent its own."""
@@ -307,7 +317,3 @@ class _TradeCheck:
             Figures(own.statement.subject, own.line),
             (own.entry.source,),
         )
-
-
-def _get_acceptance_position(fund: TradeFund) -> int:
-    return fund.agreed.affirmed_at or fund.revision.position

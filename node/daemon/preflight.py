@@ -408,6 +408,12 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
         yield from (_warning(subject, text) for text in describe_guessed_codes(client))
         yield from (_warning(subject, text) for text in describe_guessed_taxes(client))
+        if settings.affirmations is None and client.may_affirm:
+            text = (
+                "its affirmations accept another price, quantity, split or date than the firm's own. Set"
+                ' affirmations = "automatic" to hold such trades, or "deliberate" if it compares first'
+            )
+            yield _warning(subject, text)
 
 
 def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck]:

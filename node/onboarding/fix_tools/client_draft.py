@@ -86,6 +86,9 @@ def draft_client_file(parties: LogParties, headers: Sequence[RecordedHeader]) ->
     )
     wait, why = round(example.unknown_code_wait_seconds or 0), "for a new fund or security to be added"
     draft.put("", "unknown_code_wait_seconds", wait, InferenceConfidence.GUESS, why)
+    draft.put(
+        "", "affirmations", "automatic", InferenceConfidence.GUESS, 'or "deliberate", if it compares first'
+    )
     _put_messages(draft, parties, headers, example)
     _put_link(draft, parties, headers)
     return draft

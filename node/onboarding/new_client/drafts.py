@@ -56,7 +56,7 @@ def draft_fix_client(
     link: the session's settings that no log shows; None if the client exchanges files.
     """
     found = analyze_log(log, None, sender, lei, counterparty)
-    settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name, "affirmations": "automatic"}
+    settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name}
     logged = [*map(RecordedHeader.of, read_fix_log(log).messages)]
     _, *notes = re.findall(r"^# (.*)$", found.file, re.MULTILINE)  # the first comment is a heading
     unwanted = _learn_from_log(settings, logged, found.client)

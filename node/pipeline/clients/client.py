@@ -115,6 +115,14 @@ class Client:
         """Whether the client may send trade messages, rather than only custodian responses."""
         return not all(map(self.is_custodian, self.settings.reads.values()))
 
+    @property
+    def may_affirm(self) -> bool:
+        """Whether the client is an asset manager's own, and can affirm confirmations."""
+        if self.institution.role is not Role.INVESTOR or self.settings.drop_copy:
+            return False
+        kinds = (one.kind for name in self.settings.reads.values() for one in self.mapping(name).says)
+        return bool(self.format.unmapped) or Kind.AFFIRMATION in kinds
+
     def is_custodian(self, name: str) -> bool:
         """Return whether the mapping `name` reads a custodian's responses to settlement instructions."""
         return self.mapping(name).custodian

@@ -5,7 +5,7 @@ cancelled that it has never paired, although the trade that the message was abou
 """
 
 import sqlite3
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
@@ -14,7 +14,7 @@ from canonical.amounts import plain, total
 from canonical.answer import Answer, AnswerStatus, FundAnswer
 from canonical.answer_text import SEPARATOR, shortened_text
 from canonical.journal.conflicts import Cause, Conflict, Effect
-from canonical.journal.differences import find_difference
+from canonical.journal.differences import FigureDifference, find_difference
 from canonical.journal.entry import shorten_source
 from canonical.message import Kind, Role
 from canonical.result import AnyOutcome, FundState, Result, Status, TradeStatus
@@ -97,18 +97,24 @@ def _correct_agreement(
     if not own:
         return answer
 
-    difference = own[0][1]
-    values = {"field": difference.field, "agreed": difference.agreed, "stated": difference.stated or "0"}
-    funds = {one.stated.line.fund: found.field for one, found in own if one.stated is not None}
-    # Nobody has accepted the difference, so it is reported as the break that it is.
-    if any(_is_about(one, answer) for one in held):
-        texts = render_both("advice_not_as_stated", **values)
+    is_held = any(_is_about(one, answer) for one in held)
+    code = "advice_not_as_stated" if is_held else "advice_as_affirmed"
+    # Once the firm has accepted the difference, the trade is agreed. But some formats have no text beside
+    # "matched", so a fund that moves other securities than its line is still reported as different.
+    funds = {
+        one.stated.line.fund: _describe(code, one.agreed.line.fund, found)
+        for one, found in own
+        if one.stated is not None and (is_held or found.field in _MOVED)
+    }
+    first, difference = own[0]
+    if is_held:
         answer = answer.model_copy(update={"status": AnswerStatus.MISMATCHED, "reason": difference.field})
-        return _add_text(_mark_funds(answer, funds, texts), texts)
-    # The firm has accepted it, so the trade is agreed. Some formats have no text beside "matched", so a
-    # fund that moves other securities than its line is still reported as different.
-    texts = render_both("advice_as_affirmed", **values)
-    return _add_text(_mark_funds(answer, [code for code in funds if funds[code] in _MOVED], texts), texts)
+    return _add_text(_mark_funds(answer, funds), _describe(code, first.agreed.line.fund, difference))
+
+
+def _describe(code: str, fund: str, found: FigureDifference) -> tuple[str, str]:
+    field = f"{fund} {found.field}".strip()
+    return render_both(code, field=field, agreed=found.agreed, stated=found.stated or "0")
 
 
 def _correct_open_funds(connection: sqlite3.Connection, result: Result, answer: Answer) -> Answer:
@@ -127,9 +133,9 @@ def _correct_open_funds(connection: sqlite3.Connection, result: Result, answer: 
         stated = _add_quantities(connection, fund, answer.to[0].kind)
         agreed = _add_quantities(connection, fund, Kind.CONFIRMATION)
         if fund.status is Status.MATCHED and stated != agreed:
-            values = {"field": "quantity", "agreed": plain(agreed), "stated": plain(stated)}
-            texts = render_both("advice_as_affirmed", **values)
-            answer = _mark_funds(answer, [fund.account.code], texts)
+            difference = FigureDifference("quantity", plain(agreed), plain(stated))
+            texts = _describe("advice_as_affirmed", fund.account.code, difference)
+            answer = _mark_funds(answer, {fund.account.code: texts})
             if answer.status in _MATCHED:
                 answer = _add_text(answer.model_copy(update={"status": AnswerStatus.PENDING}), texts)
     return answer
@@ -143,20 +149,22 @@ def _add_quantities(connection: sqlite3.Connection, fund: FundState, kind: Kind)
     return total({part.price: part.quantity for part in parts if part.account == fund.account}.values())
 
 
-def _mark_funds(answer: Answer, codes: Collection[str], texts: tuple[str, str]) -> Answer:
+def _mark_funds(answer: Answer, texts: Mapping[str, tuple[str, str]]) -> Answer:
+    """Report some funds as mismatched. texts: by fund code."""
+
     def mark(fund: FundAnswer) -> FundAnswer:
-        update = {"status": Status.MISMATCHED, "text": texts[0], "text_ja": texts[1]}
-        return fund.model_copy(update=update) if fund.account.code in codes else fund
+        if (own := texts.get(fund.account.code)) is None:
+            return fund
+        return fund.model_copy(update={"status": Status.MISMATCHED, "text": own[0], "text_ja": own[1]})
 
     return answer.model_copy(update={"funds": tuple(map(mark, answer.funds))})
 
 
 def _add_text(answer: Answer, texts: tuple[str, str]) -> Answer:
-    """Put a warning first, where no format's length limit cuts it off."""
     if texts[0] in answer.text:  # it is readdressed
         return answer
     update = {
-        name + suffix: shortened_text(SEPARATOR.join(filter(None, (text, getattr(answer, name + suffix)))))
+        name + suffix: shortened_text(SEPARATOR.join(filter(None, (getattr(answer, name + suffix), text))))
         for name in ("text", "summary")
         for suffix, text in zip(("", "_ja"), texts, strict=True)
     }

@@ -110,7 +110,7 @@ def _group(
     )
     groups = list[OpenConflict]()
     for firm in (role, other):
-        own = sorted((one for one in unanswered if one.firm is firm), key=_rank)
+        own = [one for one in unanswered if one.firm is firm]
         if not own:
             continue
         by_fund = dict[str, Conflict]()
@@ -122,11 +122,6 @@ def _group(
         answer = name_conflict_answer(firm, max(one.position for one in own)) if can_answer else ""
         groups.append(OpenConflict(tuple(by_fund.values()), firm is role, answer, is_one_sided))
     return groups
-
-
-def _rank(conflict: Conflict) -> tuple[object, ...]:
-    """Order by gravity. A message in force says more than the withdrawn one before it."""
-    return -conflict.effect, conflict.cause is not Cause.OTHER_FIGURES, -conflict.position
 
 
 def _build_items(builder: QueueItemBuilder, found: Sequence[OpenConflict], due: str) -> Iterator[QueueItem]:
