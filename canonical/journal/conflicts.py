@@ -24,7 +24,7 @@ from canonical.release.arithmetic import CONTEXT
 from canonical.rules import Rules
 
 AccountLookup: TypeAlias = Callable[[str, Role, str], str | None]
-"""Gives a firm's safekeeping account in a trade, by trade, firm and fund; None if no message has it."""
+"""Gives a firm's safekeeping account in a trade, by trade, firm and fund; None if it is not known."""
 
 
 class Cause(Term):
@@ -163,6 +163,28 @@ class _TradeCheck:
                     yield from self._check_stated(fund, one)
                 elif self._is_withdrawn(fund, one, one.ended_by):
                     yield self._describe_withdrawal(fund, one, one.ended_by)
+            for one in self._list_reconfirmed(fund):
+                yield self._describe(fund, one, Cause.OTHER_FIGURES, self._weigh(fund, one))
+
+    def _list_reconfirmed(self, fund: TradeFund) -> list[StatedLine]:
+        """List the lines that were open when the trade was agreed, and that a later trade has taken.
+
+        The broker may have sent its correction as new, which must not release the wrong trade.
+        """
+        agreed = fund.agreed.line
+        found = (self._taken.get(key) for key in (agreed.fund, agreed.quantity))
+        return [one for one in found if one is not None and self._may_mean(fund, one)][:1]
+
+    @cached_property
+    def _taken(self) -> dict[object, StatedLine]:
+        """The lines for `_list_reconfirmed`, by fund and by quantity."""
+        found, start = dict[object, StatedLine](), self._trade.revisions[0].position
+        for one in self._lines.lines:
+            if one.trade is None or not one.trade.is_agreed or one.is_apart(self._trade):
+                continue
+            if one.entry.position < start < one.trade.revisions[0].position:
+                found[one.line.fund] = found[one.line.quantity] = one
+        return found
 
     def _check_backed(self, fund: TradeFund, own: StatedLine) -> Iterator[Conflict]:
         """Compare the net amount and account of a line that has the fund's quantity and price."""
@@ -234,19 +256,23 @@ class _TradeCheck:
 
     def _check_stated(self, fund: TradeFund, own: StatedLine) -> Iterator[Conflict]:
         """Yield a line in force that no trade has had, beside a fund that the firm has not stated."""
-        if not own.was_agreed and self._may_mean(fund, own):
+        if not own.was_agreed and own.trade in (None, self._trade) and self._may_mean(fund, own):
             yield self._describe(fund, own, Cause.OTHER_FIGURES, self._weigh(fund, own))
 
     def _may_mean(self, fund: TradeFund, own: StatedLine) -> bool:
         """Return whether a line with other figures may be about this trade."""
-        if own.trade not in (None, self._trade):
-            return False
         if own.is_linked(self._trade):
             return True
+        stated, agreed = own.statement.subject, self._revision.subject
+        # The line is here only because it has replaced one of this deal.
+        if (stated.security, stated.trade_date) != (agreed.security, agreed.trade_date):
+            return False
         # A firm may buy and sell on one day, so only the same fund and quantity suggest a mistaken side.
-        if own.statement.subject != self._revision.subject:
-            return (own.line.fund, own.line.quantity) == (fund.agreed.line.fund, fund.agreed.line.quantity)
-        return True
+        is_same_line = (own.line.fund, own.line.quantity) == (
+            fund.agreed.line.fund,
+            fund.agreed.line.quantity,
+        )
+        return stated.side is agreed.side or is_same_line
 
     def _weigh(self, fund: TradeFund, own: StatedLine) -> Effect:
         """Decide whether an affirmation has overruled a line with other figures."""

@@ -55,9 +55,21 @@ def play_cells(
             if some and not saved.exists():
                 _save_network(saved, list_pairs(every if kept else some), providers, version)
             for first in range(0, len(some), WAVE):
-                folder = shutil.copytree(saved, Path(top, "played"))
-                yield _run(_play_wave(some[first : first + WAVE]), folder, CLOSE)
-                shutil.rmtree(folder)
+                talks = [Talk(cell, number) for number, cell in enumerate(some[first : first + WAVE], 1)]
+                yield play_wave(saved, talks, Player)
+
+
+def play_wave(saved: Path, talks: Sequence[Talk], make_player: type["Player"]) -> list:
+    """Play conversations side by side on a copy of a saved network, and return the player's verdicts."""
+
+    async def play() -> list:
+        async with run_saved_network() as network:
+            player = make_player(network, talks)
+            await player.play()
+            return await player.judge()
+
+    with tempfile.TemporaryDirectory(prefix="matrix-") as top:
+        return _run(play(), shutil.copytree(saved, Path(top, "played")), CLOSE)
 
 
 def _save_network(saved: Path, pairs: Pairs, providers: int, version: str) -> None:
@@ -75,13 +87,6 @@ def _run(work: Coroutine, folder: Path, start: datetime):
             return asyncio.run(work)
     finally:
         structlog.reset_defaults()
-
-
-async def _play_wave(cells: Sequence[Cell]) -> list[Outcome]:
-    async with run_saved_network() as network:
-        player = Player(network, [Talk(cell, number) for number, cell in enumerate(cells, 1)])
-        await player.play()
-        return await player.judge()
 
 
 class Player:

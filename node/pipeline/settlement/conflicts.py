@@ -15,7 +15,8 @@ from canonical.message import Role
 from canonical.release.finding import CONFLICT, OWN_TERMS, Finding, Supplier, build_finding
 from canonical.result import Result
 from canonical.rules import Rules
-from canonical.settlement.agreed import AgreedFund, add_settlement_details
+from canonical.settlement.agreed import add_settlement_details
+from canonical.settlement.next_step import Standing
 from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.consortium.network_state.state import NetworkState
@@ -26,6 +27,7 @@ from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.facts import load_detail_inputs
+from node.pipeline.settlement.records import load_instructions
 from node.pipeline.trade_notes.clearance import list_answers
 
 _DEFAULT_RULES: Final = Rules()
@@ -105,12 +107,10 @@ class ConflictReader:
         revisions = (event.revision for entry in reversed(entries) for event in entry.events)
         if (last := next(filter(None, revisions), None)) is None:
             return []
-        load_funds = cache(partial(_load_funds, connection))
+        load_accounts = cache(partial(_load_accounts, connection, parties))
 
-        def find_account(trade: str, role: Role, code: str) -> str | None:
-            fund = load_funds(trade).get(code)
-            side = fund and (fund.sides.get(role) or fund.answered.get(role))
-            return side.account if side else None
+        def find_account(trade: str, role: Role, fund: str) -> str | None:
+            return load_accounts(trade, role).get(fund)
 
         return find_conflicts(entries, self._load_rules(parties, last), find_account, only)
 
@@ -124,10 +124,22 @@ class ConflictReader:
         return read_for_currency(rules, self._state.now, day, revision.subject.currency)
 
 
-def _load_funds(connection: sqlite3.Connection, trade: str) -> dict[str, AgreedFund]:
+def _load_accounts(
+    connection: sqlite3.Connection, parties: Parties, trade: str, role: Role
+) -> dict[str, str]:
+    """Return a firm's safekeeping accounts in a trade, by fund: from its messages, or else as instructed."""
+    accounts = dict[str, str]()
+    for *_, last in load_instructions(connection, parties.get_lei(role), trade).values():
+        # An incomplete instruction has yet to get its account from an SSI.
+        if last.standing is not Standing.INCOMPLETE:
+            accounts[last.instruction.account.code] = last.instruction.own_account
     result = find_current_result(connection, trade, unreleased=True)
     inputs = load_detail_inputs(connection, result, None) if result is not None else None
-    return {one.account.code: one for one in add_settlement_details(*inputs)} if inputs else {}
+    for fund in add_settlement_details(*inputs) if inputs else ():
+        side = fund.sides.get(role) or fund.answered.get(role)
+        if side is not None and side.account is not None:
+            accounts[fund.account.code] = side.account
+    return accounts
 
 
 def list_unanswered(

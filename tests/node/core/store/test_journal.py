@@ -1,0 +1,408 @@
+"""The rule about a firm's own messages, clause by clause: the real matching fills a store's journal.
+
+The trade is 600 shares for fund A and 400 for B, at 1,000 yen, under order O1. The cases are model-written.
+"""
+
+from contextlib import closing
+from datetime import date
+
+import pytest
+from scenes.trading.amended_trades import FREE_A, FUNDS, Step, answer, cancel, figures, report, single, state
+from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
+
+from canonical.encoding import canonical_bytes
+from canonical.journal.acceptance import Acceptance, mark_acceptance
+from canonical.journal.conflicts import find_conflicts
+from canonical.result import Result
+from canonical.rules import Rules
+from node.core.store import decrypted_table, journal_table, outcome_table
+from node.core.store.agreed_encoding import encode_agreed
+from node.core.store.file import open_store
+from node.core.store.journal_rows import build_rows, fill_journal
+
+EVEN, HALF, LATER, SONY = ["A 500", "B 500"], ["A 300", "B 200"], "2026-11-26", "JP3435000009"
+NONE, O2 = {"links": {}}, {"links": {"client_order": "O2"}}
+YEN_MORE = ["A 600 commission=601", "B 400"]
+
+
+def allocate(reference="J", funds=FUNDS, **more):
+    return state("manager", "instruction", reference, funds, **more)
+
+
+def affirm(reference="S", how="automatic"):
+    return Step(
+        "manager", [{"affirmation": f"U{reference}", "answers": reference, "affirmed": True, "how": how}]
+    )
+
+
+def affirmed(reference="S", funds=FUNDS, how="automatic", **more):
+    return [report(reference, funds, **more), affirm(reference, how)]
+
+
+def singly(name="K", funds=FUNDS, how="automatic", **more):
+    """Confirm each fund by itself, and then affirm each."""
+    confirmations = [single(name + one[0], one, **more) for one in funds]
+    return [*confirmations, *(affirm(name + one[0], how) for one in funds)]
+
+
+def fill(reference="E", order="O1", **more):
+    return state("broker", "notice", reference, links={"client_order": order, "execution": reference}, **more)
+
+
+def consent(party, request, how):
+    return Step(party, [answer(party, request).messages[0] | {"how": how}])
+
+
+def account(number, funds=YEN_MORE):
+    return [f"{funds[0]} investor_account={number}", funds[1]]
+
+
+AGREED, CROSSED = [figures("J"), report("S")], [allocate(), report("S")]
+DROPPED = [*affirmed(), figures("J", YEN_MORE)]  # the matching only answers this allocation
+PRICES = ["A 600 price=990", "A 400 price=1015"]
+REPRICED = [report("S2", price="1100", replaces="S"), answer("manager", "S2")]
+SOUND = {
+    "only affirmed": affirmed(),
+    "allocated and affirmed": [allocate(), *affirmed()],
+    "other charges are affirmed": [figures("J", FREE_A), *affirmed()],
+    "a rounded price is affirmed": [allocate(price="1000.004"), *affirmed()],
+    "charges were corrected before the confirmation": [
+        figures("J", YEN_MORE),
+        figures("J2", FREE_A, replaces="J"),
+        *affirmed(),
+    ],
+    "a replacement changes no figure": [
+        figures("J", FREE_A),
+        report("S"),
+        figures("J2", FREE_A, replaces="J"),
+        affirm(),
+    ],
+    "a user accepts a corrected price": [
+        *CROSSED,
+        allocate("J2", price="990", replaces="J"),
+        affirm(how="staff"),
+    ],
+    "a late amount differs by two yen": [*affirmed(), figures("J", ["A 600 commission=602", "B 400"])],
+    "funds at their own prices": [allocate(), *affirmed(funds=["A 600 price=990", "B 400 price=1015"])],
+    "one fund at two prices": [allocate(funds=PRICES), *affirmed(funds=PRICES)],
+    "a trade for each price": [
+        *singly("K", PRICES[:1]),
+        *singly("L", PRICES[1:]),
+        allocate(funds=["A 1000"]),
+    ],
+    "another order is open": [allocate(funds=HALF, quantity="500", **O2), *affirmed()],
+    "another order is confirmed later": [allocate(**O2), *singly(), *affirmed(**O2)],
+    "other funds are confirmed later": [
+        allocate(funds=["C 70"], quantity="70", **NONE),
+        *singly(**NONE),
+        *affirmed(funds=["C 70"], quantity="70", **NONE),
+    ],
+    "another order was cancelled": [allocate(**O2), cancel("manager", "J"), *affirmed()],
+    "a sale is open": [allocate(funds=HALF, quantity="500", side="sell", **NONE), *affirmed(**NONE)],
+    "other figures were cancelled before": [
+        allocate(funds=HALF, quantity="500", **NONE),
+        cancel("manager", "J"),
+        *affirmed(**NONE),
+    ],
+    "cancelled and rebooked": [*CROSSED, cancel("manager", "J"), allocate("J2"), affirm()],
+    "an equal slice was cancelled": [
+        *AGREED,
+        *singly(**NONE),
+        cancel("manager", "J"),
+        answer("broker", "XJ"),
+    ],
+    "consent to another price": [*AGREED, *REPRICED],
+    "a dropped line ends by consent": [*DROPPED, *REPRICED],
+    "a dropped amount ends by consent": [
+        *DROPPED,
+        report("S2", FREE_A, replaces="S"),
+        answer("manager", "S2"),
+    ],
+    "amended and amended back": [
+        *AGREED,
+        figures("J2", EVEN, replaces="J"),
+        answer("broker", "J2"),
+        report("S2", replaces="S"),
+        answer("manager", "S2"),
+    ],
+    "the broker consents after repeating its report": [
+        *AGREED,
+        single("K", "A 600"),
+        figures("J2", EVEN, replaces="J"),
+        answer("broker", "J2"),
+    ],
+    "a pending request": [*AGREED, cancel("manager", "J")],
+    "a request is taken back": [*AGREED, figures("J2", EVEN, replaces="J"), cancel("manager", "J2")],
+    "a consent gives up a request": [*AGREED, figures("J2", EVEN, replaces="J"), *REPRICED],
+    "a refused request is then met": [
+        *AGREED,
+        figures("J2", price="1100", replaces="J"),
+        answer("broker", "J2", agreed=False),
+        *REPRICED,
+    ],
+    "a refused request is corrected": [
+        *AGREED,
+        figures("J2", EVEN, replaces="J"),
+        answer("broker", "J2", agreed=False),
+        figures("J3", FREE_A, replaces="J2"),
+        answer("broker", "J3"),
+    ],
+    "amended to another security": [
+        *AGREED,
+        figures("J2", isin=SONY, replaces="J"),
+        report("S2", isin=SONY, replaces="S"),
+    ],
+    "the same account again": [
+        *affirmed(),
+        figures("J", account(7001)),
+        figures("J2", account(7001), replaces="J"),
+    ],
+    "a report is corrected to the trade": [fill(price="900"), fill("E2", replaces="E"), *singly(**NONE)],
+    "a bust and a new fill": [fill(), cancel("broker", "E"), fill("E2"), *AGREED],
+    "another order is bust": [fill(order="O2"), cancel("broker", "E"), *AGREED],
+    "a bust at another price": [fill(price="900"), cancel("broker", "E"), *singly(**NONE)],
+    "a sale is bust": [fill(side="sell"), cancel("broker", "E"), *singly(**NONE)],
+    "an equal report remains": [fill(), fill("E2", "O2"), *singly(**NONE), cancel("broker", "E")],
+    "the order goes on": [fill(), *singly(**NONE), fill("E2", quantity="2000", price="1010", replaces="E")],
+    "a notice gains its funds": [state("broker", "notice", "N"), report("S", replaces="N"), figures("J")],
+}
+
+HELD = {
+    "cancelled": {
+        "crossed": [*CROSSED, cancel("manager", "J"), affirm(how="deliberate")],
+        "crossed by a user": [*CROSSED, cancel("manager", "J"), affirm(how="staff")],
+        "before the confirmation": [allocate(**NONE), cancel("manager", "J"), *affirmed(**NONE)],
+        "other figures of the order": [allocate(funds=EVEN), cancel("manager", "J"), *affirmed()],
+        "other figures, after the confirmation": [
+            allocate(funds=EVEN, **NONE),
+            report("S", **NONE),
+            cancel("manager", "J"),
+            affirm(),
+        ],
+        "other funds": [allocate(funds=["C 1000"]), cancel("manager", "J"), *affirmed()],
+        "an equal line of another order is open": [
+            *CROSSED,
+            allocate("J2", **O2),
+            cancel("manager", "J"),
+            affirm(),
+        ],
+        "a dropped allocation": [*DROPPED, cancel("manager", "J")],
+        "a dropped allocation, by its first reference": [
+            *DROPPED,
+            figures("J2", YEN_MORE, replaces="J"),
+            cancel("manager", "J"),
+        ],
+        "a dropped allocation, after an amendment": [*DROPPED, *REPRICED, cancel("manager", "J")],
+        "a system's consent overrules it": [
+            *AGREED,
+            cancel("manager", "J"),
+            REPRICED[0],
+            consent("manager", "S2", "automatic"),
+        ],
+        "confirmed anew": [*AGREED, cancel("manager", "J"), answer("broker", "XJ"), *affirmed("S2")],
+    },
+    "replaced": {
+        "a request is overruled": [
+            *AGREED,
+            figures("J2", EVEN, replaces="J"),
+            report("S2", FREE_A, replaces="S"),
+            affirm("S2", "deliberate"),
+        ],
+        "into another deal": [
+            allocate(**NONE),
+            allocate("J2", isin=SONY, replaces="J", **O2),
+            *affirmed(**NONE),
+        ],
+        "before the confirmation": [
+            allocate(),
+            allocate("J2", EVEN, replaces="J"),
+            *affirmed(how="deliberate"),
+        ],
+    },
+    "other_figures": {
+        "corrected by a new trade": [
+            allocate(funds=HALF, quantity="500", **NONE),
+            *singly(**NONE),
+            *affirmed(funds=HALF, quantity="500", **NONE),
+        ],
+        "its fund is corrected by a new trade": [
+            allocate(funds=["C 600", "D 100"], quantity="700", **NONE),
+            *singly(**NONE),
+            *affirmed(funds=["C 600", "D 100"], quantity="700", **NONE),
+        ],
+        "a cent": [allocate(price="1000.01"), *affirmed()],
+        "a bond's price": [allocate(price="0.9951", bond=True), *affirmed(price="0.995", bond=True)],
+        "side": [allocate(), *affirmed(how="deliberate", side="sell")],
+        "side, without references": [allocate(**NONE), *singly(how="deliberate", side="sell", **NONE)],
+        "security": [allocate(), *affirmed(how="deliberate", isin=SONY)],
+        "a crossed correction": [
+            allocate(price="980"),
+            report("S"),
+            allocate("J2", price="990", replaces="J"),
+            affirm(how="deliberate"),
+        ],
+        "a late allocation": [*affirmed(how="deliberate"), allocate(funds=EVEN)],
+        "a late allocation to other funds": [*singly(), allocate(funds=["C 1000"])],
+        "late funds change places": [*singly(), allocate(funds=["A 1000"])],
+        "a user has not seen it": [
+            allocate(funds=HALF, quantity="500", **NONE),
+            *singly(how="staff", **NONE),
+        ],
+        "the second of two equal slices": [*AGREED, allocate("J2"), *affirmed("S2", EVEN)],
+        "its cancellation is refused": [
+            allocate(),
+            *affirmed(funds=EVEN),
+            cancel("manager", "J"),
+            answer("broker", "XJ", agreed=False),
+        ],
+    },
+    "other_amount": {
+        "three yen": [*affirmed(), figures("J", ["A 600 commission=603", "B 400"])],
+        "a crossed correction": [
+            figures("J", YEN_MORE),
+            report("S"),
+            figures("J2", FREE_A, replaces="J"),
+            affirm(),
+        ],
+    },
+    "other_account": {
+        "changed": [*affirmed(), figures("J", account(7001)), figures("J2", account(7002), replaces="J")],
+    },
+    "report_changed": {
+        "bust before the booking": [fill(), cancel("broker", "E"), *AGREED],
+        "another order cannot cover it": [fill(), fill("E2", "O2"), cancel("broker", "E"), *AGREED],
+        "nor can a block's notice": [fill(), cancel("broker", "E"), state("broker", "notice", "N"), *AGREED],
+        "bust, without order numbers": [fill(), *singly(**NONE), cancel("broker", "E")],
+        "quantity": [fill(), *singly(**NONE), fill("E2", quantity="900", replaces="E")],
+        "price": [fill(), *singly(**NONE), fill("E2", price="1001", replaces="E")],
+        "date": [fill(), *singly(**NONE), fill("E2", settlement_date=LATER, replaces="E")],
+        "price of an order booked in part": [
+            fill(),
+            *singly(funds=HALF, **NONE),
+            fill("E2", price="1001", replaces="E"),
+        ],
+        "one of two orders in an average": [
+            fill(quantity="600", price="990"),
+            fill("E2", "O2", quantity="400", price="1015"),
+            *singly(**NONE),
+            cancel("broker", "E"),
+        ],
+    },
+}
+
+
+@pytest.fixture(scope="module")
+def connection(tmp_path_factory):
+    with closing(open_store(tmp_path_factory.mktemp("journal") / "store")) as found:
+        yield found
+
+
+@pytest.fixture
+def store(connection):
+    connection.execute("BEGIN")
+    yield connection
+    connection.execute("ROLLBACK")
+
+
+def enter(store, replica, step):
+    sides = (BROKER, INVESTOR) if step.party == "broker" else (INVESTOR, BROKER)
+    messages = (
+        mark_acceptance(message(one), Acceptance(one.get("how", "undeclared"))) for one in step.messages
+    )
+    outcomes = replica.apply(sent := submission(sides[0], *messages))
+    assert outcomes[0].kind == "receipt", outcomes[0].problems
+    position, text = outcomes[0].position, canonical_bytes(sent).decode()
+    decrypted_table.insert(
+        store, decrypted_table.DecryptedRow(position, sides[0], sent.source, None, text, "", b"")
+    )
+    journal_table.insert(store, build_rows(store, sent, outcomes, {}, date.min))
+    names = [(one.reference, position, sides[0], one.kind.value, sides[1], None) for one in sent.messages]
+    decrypted_table.insert_references(store, names)
+    for one in outcomes:
+        record = encode_agreed(one.agreed) if isinstance(one, Result) and one.agreed else ""
+        outcome_table.insert(store, one, canonical_bytes(one), record)
+
+
+def play(store, steps, rules=None, agreed_account=None):
+    """Return cause and effect of the gravest conflict, if any. No summary may hide it from a reader."""
+    replica, found = Replica(rules=Rules.model_validate(rules or {})), []
+    for step in steps:
+        enter(store, replica, step)
+    assert store.execute("SELECT 1 FROM outcome WHERE status = 'MAGR'").fetchall()
+    rows = store.execute("SELECT * FROM journal").fetchall()
+    for deal in {row[0] for row in rows}:
+        entries, summary = journal_table.list_entries(store, deal), journal_table.read_summary(store, deal)
+        revised = {one.trade: entry.position for entry in entries for one in entry.events if one.revision}
+        conflicts = find_conflicts(entries, replica.rules, lambda *_: agreed_account)
+        assert all(summary.watchers and revised[one.trade] <= summary.doubted for one in conflicts)
+        found += conflicts
+    # An upgrade builds the same rows.
+    store.execute("DELETE FROM journal")
+    fill_journal(store)
+    assert store.execute("SELECT * FROM journal").fetchall() == rows
+    return next(((one.cause.value, one.effect.name) for one in found), None)
+
+
+@pytest.mark.parametrize("name", SOUND)
+def test_sound_business_has_no_conflict(store, name):
+    assert play(store, SOUND[name]) is None
+
+
+@pytest.mark.parametrize(("cause", "name"), [(cause, name) for cause in HELD for name in HELD[cause]])
+def test_a_contradicted_trade_is_held(store, cause, name):
+    assert play(store, HELD[cause][name]) == (cause, "HOLD")
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        {"funds": EVEN},
+        {"price": "1100"},
+        {"settlement_date": LATER},
+        {"trade_date": "2026-11-19"},
+        {"funds": HALF, "quantity": "500"},
+    ],
+    ids=str,
+)
+@pytest.mark.parametrize(
+    ("how", "effect"), [("automatic", "HOLD"), ("undeclared", "SHOW"), ("deliberate", "ANSWER")]
+)
+def test_the_link_decides_whether_an_affirmation_accepts_other_figures(store, other, how, effect):
+    assert play(store, [allocate(), *affirmed(how=how, **other)]) == ("other_figures", effect)
+
+
+def test_a_deliberate_acceptance_outlasts_an_amendment(store):
+    assert play(store, [allocate(funds=EVEN), *affirmed(how="deliberate"), *REPRICED])[1] == "ANSWER"
+
+
+@pytest.mark.parametrize("later", [[], REPRICED], ids=["at once", "after another amendment"])
+def test_a_refused_cancellation_is_only_shown(store, later):
+    steps = [*AGREED, cancel("manager", "J"), answer("broker", "XJ", agreed=False), *later]
+    assert play(store, steps) == ("refused", "SHOW")
+
+
+@pytest.mark.parametrize(
+    ("agreed", "found"), [("7002", None), (None, None), ("7001", ("other_account", "HOLD"))]
+)
+def test_a_dropped_allocations_account_is_compared(store, agreed, found):
+    assert play(store, [*affirmed(), figures("J", account(7002))], agreed_account=agreed) == found
+
+
+@pytest.mark.parametrize(("commission", "found"), [(607, None), (608, ("other_amount", "HOLD"))])
+def test_a_signed_tolerance_widens_the_bound_for_amounts(store, commission, found):
+    rules = {"compare": {"fund": {"net": {"code": "MNMX", "below": 5, "above": 5}}}}
+    assert (
+        play(store, [*affirmed(), figures("J", [f"A 600 commission={commission}", "B 400"])], rules) == found
+    )
+
+
+@pytest.mark.parametrize(("price", "found"), [("1005", None), ("1006", ("other_figures", "HOLD"))])
+def test_a_signed_tolerance_covers_an_allocated_price(store, price, found):
+    rules = {"compare": {"block": {"price": {"code": "MNMX", "below": 5, "above": 5}}}}
+    assert play(store, [allocate(price=price), *affirmed()], rules) == found
+
+
+@pytest.mark.parametrize("steps", [AGREED, affirmed(), [allocate(), *singly()]])
+def test_an_ordinary_deal_is_never_replayed(store, steps):
+    play(store, steps)
+    assert journal_table.list_watched(store, INVESTOR) == []

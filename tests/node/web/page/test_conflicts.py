@@ -1,0 +1,255 @@
+"""A trade contradicts a firm's own message: holds, answers, Today and the firm's answer, at two nodes."""
+
+import asyncio
+import itertools
+import json
+import re
+
+import pytest
+import pytest_asyncio
+from scenes.nodes.memory_ledger import MemoryLedger
+from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, client, founded
+from scenes.nodes.scene import PACE, in_folder, running, until
+from scenes.page.acting_firms import firms
+from scenes.page.page_users import person
+from scenes.settlement.custodians import custodian_settings
+from scenes.stores.store_reader import open_reader
+from scenes.trading.trades import message
+
+from node.consortium.setup.settings import ClientSettings
+from node.pipeline.clients.staff import encode_staff_messages
+from node.pipeline.replica.assembly import business_date
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.work_queue import WorkQueueQuery, load_work_queue
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+__all__ = ["firms"]
+FUNDS, NUMBERS = tuple(f"P{number}" for number in range(30)), itertools.count()
+RIGHT, ASK = "The agreed figures are right", "Ask to cancel this trade"
+LINKS = {"automatic": "automatic", "deliberate": "deliberate", "released": None}
+SONY = "JP3435000009"
+
+
+def describe_client(name, lei, affirmations=None):
+    settings = {"name": name, "institution": lei, "format": "canonical", "link": client("broker").link}
+    return ClientSettings.model_validate(settings | {"affirmations": affirmations})
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def scene(tmp_path_factory):
+    found = in_folder(tmp_path_factory.mktemp("conflicts"), MemoryLedger(), {})
+    plan = {"securities": [{"isin": one, "kind": "share"} for one in ("JP3633400001", SONY)]}
+    for node in found.nodes.values():
+        node.network = founded(SERVED, also=FUNDS, plan=plan, agreeing={"own_figures_first": False})
+    for node, lei, links in ((found.sp1, BROKER, {"broker": None}), (found.sp2, INVESTOR, LINKS)):
+        own = (describe_client(name, lei, how) for name, how in links.items())
+        node.clients = (custodian_settings("mt", {"MT548": "MT548"}, institution=lei), *own)
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = business_date(node.network)
+    async with running(found):
+        yield found
+
+
+class Trade:
+    """A trade at 1,000 yen, with a fund, an order and a quantity of its own. link: the manager's."""
+
+    def __init__(self, scene, link="automatic"):
+        self.scene, self.link, self.number = scene, link, next(NUMBERS)
+        self.name, self.quantity = f"S{self.number}", 1000 + self.number * 100
+
+    async def send(self, client, *messages):
+        """Send canonical messages, and wait for both nodes."""
+        parsed = tuple(message({"broker": BROKER, "investor": INVESTOR, **one}) for one in messages)
+        node = self.scene.sp1 if client == "broker" else self.scene.sp2
+        await node.arrives(client, encode_staff_messages(parsed).replace(b'"jasdec"', b'"proprietary"'))
+        await self.scene.settled()
+
+    async def state(self, client, kinds, name, less=0, words="", **more):
+        """State the trade. less: than its quantity. words: further figures of its fund."""
+        size = str(self.quantity - less)
+        terms = {"funds": [f"P{self.number} {size} {words}"], "quantity": size, "price": "1000"}
+        terms |= {"links": {"client_order": f"O{self.number}"}, **more}
+        await self.send(client, *({kind: f"{name}{self.number}", **terms} for kind in kinds.split()))
+
+    async def allocate(self, name="J", **more):
+        """Allocate it with amounts."""
+        await self.state(self.link, "instruction calculation", name, **more)
+
+    async def confirm(self, name="S", **more):
+        """Confirm it."""
+        await self.state("broker", "notice confirmation", name, **more)
+
+    async def affirm(self, name="S", **more):
+        """Affirm a confirmation."""
+        answers = f"{name}{self.number}"
+        await self.send(
+            self.link, {"affirmation": f"U{answers}", "answers": answers, "affirmed": True, **more}
+        )
+
+    async def cancel(self):
+        """Cancel the allocation."""
+        await self.send(self.link, {"cancellation": f"X{self.number}", "cancels": f"J{self.number}"})
+
+    async def overrule(self, **own):
+        """Allocate other figures, and affirm the broker's."""
+        await self.allocate(**own)
+        await self.confirm()
+        await self.affirm()
+
+    def instructed(self):
+        """List the functions of the messages that both custodians have got."""
+        query = "SELECT bytes FROM delivery WHERE client = 'custodian'"
+        texts = (raw.decode() for node in (self.scene.sp1, self.scene.sp2) for (raw,) in node.rows(query))
+        return [re.search(r"23G:(\w+)", one)[1] for one in texts if f"SETT//UNIT/{self.quantity}," in one]
+
+    def answer(self, name="J"):
+        """Return the last answer to one of the manager's messages."""
+        rows = self.scene.sp2.rows("SELECT bytes FROM delivery WHERE client = ? ORDER BY number", self.link)
+        answers = (json.loads(raw) for (raw,) in reversed(rows))
+        return next(one for one in answers if one["to"][0]["reference"] == f"{name}{self.number}")
+
+    def items(self, firm):
+        """List a firm's queue items about the trade, which must come before all without a conflict."""
+        trade = firm.trade(self.name).trade
+        with open_reader(firm.node) as view:
+            items = load_work_queue(view, person("system", firm.lei).rights, WorkQueueQuery()).items
+        assert list(items) == sorted(items, key=lambda one: one.conflict is None)
+        return [one for one in items if one.trade and one.trade.id == trade]
+
+
+async def test_both_sides_wait_until_the_firm_confirms_the_agreed_figures(scene, firms):
+    trade = Trade(scene)
+    await trade.overrule(less=10)
+    assert (trade.instructed(), trade.answer()["status"]) == ([], "mismatched")
+    [ours], [theirs] = trade.items(firms[INVESTOR]), trade.items(firms[BROKER])
+    for item in (ours, theirs):
+        [line] = item.conflict.lines
+        assert (line.agreed.quantity, line.stated.quantity) == (str(trade.quantity), str(trade.quantity - 10))
+        assert item.title.en.endswith("Your instructions are held.")
+        assert item.dismissible is None
+    assert ours.conflict.lines[0].stated.net == str((trade.quantity - 10) * 10_011 // 10)
+    assert theirs.conflict.lines[0].stated.net is None
+    page, buttons = await firms[BROKER].open(trade.name)
+    assert f"{trade.quantity - 10:,}" in page
+    assert RIGHT not in buttons
+
+    assert await firms[INVESTOR].press(trade.name, RIGHT) == "done"
+    await until(lambda: trade.instructed() == ["NEWM", "NEWM"])
+    assert [trade.items(one) for one in firms.values()] == [[], []]
+
+
+@pytest.mark.parametrize("own", [{"side": "sell"}, {"isin": SONY}], ids=["side", "security"])
+@pytest.mark.parametrize("link", ["released", "deliberate"])
+async def test_only_the_firms_answer_overrules_side_or_security(scene, firms, link, own):
+    trade, firm = Trade(scene, link), firms[INVESTOR]
+    await trade.overrule(**own)
+    assert (trade.instructed(), trade.answer()["status"]) == ([], "mismatched")
+    [offer] = (
+        one for one in (await firm.api("GET", trade.name))["further_acts"] if one["act"] == "confirm_figures"
+    )
+    await firm.api("POST", trade.name, {"act": offer["name"]})
+    await until(lambda: trade.instructed() == ["NEWM", "NEWM"])
+
+
+@pytest.mark.parametrize(("link", "items"), [("released", 1), ("deliberate", 0)])
+async def test_other_links_accept_by_affirming(scene, firms, link, items):
+    trade = Trade(scene, link)
+    await trade.overrule(less=10)
+    assert trade.instructed() == ["NEWM", "NEWM"]
+    assert len(trade.items(firms[INVESTOR])) == items
+    answer = trade.answer()
+    assert (answer["status"], answer["funds"][0]["status"]) == ("matched", "MISM")
+    assert f"quantity is {trade.quantity}, not {trade.quantity - 10}" in answer["text"]
+
+
+async def test_a_client_cannot_mark_its_own_affirmation(scene):
+    trade = Trade(scene)
+    await trade.allocate(less=10)
+    await trade.confirm()
+    await trade.affirm(remarks='YKJO/["own_condition","affirmations","staff",null,[]]')
+    assert (trade.instructed(), trade.answer()["status"]) == ([], "mismatched")
+
+
+@pytest.mark.parametrize("own", [{"less": 10}, {"price": "990"}, {"words": "commission=0"}], ids=str)
+async def test_accept_needs_no_second_answer(scene, firms, own):
+    trade, firm = Trade(scene), firms[INVESTOR]
+    await trade.allocate(**own)
+    await trade.confirm()
+    [offer] = (one for one in (await firm.api("GET", trade.name))["acts"] if one["act"] == "accept")
+    await firm.api("POST", trade.name, {"act": offer["name"]})
+    await until(lambda: trade.instructed() == ["NEWM", "NEWM"])
+    assert trade.items(firm) == []
+
+
+async def test_a_new_equal_allocation_ends_the_hold(scene, firms):
+    trade = Trade(scene)
+    await trade.allocate(words="commission=0")
+    await trade.confirm()
+    await trade.cancel()
+    await trade.affirm()
+    assert trade.instructed() == []
+    await trade.allocate("K")
+    await until(lambda: trade.instructed() == ["NEWM", "NEWM"])
+    assert trade.items(firms[INVESTOR]) == []
+
+
+async def test_a_late_cancellation_is_denied_and_the_firm_can_ask_to_cancel(scene, firms):
+    trade, firm = Trade(scene), firms[INVESTOR]
+    await trade.confirm()
+    await trade.affirm()
+    assert ASK not in (await firm.open(trade.name))[1]
+    await trade.allocate(words="commission=0")
+    assert await firm.press(trade.name, RIGHT) == "done"
+    await until(lambda: not trade.items(firm))
+
+    await trade.cancel()
+    assert trade.answer("X")["status"] == "cancel_refused"
+    [ours], [theirs] = trade.items(firm), trade.items(firms[BROKER])
+    assert ours.title.en == (
+        f"You have cancelled J{trade.number}, but the trade is agreed. Your custodian was instructed."
+    )
+    assert (ours.dismissible, theirs.dismissible) == (None, theirs.key)
+    assert trade.instructed() == ["NEWM", "NEWM"]
+
+    assert await firm.press(trade.name, ASK) == "done"
+    offers = (await firms[BROKER].api("GET", trade.name))["acts"]
+    await firms[BROKER].api("POST", trade.name, {"act": offers[0]["name"]})
+    await until(lambda: trade.instructed() == ["NEWM", "CANC", "NEWM", "CANC"])
+
+
+async def test_a_changed_account_is_shown(scene, firms):
+    trade = Trade(scene)
+    await trade.confirm()
+    await trade.affirm()
+    words = f"commission={trade.quantity + 1}"
+    await trade.allocate(words=words)
+    assert trade.items(firms[INVESTOR]) == []
+    await trade.allocate("K", words=f"{words} investor_account=7002", replaces=f"J{trade.number}")
+    [item] = trade.items(firms[INVESTOR])
+    assert (item.conflict.cause, item.columns.theirs) == ("other_account", "7002")
+
+
+async def test_a_correction_sent_as_new_does_not_release_the_wrong_trade(scene):
+    trade = Trade(scene)
+    await trade.allocate(less=10, links={})
+    await trade.confirm(links={})
+    await trade.affirm()
+    await trade.confirm("T", less=10, links={})
+    assert trade.answer()["status"] == "matched"
+    await asyncio.sleep(3 * PACE.look)  # holds are checked again
+    await scene.settled()
+    assert trade.instructed() == []
+
+
+@pytest.mark.parametrize(
+    ("rule", "button"), [("accept", RIGHT), ("confirm_figures", RIGHT), ("withdraw", ASK)]
+)
+async def test_a_two_person_rule_covers_both_answers(scene, firms, rule, button):
+    trade, firm = Trade(scene), firms[INVESTOR]
+    await trade.allocate(less=10)
+    await trade.confirm()
+    await trade.cancel()
+    await trade.affirm()
+    with firm.requiring(rule):
+        assert await firm.press(trade.name, button) == "proposed"
+    assert (trade.instructed(), firm.status(trade.name)) == ([], "MAGR")
