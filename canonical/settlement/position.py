@@ -7,21 +7,36 @@ waits while its position is changing, and must otherwise be proved distinct from
 A reference can prove two trades distinct; a missing one proves nothing. A quantity that a trade moves
 between its funds enters the new position only when it has left the old one. A new trade may move quantity
 too, so it waits as a whole, and also for a change in other funds of its order.
+A pending correction that moves no quantity holds only the trades that could be its rebooking.
 """
 
 import hashlib
-from collections.abc import Collection, Iterable
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from decimal import Decimal
 from typing import Final, NamedTuple
 
 from canonical.agreed.record import AgreedTrade
+from canonical.amounts import total
 from canonical.base import Term
-from canonical.identifiers import Link, LinkKind
-from canonical.message import Kind, Role
+from canonical.identifiers import FundAccount, Link, LinkKind
+from canonical.message import (
+    AllocationInstruction,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Kind,
+    Message,
+    Role,
+)
+from canonical.settlement.annotations import list_parts
 from canonical.settlement.next_step import Standing
 from canonical.source import Source
+from canonical.trade import Terms
 
 _ORDERS: Final = {LinkKind.CLIENT_ORDER: "c", LinkKind.BROKER_ORDER: "b"}
 _ALLOCATIONS: Final = (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION)
+_STATEMENTS: Final = (ExecutionNotice, AllocationInstruction, Confirmation, InvestorCalculation)
 
 
 class Exposure(Term):
@@ -74,12 +89,61 @@ def keeps_positions(old: AgreedTrade, new: AgreedTrade) -> bool:
 
 
 def _list_quantities(trade: AgreedTrade) -> set[tuple[object, ...]]:
-    found = set[tuple[object, ...]]()
-    for fund in trade.funds:
-        security = fund.terms.instrument.isin or fund.terms.instrument.japan_code
-        position = (fund.terms.side, security, fund.terms.trade_date, fund.account.scheme, fund.account.code)
-        found.add((*position, fund.quantity))
-    return found
+    return {(_name_deal(one.terms), _name_fund(one.account), one.quantity) for one in trade.funds}
+
+
+def _name_deal(terms: Terms) -> tuple[object, ...]:
+    return terms.side, terms.instrument.isin or terms.instrument.japan_code, terms.trade_date
+
+
+def _name_fund(account: FundAccount) -> tuple[object, ...]:
+    return account.scheme, account.code
+
+
+def would_keep_positions(agreed: AgreedTrade, draft: Sequence[Message]) -> bool:
+    """Return whether the messages of one firm's pending change leave each quantity in its position."""
+    deal, quantities = _name_deal(agreed.terms), _list_quantities(agreed)
+    restated = {_name_fund(part.account) for message in draft for part in list_parts(message)}
+    for message in draft:
+        # A cancellation frees quantity, which any new trade may rebook.
+        if not isinstance(message, _STATEMENTS):
+            return False
+        # With another side, security or trade date, the whole trade leaves its positions.
+        if _name_deal(message.terms) != deal:
+            return False
+        # The block shrinks or grows, and a new trade may be the difference.
+        if message.block is not None and message.block.quantity != agreed.block.quantity:
+            return False
+        # Quantity moves between funds, or to a new one.
+        if any((deal, *fund) not in quantities for fund in _sum_funds(message).items()):
+            return False
+        # Without a block, only the replaced message shows whether a fund is left out.
+        if message.block is None and not _list_replaced_funds(agreed, message) <= restated:
+            return False
+    return True
+
+
+def _sum_funds(message: Message) -> dict[object, Decimal]:
+    parts = defaultdict[object, list[Decimal]](list)
+    for one in list_parts(message):
+        parts[_name_fund(one.account)].append(one.quantity)
+    return {fund: total(quantities) for fund, quantities in parts.items()}
+
+
+def _list_replaced_funds(agreed: AgreedTrade, message: Message) -> set[tuple[object, ...]]:
+    """Return the funds of the agreed message that a message replaces; all if it names no such message."""
+    named = [
+        part
+        for part in agreed.parts
+        if (message.author, message.replaces) in ((one.author, one.reference) for one in part.sources)
+    ]
+    return {_name_fund(part.figures.account) for part in named or agreed.parts}
+
+
+def shares_quantity(one: AgreedTrade, other: AgreedTrade) -> bool:
+    """Return whether a trade's block or fund has the quantity of the other's block or of a fund of it."""
+    ours, theirs = ({each.block.quantity, *(fund.quantity for fund in each.funds)} for each in (one, other))
+    return not ours.isdisjoint(theirs)
 
 
 def assess(standing: Standing, trade: Proof, *, is_due: bool, is_same_quantity: bool = False) -> Proof:

@@ -71,10 +71,12 @@ class PositionReader:
         query = f"SELECT trade {_OTHERS} AND exposure = ''"
         return {trade for (trade,) in self._fetch(declare(query, "instruction", text=1))}
 
-    def find_related(self, exposure: str, orders: str, skipped: Sequence[str]) -> PositionRow | None:
+    def find_related(
+        self, exposure: str, orders: str, skipped: Sequence[str], passed: Iterable[str] = ()
+    ) -> PositionRow | None:
         """Return an instruction with an exposure whose trade shares or has shared a fund or an order.
 
-        skipped: the trades whose kept instructions do not count.
+        skipped: the trades whose kept instructions do not count. passed: references that do not count.
         Cancellations leave in the order of the accounts, so the last is usually the only one to wait for.
         """
         query = f"""SELECT {_COLUMNS} {_OTHERS} AND exposure = ?3
@@ -82,9 +84,10 @@ class PositionReader:
                 OR +trade IN (SELECT trade {_OTHERS} AND ({_OF_FUNDS} OR +account IN (
                     SELECT account FROM instruction WHERE position_key = ?1 AND trade = ?2))))
             AND NOT (trade IN (SELECT value FROM json_each(?6)) AND standing = 'kept')
+            AND +reference NOT IN (SELECT value FROM json_each(?7))
             ORDER BY orders DESC, trade DESC, account DESC LIMIT 1"""  # noqa: S608 - constants
         values = (exposure, self._funds, json.dumps(orders.split()), json.dumps(skipped))
-        rows = self._fetch(declare(query, "instruction", text=1), *values)
+        rows = self._fetch(declare(query, "instruction", text=1), *values, json.dumps([*passed]))
         return PositionRow(*rows[0]) if rows else None
 
     def list_ended(self) -> dict[str, bool]:

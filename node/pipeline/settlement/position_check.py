@@ -6,19 +6,21 @@ again when another instruction enters the position. So a check reads only the in
 
 import sqlite3
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 
 from canonical.contracts.facade import (
     CONSENT_KINDS,
     COUNTERPARTY,
     Change,
+    Feature,
     Half,
     account_key,
     change_key,
     half_key,
+    has_feature,
     link_in,
     links_of,
     read_drafts,
@@ -44,6 +46,8 @@ from canonical.settlement.position import (
     build_proof,
     find_unproved_side,
     keeps_positions,
+    shares_quantity,
+    would_keep_positions,
 )
 from canonical.source import Source
 from canonical.trade_ids import plain_id
@@ -139,11 +143,20 @@ class PositionCheck:
         if others.is_empty() and not manual and not rebooked.has_candidates():
             return []
 
-        # The trade may replace one that is changing, and both could settle. No proof rules that out.
         proof = self._read_proof(connection, result.trade)
-        if finding := self._find_change(connection, result, new, others, rebooked, proof.orders):
+
+        @cache
+        def can_pass(trade: str) -> bool:
+            # A firm that accepts no proof is asked once the other trade stands, so the new one waits.
+            return not asks_always and self._is_unrelated_correction(connection, trade, result, proof)
+
+        # The trade may replace one that is changing, and both could settle. No proof alone rules that out.
+        if finding := self._find_change(
+            connection, result, new, others, rebooked, proof.orders, can_pass=can_pass
+        ):
             return [finding]
         # The same holds if the firm has instructed the changing trade by other means.
+        manual = [one for one in manual if one.exposure != Exposure.CHANGING or not can_pass(one.trade)]
         for other in manual:
             if other.exposure == Exposure.CHANGING:
                 return [self._describe_wait(connection, new, other)]
@@ -164,25 +177,68 @@ class PositionCheck:
         others: PositionReader,
         rebooked: RebookingFinder,
         orders: str,
+        *,
+        can_pass: Callable[[str], bool],
     ) -> Finding | None:
         """Return the wait for another trade's instruction. If it is kept for good, ask the firm.
 
         The new trade may replace the other, and both could settle. For example, a trade is cancelled and
         rebooked at another price. The rebooking leaves once the custodian confirms the cancellation.
+        can_pass: tells whether another trade's pending change is no reason to wait.
         """
-        lei, cleared = new.owner.lei or "", list[str]()
+        lei, cleared, passed = new.owner.lei or "", list[str](), set[str]()
         for trade in sorted(others.list_unassessed() | rebooked.list_unassessed()):
             self._assess(connection, lei, trade)
         while last := (
-            others.find_related(Exposure.CHANGING, orders, cleared) or rebooked.find_rebooked(orders, cleared)
+            others.find_related(Exposure.CHANGING, orders, cleared, passed)
+            or rebooked.find_rebooked(orders, cleared)
         ):
             if self._assess(connection, lei, last.trade)[last.reference] is Exposure.CHANGING:
+                # The other trade's current instructions count as standing. Its outdated ones come up again.
+                if can_pass(last.trade) and (
+                    current := self._list_current(connection, lei, last.trade) - passed
+                ):
+                    passed |= current
+                    continue
                 if last.standing != Standing.KEPT:
                     return self._describe_wait(connection, new, last)
                 if finding := self._ask_about(connection, result, new, new.role, last):
                     return finding
                 cleared.append(last.trade)
         return None
+
+    def _is_unrelated_correction(
+        self, connection: sqlite3.Connection, trade: str, result: Result, proof: Proof
+    ) -> bool:
+        """Return whether a trade only awaits consent to a correction that a new trade cannot be a part of.
+
+        For example, a new commission for 1,000 shares is unanswered, and the funds buy 500 in another order.
+        result, proof: the new trade's.
+        """
+        last = last_final_result(connection, trade)
+        # All pending changes must be known. Only drafts list them, and only a final result fixes them.
+        if last is None or not has_feature(last.contract, Feature.DRAFTS):
+            return False
+        drafts = read_drafts(partial(self._deliveries.find_record, connection), trade)
+        old, new = load_last_revision(connection, trade, sys.maxsize), load_agreed(connection, result)
+        # It is changing for another reason, such as an agreed cancellation, or there is nothing to compare.
+        if not drafts or old is None or new is None:
+            return False
+        # Either firm's draft may be accepted, and the new trade may rebook any quantity that it frees.
+        if not all(would_keep_positions(old, one.messages) for one in drafts):
+            return False
+        # The firms may have booked the correction as a new trade, even under another order number.
+        if shares_quantity(old, new):
+            return False
+        # It needs the same proof as beside a trade that stands.
+        return find_unproved_side(proof, self._read_proof(connection, trade)) is None
+
+    def _list_current(self, connection: sqlite3.Connection, lei: str, trade: str) -> set[str]:
+        """Return the references of the last instructions of a trade's agreed funds, unless outdated."""
+        _, funds = self._read_trade(connection, trade)
+        latest = {one.account: one.reference for one in list_exposures(connection, lei, trade)}
+        current = {reference for fund, reference in latest.items() if fund in (funds or ())}
+        return current.difference(list_outdated(connection, lei, trade))
 
     def _find_unconfirmed_decrease(
         self, connection: sqlite3.Connection, result: Result, new: SettlementInstruction

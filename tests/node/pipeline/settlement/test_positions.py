@@ -14,7 +14,7 @@ from scenes.page.page_users import person
 from scenes.page.page_views import viewing
 from scenes.settlement.instructed_custodians import status
 from scenes.settlement.replanning import assert_plans_at_rest
-from scenes.trading.amended_trades import USUAL, Step, answer, cancel, figures, report
+from scenes.trading.amended_trades import USUAL, Step, answer, cancel, figures, report, single
 from scenes.trading.touch_lists import list_causes
 
 from node.pipeline.replica.assembly import business_date
@@ -345,3 +345,77 @@ async def test_a_replacement_waits_only_for_its_own_cancellation(tmp_path):
         await scene.sp1.arrives("manager", status(list_sent(scene, "manager")[2][2], "CPRC//CAND"))
         await until(lambda: list_functions(scene, "manager") == "NNCCN")
         assert list_sent(scene, "manager")[-1][1] == 1100
+
+
+def further(*funds):
+    """Agree another order: by default, 300 and 200 shares."""
+    funds = funds or ("A 300", "B 200")
+    return allocated("B", "O2", funds=list(funds), quantity=str(sum(int(one[2:]) for one in funds)))
+
+
+REPRICED = report("A2", price="2000", replaces="A")
+PENDING = [*allocated("A"), REPRICED]
+BY_FUND = [figures("A"), single("KA", "A 600"), single("KB", "B 400")]
+BY_HAND = ["A 600 do_not_instruct=true", "B 400 do_not_instruct=true"]
+PENDING_BY_HAND = [*allocated("A", funds=BY_HAND), report("A2", BY_HAND, price="2000", replaces="A")]
+PASSING = {
+    "price": [*PENDING, *further()],
+    "two drafts": [*PENDING, figures("J2", price="3000", replaces="A"), *further()],
+    "one fund": [*BY_FUND, single("K2", "A 600 commission=0", replaces="KA"), *further()],
+    "by hand": [*PENDING_BY_HAND, *further()],
+}
+WAITING = {
+    "cancellation": [*allocated("A"), cancel("broker", "A"), *further()],
+    "agreed cancellation": [*allocated("A"), cancel("broker", "A"), answer("manager", "XA"), *further()],
+    "reduction": [*allocated("A"), report("A2", ["A 600"], quantity="600", replaces="A"), *further()],
+    "reallocation": [*allocated("A"), report("A2", ["A 400", "B 600"], replaces="A"), *further()],
+    "trade date": [*allocated("A"), report("A2", trade_date="2026-11-19", replaces="A"), *further()],
+    "fund left out": [*allocated("A"), single("A2", "A 600 commission=0", replaces="A"), *further()],
+    "second draft": [*PENDING, figures("J2", ["A 400", "B 600"], replaces="A"), *further()],
+    "equal block": [*PENDING, *further("A 300", "B 700")],
+    "equal fund": [*PENDING, *further("A 300", "B 400")],
+    "a fund split anew": [*PENDING, *further("A 300", "B 100")],
+    "equal and by hand": [*PENDING_BY_HAND, *further("A 300", "B 400")],
+    "no proof": [*PENDING, *affirmed("B", funds=["A 300", "B 200"], quantity="500")],
+    "uncancelled reduction": [
+        *allocated("A"),
+        report("A2", ["A 100", "B 400"], quantity="500", replaces="A"),
+        answer("manager", "A2"),
+        report("A3", ["A 100", "B 400"], quantity="500", price="2000", replaces="A2"),
+        *further("A 300"),
+    ],
+    **{
+        f"another trade cancelled, {first} first": [
+            *(one for name in (first, second) for one in allocated(name, "O1" if name == "A" else "O3")),
+            cancel("broker", "C"),
+            REPRICED,
+            *further(),
+        ]
+        for first, second in ("AC", "CA")
+    },
+}
+
+
+async def is_further_trade_sent(scene, steps):
+    """Play the steps, and return whether the broker's instruction for 300 shares has left or is held."""
+    async with running(scene):
+        await play(scene, steps)
+        await assert_plans_at_rest(scene)
+        assert scene.sp1.rows("SELECT 1 FROM instruction WHERE expand(instruction) ->> '$.quantity' = '300'")
+        assert not [key for key in scene.sp1.alarms() if "error" in key or "aside" in key]
+        return any(size == 300 for _, size, _ in list_sent(scene, "broker"))
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("name", [*PASSING, *WAITING])
+async def test_only_an_evidently_different_trade_passes_a_pending_change(tmp_path, name):
+    assert await is_further_trade_sent(build_scene(tmp_path, "AB"), (PASSING | WAITING)[name]) is (
+        name in PASSING
+    )
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(("version", "asks"), [(7, False), (8, True)], ids=["no drafts", "no proof accepted"])
+async def test_a_pending_correction_can_hold_every_trade(tmp_path, version, asks):
+    scene = with_settings(build_scene(tmp_path, "AB", f"matching/{version}"), ask_about_further_trades=asks)
+    assert not await is_further_trade_sent(scene, PASSING["price"])
