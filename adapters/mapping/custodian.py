@@ -16,6 +16,7 @@ from adapters.mapping.read import ReadContext
 from adapters.mapping.rules import MappingFile
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart, Stage, Text
+from canonical.settlement.cancellation_reasons import ALREADY_CANCELLED
 from canonical.settlement.markers import Marker, marked_status, with_status
 from canonical.settlement.reconciliation import ConfirmedDetails
 
@@ -32,7 +33,7 @@ class MappedCustodianAnswer(CustodianAnswer):
 
     confirms: the instruction details that a confirmation repeats. preliminary: the code of a
     pre-confirmation. is_duplicate: marked as a duplicate or copy. part_remains: more is still to settle.
-    quantity: the one that the statuses are about.
+    quantity: the one that the statuses are about. is_claim: they are about a market claim.
     """
 
     settled: ReportedSettlement | None = None
@@ -41,10 +42,10 @@ class MappedCustodianAnswer(CustodianAnswer):
     is_duplicate: bool = False
     part_remains: bool = False
     quantity: Decimal | None = None
+    is_claim: bool = False
 
 
 _WANTED = frozenset(MappedCustodianAnswer.model_fields)
-_DONE_ALREADY: Final = "DCAN"
 _REVERSAL: Final = "sese.026"
 _CODE_OF_STATUS: Final = re.compile(r"(?:Prcg|Mtchg|Sttlm)Sts/.*Cd$")
 
@@ -54,7 +55,7 @@ class CustodianReadResult:
     """The result of reading a custodian's message: the response, or the problems that reject it.
 
     reference: the message's own, if readable. before: the quantity settled earlier, if stated.
-    quantity: the one that the statuses are about, if stated.
+    quantity: the one that the statuses are about, if stated. is_claim: they are about a market claim.
     """
 
     answer: CustodianAnswer | None
@@ -63,6 +64,7 @@ class CustodianReadResult:
     before: Decimal | None = None
     confirms: ConfirmedDetails | None = None
     quantity: Decimal | None = None
+    is_claim: bool = False
 
 
 def read_custodian(mapping: MappingFile, decoded: NativeMessage, given: ReadContext) -> CustodianReadResult:
@@ -81,7 +83,9 @@ def read_custodian(mapping: MappingFile, decoded: NativeMessage, given: ReadCont
             mapped = MappedCustodianAnswer.model_validate({**reading.document, "statuses": statuses})
             answer = _marked(mapped, takes_back=mapped.takes_back or decoded.message.startswith(_REVERSAL))
             before = mapped.settled.before if mapped.settled is not None else None
-            return CustodianReadResult(answer, (), name, before, mapped.confirms, mapped.quantity)
+            return CustodianReadResult(
+                answer, (), name, before, mapped.confirms, mapped.quantity, mapped.is_claim
+            )
         except ValidationError as error:
             problems = tuple(_validation_problems(error))
     return CustodianReadResult(None, problems[:PROBLEMS_PER_MESSAGE_MAX], name)
@@ -132,7 +136,7 @@ def _marked(mapped: MappedCustodianAnswer, *, takes_back: bool) -> CustodianAnsw
 def _as_meant(status: dict[str, Any]) -> dict[str, Any]:
     """Treat a cancellation denied as already cancelled (DCAN) as the status cancelled."""
     codes = {reason.get("code") for reason in status.get("reasons", ())}
-    if status["stage"] == Stage.CANCEL_REFUSED and _DONE_ALREADY in codes:
+    if status["stage"] == Stage.CANCEL_REFUSED and ALREADY_CANCELLED in codes:
         return {**status, "stage": Stage.CANCELLED}
     return status
 

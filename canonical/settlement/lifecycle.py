@@ -12,7 +12,9 @@ from typing import Final
 
 from canonical.base import Term
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Stage
+from canonical.settlement.cancellation_reasons import is_already_cancelled, reports_replacement
 from canonical.settlement.cancelled_part import compare_cancelled_part
+from canonical.settlement.identifiers import name_stand_in
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.markers import Marker, has_marker, marker_of, marker_texts, unmarked
 from canonical.settlement.reconciliation import Discrepancy, Tally, read_tolerance
@@ -118,6 +120,7 @@ class Progress:
     cancellation_nak: the network's rejection of that request, until a copy of the request arrives.
     is_reinstated: the custodian has reported it as cancelled and then as live. Either may be the later one.
     settled_amount: the cash that is confirmed. difference: that less its instructed amount, within tolerance.
+    is_replaced: the custodian has cancelled it, but its own instructions in that place may still settle.
     """
 
     state: State
@@ -130,6 +133,7 @@ class Progress:
     is_reinstated: bool = False
     settled_amount: Decimal = Decimal(0)
     difference: Decimal = Decimal(0)
+    is_replaced: bool = False
 
     @property
     def is_dead(self) -> bool:
@@ -191,6 +195,7 @@ def progress_of(
         is_cancellation_refused=is_cancellation_refused,
         cancellation_nak=cancellation_nak,
         is_reinstated=is_reinstated,
+        is_replaced=replay.is_replaced and state not in _OVER,
     )
 
 
@@ -204,6 +209,7 @@ class _Replay:
         self._answered = set[str]()  # the references that the custodian itself has answered about
         self._is_cancelled = False
         self._is_final = False  # cancelled as requested: a live status that follows was overtaken
+        self._was_replaced = False
         self._seen = set[tuple[str, CustodianStatus]]()
         self.tally = Tally(instruction, tolerance)
         self.most_settled = Decimal(0)
@@ -213,9 +219,11 @@ class _Replay:
         self.is_cancellation_refused = False
         self.cancellation_nak: str | None = None
         self.is_reinstated = False
+        self.is_replaced = False
 
     def take(self, answer: CustodianAnswer) -> None:
         """Apply one answer: first its statuses, and then the part that it confirms or reverses."""
+        self._track_replacement(answer)
         for status in self._new_statuses(answer):
             self._take_status(answer, status)
         self.unknown_codes |= dict.fromkeys(marker_texts(answer, Marker.UNKNOWN))
@@ -232,6 +240,21 @@ class _Replay:
         # A reversal that comes after the cancellation must not make the instruction live again.
         if self._is_cancelled:
             self.state = next_state(self.state, Event.CANCELLED)
+
+    def _track_replacement(self, answer: CustodianAnswer) -> None:
+        """Record that the custodian has replaced the instruction, or that its successors have ended."""
+        # Only a person can learn from the custodian that every successor is cancelled.
+        if answer.reference == name_stand_in(answer.about):
+            self.is_replaced = False
+            return
+        # Statements repeat the report, which must not undo what that person has recorded.
+        if self._was_replaced or not reports_replacement(answer):
+            return
+        # Answers come in any order, so "already cancelled" may have overtaken the report.
+        if self._is_cancelled:
+            self._reinstate()
+        self._was_replaced, self.is_replaced, self.is_reinstated = True, True, False
+        self.state = next_state(self.state, Event.ACCEPTED)
 
     def _take_status(self, answer: CustodianAnswer, status: CustodianStatus) -> None:
         """Apply one of an answer's statuses to the state, and keep it as the status that users see."""
@@ -334,6 +357,11 @@ class _Replay:
         is_gone = self.state is State.REJECTED and any(one.code == _NOT_FOUND for one in status.reasons)
         self.is_cancellation_refused |= is_refusal
         if status.stage is Stage.CANCELLED or (is_refusal and is_gone):
+            # The status may be about the original or about one successor, so the others can still settle.
+            # If it answers our request, the custodian has no more to say, and a person must act.
+            if self.is_replaced:
+                self.is_cancellation_refused |= self._has_request_arrived or is_already_cancelled(status)
+                return None
             self._is_final |= self._has_request_arrived and not self.is_cancellation_refused
             self._is_cancelled = True
             return Event.CANCELLED

@@ -5,8 +5,9 @@ therefore a `Reason` with a code of ours, and a text that those nodes show. It s
 they conclude that the instruction is still live, so they cancel it before they send another.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from types import MappingProxyType
 from typing import Final
 
 from canonical.base import Term
@@ -27,6 +28,7 @@ class Marker(Term):
     """The codes of the markers."""
 
     REJECTED = "YKJO/REJECTED"  # under `failing`: earlier releases take `refused` for dead
+    REPLACED = "YKJO/REPLACED"  # under `processing`: earlier releases take `cancelled` for dead
     ACK = "YKJO/ACK"
     NAK = "YKJO/NAK"
     ABORTED = "YKJO/ABORTED"  # SWIFT has given up a message that it had acknowledged
@@ -37,6 +39,11 @@ class Marker(Term):
     PART_CANCELLED = "YKJO/PART_CANCELLED"  # its text has the quantity, which is below the instructed one
     DIFFERS = "YKJO/DIFFERS"
     TOLERANCE = "YKJO/TOLERANCE"  # of the settled amount, by the custodian's profile when the answer came
+
+
+_SENT_STAGES: Final[Mapping[str | None, Stage]] = MappingProxyType(
+    {Marker.REJECTED: Stage.REFUSED, Marker.REPLACED: Stage.CANCELLED}
+)
 
 
 def marked_status(stage: Stage, marker: Marker, text: str) -> CustodianStatus:
@@ -57,6 +64,14 @@ def as_repairable(status: CustodianStatus) -> CustodianStatus:
         return replace(status, stage=Stage.FAILING)
     marker = Reason(code=Marker.REJECTED.value, text="the custodian has rejected the instruction")
     return CustodianStatus(stage=Stage.FAILING, reasons=(*status.reasons[: REASONS_MAX - 1], marker))
+
+
+def as_replaced(status: CustodianStatus) -> CustodianStatus:
+    """Rewrite a cancellation after which the custodian's own instructions may still settle."""
+    if status.stage is not Stage.CANCELLED:
+        return status
+    marker = Reason(code=Marker.REPLACED.value, text="the custodian may have replaced the instruction")
+    return CustodianStatus(stage=Stage.PROCESSING, reasons=(*status.reasons[: REASONS_MAX - 1], marker))
 
 
 def as_still_on_hold(status: CustodianStatus) -> CustodianStatus:
@@ -83,7 +98,7 @@ def has_marker(answer: CustodianAnswer, marker: Marker) -> bool:
 
 
 def unmarked(status: CustodianStatus) -> CustodianStatus:
-    """Return a marked rejection as its custodian sent it, and any other status unchanged."""
-    if marker_of(status) != Marker.REJECTED:
+    """Return a marked rejection or cancellation as its custodian sent it, and any other status unchanged."""
+    if (stage := _SENT_STAGES.get(marker_of(status))) is None:
         return status
-    return CustodianStatus(stage=Stage.REFUSED, reasons=status.reasons[:-1])
+    return CustodianStatus(stage=stage, reasons=status.reasons[:-1])

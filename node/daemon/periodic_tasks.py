@@ -30,7 +30,7 @@ from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
 from node.pipeline.settlement.silent_custodians import raise_silence_alarms
-from node.pipeline.settlement.upgrade_review import review_inherited
+from node.pipeline.settlement.upgrade_review import review_inherited, review_replaced
 from node.web.uploads.storage import delete_expired_uploads, delete_uploads
 
 AGAIN = 0.1  # fraction of the usual interval while reminders are being sent
@@ -234,6 +234,7 @@ class PeriodicTasks:
     def _look_after_custodians(self, connection: sqlite3.Connection) -> None:
         self._handlers.instructing.announce_start(connection, self._sp)
         review_inherited(connection, self._handlers.instructing, self._sp, self._handlers.network_state.now)
+        review_replaced(connection, self._handlers.instructing)
         self._handlers.instructing.retry_held(connection, self._sp, self._today())
         update_securities_alarm(connection, self._data_folder)
         raise_silence_alarms(connection, epoch_microseconds())

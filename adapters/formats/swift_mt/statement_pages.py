@@ -129,7 +129,7 @@ def _iter_lines(decoded: NativeMessage) -> Iterator[tuple[StatementLine, NativeM
     general: Any = decoded.fields.get("GENL", {})
     found = _iter_transactions(decoded)
     for one in _join_repeated(found) if decoded.message == PENDING else found:
-        details, references = one.tree.get("TRANSDET", {}), _list_links(one.tree, "20RELA")
+        references = _list_links(one.tree, "20RELA")
         problems = [doubt for place in one.places for doubt in doubts.get(place, ())]
         if len(references) > 1:
             text = "the line has several references: give each transaction a sequence of its own"
@@ -143,8 +143,7 @@ def _iter_lines(decoded: NativeMessage) -> Iterator[tuple[StatementLine, NativeM
                 name: value for name in _CUSTODIAN_REFERENCES for value in _list_links(one.tree, name)
             },
             terms=None if problems else _read_terms(one),
-            is_settlement=_get_code(details, "22TRAN") in ("", "SETT")
-            and _get_code(details, "22SETR") != "CLAI",
+            is_settlement=_is_settlement(one),
             problems=tuple(problems),
         )
         head = {
@@ -192,11 +191,17 @@ def _join_repeated(transactions: Iterator[_Transaction]) -> Iterator[_Transactio
     groups = defaultdict[object, list[_Transaction]](list)
     for one in transactions:
         names = [link for name in ("20RELA", *_CUSTODIAN_REFERENCES) for link in _list_links(one.tree, name)]
-        groups[tuple(names) or one.places].append(one)
+        # A claim may have only the reference of its trade, which must not get the claim's statuses.
+        groups[tuple(names) or one.places, _is_settlement(one)].append(one)
     for group in groups.values():
         places = tuple(place for one in group for place in one.places)
         statuses = {repr(status): status for one in group for status in one.statuses}
         yield group[0]._replace(places=places, statuses=tuple(statuses.values()))
+
+
+def _is_settlement(one: _Transaction) -> bool:
+    details = one.tree.get("TRANSDET", {})
+    return _get_code(details, "22TRAN") in ("", "SETT") and _get_code(details, "22SETR") != "CLAI"
 
 
 def _list_links(tree: _Tree, name: str) -> Sequence[str]:

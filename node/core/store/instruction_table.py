@@ -289,6 +289,16 @@ def list_cancelled_at(connection: sqlite3.Connection, clients: Iterable[str], si
     return [reference for (reference,) in rows]
 
 
+def list_ended_with(connection: sqlite3.Connection, reasons: Iterable[str]) -> list[str]:
+    """List the ended or kept instructions with one of these codes in an answer, except archived ones."""
+    query = """SELECT reference FROM main.instruction WHERE standing IN ('refused', 'cancelled', 'kept')
+        AND EXISTS (SELECT 1 FROM custodian_answer AS answered CROSS JOIN json_each(?)
+            WHERE answered.institution = instruction.institution
+            AND about IN (instruction.reference, taken_back) AND instr(answer, json_quote(value)))"""
+    rows = fetch_all(connection, declare(query, "instruction"), json.dumps(list(reasons)))
+    return [reference for (reference,) in rows]
+
+
 def read_version(connection: sqlite3.Connection, reference: str, trade: str) -> list[tuple[str, str]]:
     """Return what an exposure depends on: the instruction's standing, if any, and its trade's last result."""
     query = """SELECT (SELECT standing FROM instruction WHERE reference = ?1), (

@@ -273,6 +273,7 @@ SETTINGS: Final = {
     "restoring": _unsalvaged("pipeline.publishing.host_state", _SET_BY_RESTORE),
     "following": _unsalvaged("pipeline.publishing.host_state", "the ledger says which host is active"),
     "deliveries count since": _unsalvaged("pipeline.settlement.silent_custodians", _SET_BY_RESTORE),
+    "replaced instructions reviewed": _unsalvaged("pipeline.settlement.upgrade_review", _SET_BY_RESTORE),
     "told before": _unsalvaged("pipeline.history.after_restore", _SET_BY_RESTORE),
     "told again": _unsalvaged("core.store.delivery_table", _SET_BY_RESTORE),
     "recovery": Setting("pipeline.publishing.recovery_state", is_local=True),

@@ -131,6 +131,7 @@ class ParsedCustodianResponse:
     before: Decimal | None = None
     confirms: ConfirmedDetails | None = None
     quantity: Decimal | None = None
+    is_claim: bool = False
 
 
 Item = (
@@ -461,7 +462,7 @@ def _from_custodian(client: Client, name: str, decoded: NativeMessage, source: s
     if read.answer is not None:
         echo = echo_answer(client, decoded, read.answer)
         return ParsedCustodianResponse(
-            name, source, echo, read.answer, read.before, read.confirms, read.quantity
+            name, source, echo, read.answer, read.before, read.confirms, read.quantity, read.is_claim
         )
     mapped = MappingResult((), read.problems, read.reference, None, ())
     return build_rejection(client, name, mapped, source, echo, read.problems)

@@ -19,6 +19,7 @@ from canonical.amounts import total
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.problems import Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart
+from canonical.settlement.cancellation_reasons import mark_replacement
 from canonical.settlement.cancelled_part import with_cancelled_part
 from canonical.settlement.identifiers import release_reference
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
@@ -80,6 +81,9 @@ def queue_custodian_response(
 
     network: as it is now; needed only for a confirmation.
     """
+    # A market claim is a transaction of its own. Its cancellation must not end the instruction that it cites.
+    if item.is_claim:
+        return None
     record = find_own_instruction(connection, deliveries, client, item.answer.about)
     if record is None:
         return Problem(field="about", value=item.answer.about, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
@@ -120,6 +124,9 @@ def prepare_answer(
     elif answer.about == own:
         # The custodian may still repair a rejected instruction, so no provider may take it for dead.
         answer = replace(answer, statuses=tuple(map(as_repairable, answer.statuses)))
+    answer = mark_replacement(
+        answer, is_requested=record.is_taken_back, is_replaced=record.progress.is_replaced
+    )
     answer = with_cancelled_part(answer, item.quantity, record.instruction.quantity)
 
     # Other providers get only the note, so a confirmation is judged here, by this custodian's profile.

@@ -1,12 +1,13 @@
 """The settlement status of each fund of a trade, as one party sees it."""
 
 import sqlite3
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
 from decimal import Decimal
 
 from adapters.messages import TEXTS, render_both
 from canonical.amounts import Money
+from canonical.contracts.facade import account_key
 from canonical.message import Role
 from canonical.release.finding import Finding
 from canonical.settlement.answer import CustodianStatus, Stage
@@ -28,6 +29,7 @@ from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best, lacking, who_acts
 from node.core.store import instruction_table
 from node.pipeline.settlement.contradictions import Contradiction, list_contradictions
+from node.pipeline.settlement.final_results import is_agreed, last_final_result
 from node.pipeline.settlement.holds import (
     BY_HAND,
     UNRECORDED,
@@ -50,7 +52,7 @@ class FundSettlementStatus:
     it from being sent. settled: the quantity so far. turn: who must act next. custodian: its BIC, if known.
     is_second: an instruction that this one replaced is still live or has settled. standing: `incomplete`
     until this node's link has delivered it. hold: why this node does not send it. doubt: about the kind of
-    security. cancellation_nak, is_reinstated: as in `Progress`.
+    security. cancellation_nak, is_reinstated, is_replaced: as in `Progress`.
     differs_in: the fields in which an earlier release's live instruction differs from the agreed record.
     is_on_hold: at the custodian, until a release is sent. awaits_only_release: the custodian says so too.
     is_dismissed: the operator has dismissed it or its cancellation, so this node sends no cancellation.
@@ -82,6 +84,7 @@ class FundSettlementStatus:
     is_release_requested: bool = False
     awaits_only_release: bool = False
     is_dismissed: bool = False
+    is_replaced: bool = False
 
     @property
     def is_stuck(self) -> bool:
@@ -107,6 +110,9 @@ class FundSettlementStatus:
         # The custodian has reported it both as cancelled and as live, and either report may be the later one.
         if self.is_reinstated:
             return True
+        # Only the custodian knows what will settle in the instruction's place, if anything.
+        if self.is_replaced:
+            return True
         # A refused instruction does not settle, and an unwanted one can settle until it is cancelled.
         return self.standing in (Standing.REFUSED, Standing.CANCELLING, Standing.KEPT)
 
@@ -122,8 +128,37 @@ def load_settlement_statuses(
     connection: sqlite3.Connection, institution: str, trade: str
 ) -> dict[str, FundSettlementStatus]:
     """Return the settlement status of each fund of a trade, keyed by `account_key`."""
-    funds = load_instructions(connection, institution, trade)
-    return {account: build_fund_status(connection, records) for account, records in funds.items()}
+    return build_fund_statuses(connection, trade, load_instructions(connection, institution, trade))
+
+
+def build_fund_statuses(
+    connection: sqlite3.Connection, trade: str, funds: Mapping[str, list[InstructionRecord]]
+) -> dict[str, FundSettlementStatus]:
+    """Build the statuses of one side's funds from their instructions, both keyed by `account_key`."""
+    found = dict[str, FundSettlementStatus]()
+    removed = _select_removed(connection, trade, {key for key, one in funds.items() if _is_absent(one[-1])})
+    for key, (*earlier, last) in funds.items():
+        shown = last
+        # An instruction that the custodian lacks gets no cancellation, so its stored standing outlasts its
+        # fund. To show it as missing would invite the firm to instruct by hand what is no longer agreed.
+        if key in removed:
+            shown = replace(last, standing=Standing.CANCELLED, progress=Progress(State.CANCELLED))
+        found[key] = build_fund_status(connection, [*earlier, shown])
+    return found
+
+
+def _is_absent(record: InstructionRecord) -> bool:
+    """Return whether the custodian lacks an instruction: it was incomplete, undelivered or dropped."""
+    is_dropped = record.standing is Standing.REFUSED and record.progress.is_dead
+    return is_dropped or record.standing is Standing.INCOMPLETE
+
+
+def _select_removed(connection: sqlite3.Connection, trade: str, keys: set[str]) -> set[str]:
+    """Select the funds that an agreed amendment has taken out of a trade."""
+    result = last_final_result(connection, trade) if keys else None
+    if result is None or not is_agreed(result):
+        return set()
+    return keys - {account_key(one.account) for one in result.funds if one.status.is_matched}
 
 
 def build_fund_status(
@@ -177,6 +212,7 @@ def build_fund_status(
         differs_in=list_open_changes(connection, instruction.reference),
         # If the instruction is unwanted, its standing already says that it has to be cancelled.
         is_reinstated=progress.is_reinstated and standing is Standing.INSTRUCTED,
+        is_replaced=progress.is_replaced,
         is_dismissed=_is_dismissed(connection, last),
     )
 

@@ -51,6 +51,9 @@ def confirm_delivered(
         # If it was due before yesterday, the firm may have settled by hand, so this too stays for a person.
         if record.instruction.terms.settlement_date < yesterday:
             continue
+        # The cancellation names the original, and its delivery says nothing about the custodian's successors.
+        if record.progress.is_replaced:
+            continue
         confirm_cancellation(connection, record, "delivered; this custodian confirms no cancellation")
 
 

@@ -20,6 +20,7 @@ from adapters.bounded_problem import build_problem
 from adapters.clock import current_time
 from canonical.amounts import plain
 from canonical.settlement.answer import CustodianAnswer
+from canonical.settlement.cancellation_reasons import reports_replacement
 from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.lifecycle import State
 from canonical.settlement.statement import has_ended
@@ -142,7 +143,8 @@ class StatementProcessor:
         if not reference and terms is not None:
             name += " ".join(plain(one) if isinstance(one, Decimal) else str(one) for one in terms)
         double = PossibleDouble((), reference or _UNNAMED, item.page.has_postings, 0, item.page.as_of)
-        if answer is not None and (answer.takes_back or has_ended(answer.statuses)):
+        # The successors of a replaced line can double our instruction as the line itself could.
+        if answer and (answer.takes_back or has_ended(answer.statuses)) and not reports_replacement(answer):
             record_double(records, name, double)
         elif equal := tuple(islice(self._iter_doubled(records.connection, client, item), EQUALS_MAX)):
             record_double(records, name, double._replace(instructions=equal))

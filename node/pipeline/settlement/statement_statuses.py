@@ -13,6 +13,7 @@ from pydantic import TypeAdapter
 
 from adapters.statement import StatementPage
 from canonical.settlement.answer import STATUSES_MAX, CustodianAnswer, CustodianStatus, Stage
+from canonical.settlement.cancellation_reasons import reports_replacement
 from canonical.settlement.identifiers import release_reference
 from canonical.settlement.lifecycle import State, progress_of
 from canonical.settlement.statement import (
@@ -63,6 +64,14 @@ class PendingLine:
 
     def take(self, line: CustodianAnswer) -> CustodianAnswer | None:
         """Record the line, and return the answer for the ledger; None if the line changes nothing."""
+        answer = self._take_if_current(line)
+        # No later status outdates a replacement: it may be a successor's, or only say "already cancelled".
+        if answer is None and reports_replacement(line) and not any(map(reports_replacement, self._answers)):
+            return replace(line, reference=STATUS_PREFIX + self._as_of.format())
+        return answer
+
+    def _take_if_current(self, line: CustodianAnswer) -> CustodianAnswer | None:
+        """Record the line and return its answer, unless it is repeated or a later report outdates it."""
         stored = self._records.load("listed", line.about)
         last = _LISTING.validate_json(stored) if stored else None
         order = self._as_of.compare(last.as_of) if last is not None else Order.LATER

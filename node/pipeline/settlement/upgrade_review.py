@@ -2,6 +2,8 @@
 
 The review also puts their dispatch records on the ledger, which the earlier release did not, so that a
 restored node, a standby and other providers know what is live, and where.
+
+A second review finds the instructions that an earlier release took for dead, although they were replaced.
 """
 
 import sqlite3
@@ -10,9 +12,12 @@ from typing import Final
 
 from adapters.messages import CodedText
 from canonical.contracts.facade import account_key
+from canonical.settlement.cancellation_reasons import CAN_STILL_SETTLE
 from node.consortium.network.network_file import Network
+from node.core.store import instruction_table
 from node.core.store.alarms import sync_alarms
 from node.core.store.decrypted_table import last_provider
+from node.core.store.store import read_setting, save_setting
 from node.pipeline.settlement.dispatch_record import describe_past, publish_record
 from node.pipeline.settlement.inherited_instructions import (
     find_inherited,
@@ -24,6 +29,7 @@ from node.pipeline.settlement.records import InstructionRecord, find_instruction
 
 REVIEWED_AT_ONCE: Final = 100  # instructions in one transaction
 _ALARM: Final = "instruction differs/"
+_REPLACED_REVIEWED: Final = "replaced instructions reviewed"
 
 
 def review_inherited(
@@ -69,3 +75,19 @@ def _raise_alarms(connection: sqlite3.Connection, network: Network) -> None:
         for reference, lei, trade in list_differing(connection)
     }
     sync_alarms(connection, _ALARM, alarms)
+
+
+def review_replaced(connection: sqlite3.Connection, instructor: SettlementInstructor) -> None:
+    """Count as live the replaced instructions that a release up to 0.8.0 has stored as dead. Runs once."""
+    if read_setting(connection, _REPLACED_REVIEWED) is not None:
+        return
+    save_setting(connection, _REPLACED_REVIEWED, "yes")
+    reasons = [code for code, can_settle in CAN_STILL_SETTLE.items() if can_settle]
+    for reference in instruction_table.list_ended_with(connection, reasons):
+        record = find_instruction(connection, reference)
+        if record is not None and record.progress.is_replaced:
+            # The position rule and the work queue go by the stored standing.
+            instruction_table.set_standing(connection, reference, record.standing.value)
+            instruction_table.touch_instructions(connection, (reference,))
+            # If its trade has changed since, it gets the cancellation that was due then.
+            instructor.advance(connection, record.institution, record.trade, record.fund_key)

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from canonical.message import Role
 from canonical.settlement.cancelled_part import CANCELLED_QUANTITY
 from canonical.settlement.lifecycle import State
+from canonical.settlement.next_step import Standing
 from canonical.settlement.reason_words import (
     CONFIRMED_FIELDS,
     cancellation_nak_in_words,
@@ -51,6 +52,9 @@ def list_exceptions(
         yield SettlementException(None, Acts.YOU, describe_fail(code))
     if fund.is_reinstated:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_reinstated"))
+    if fund.is_replaced:
+        code = "fail_successors" if fund.standing in (Standing.CANCELLING, Standing.KEPT) else "fail_replaced"
+        yield SettlementException(None, Acts.YOU, describe_fail(code))
     yield from _list_unsent(fund, reader, counterparty)
 
 

@@ -102,7 +102,7 @@ def find_settlement_issues(
     other = reader.name(trade.investor if reader.role is Role.BROKER else trade.broker)
     instructed = list_settlement_statuses(view.connection, institution, trade.id)
     if is_late:
-        instructed = tuple(replace(one, contradicted_by=()) for one in instructed if _outlasts_its_day(one))
+        instructed = tuple(_without_warnings(one) for one in instructed if _outlasts_its_day(one))
     lacks: set[tuple[str | None, str]] = {(one.account, field) for one in instructed for field in one.lacks}
     # A hold for the place of trade says already that it is missing.
     if any(get_need(each) == "venue" for one in instructed if one.hold for each in one.hold.findings):
@@ -132,12 +132,19 @@ def _list_fund_issues(
     if trade.status is TradeStatus.CHANGE_REQUESTED:  # what a custodian reports stands until the consent
         funds = [replace(one, contradicted_by=()) for one in funds if one.standing is not Standing.INCOMPLETE]
     listed = {one.reference for one in funds if one.standing in _UNCANCELLED and one.hold is None}
-    for fund in (one for one in funds if trade.status in ARE_AGREED or one.standing in _UNCANCELLED):
+    if trade.status not in ARE_AGREED:
+        funds = [one for one in funds if one.standing in _UNCANCELLED or _has_only_earlier(one)]
+    for fund in funds:
         for issue in _instructed(view, trade, fund, reader, name):
             if issue.finding is None or issue.finding.code != UNCANCELLED:
                 yield issue
             elif (earlier := dict(issue.finding.values).get("reference", "")) not in listed:
                 yield _await_custodian(issue) if _is_cancelling(view, earlier) else issue
+
+
+def _has_only_earlier(fund: FundSettlementStatus) -> bool:
+    """Return whether a fund's last instruction is cancelled, while an earlier one is live or has settled."""
+    return fund.standing is Standing.CANCELLED and fund.is_second
 
 
 def _await_custodian(issue: SettlementIssue) -> SettlementIssue:
@@ -152,7 +159,12 @@ def _is_cancelling(view: StoreReader, reference: str) -> bool:
 
 def _outlasts_its_day(one: FundSettlementStatus) -> bool:
     """Check whether a fund stays listed after its settlement date; others may have settled manually."""
-    return one.standing is Standing.INSTRUCTED or one.is_second or bool(one.discrepancies)
+    return one.standing is Standing.INSTRUCTED or one.is_second or one.is_replaced or bool(one.discrepancies)
+
+
+def _without_warnings(one: FundSettlementStatus) -> FundSettlementStatus:
+    """Drop the warnings about a wanted instruction, which are of use only until its settlement date."""
+    return replace(one, contradicted_by=(), is_replaced=one.is_replaced and one.standing in _UNCANCELLED)
 
 
 def _reported_ssi_differences(
@@ -220,7 +232,7 @@ def _instructed(
         case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
             code = "fail_dropped" if one.state is State.CANCELLED else "fail_rejected"
             yield SettlementIssue(trade, one.account, None, Acts.YOU, describe_fail(code, reason=why))
-        case Standing.CANCELLING | Standing.KEPT if (
+        case Standing.CANCELLING | Standing.KEPT if not one.is_replaced and (
             one.cancellation_nak is None or one.settled or one.discrepancies
         ):
             has_moved = one.standing is Standing.KEPT and (one.settled or one.discrepancies)

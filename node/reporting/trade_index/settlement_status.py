@@ -17,7 +17,7 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.settlement.contradictions import IS_CONTRADICTED
-from node.pipeline.settlement.fund_status import build_fund_status
+from node.pipeline.settlement.fund_status import build_fund_statuses
 from node.pipeline.settlement.holds import HOLD
 from node.pipeline.settlement.inherited_instructions import IS_LISTED
 from node.pipeline.settlement.missing_details import list_failing_differences
@@ -96,9 +96,9 @@ def read_instruction_statuses(store: sqlite3.Connection, trade: TradeSummary) ->
         for account, lei, _, is_queued, cash in rows
     }
     for lei in {lei for _, lei, is_eventful, *_ in rows if is_eventful}:
-        for account, records in load_instructions(store, lei, trade.id).items():
-            one = build_fund_status(store, records)
-            cash = tuple(_list_cash(store, records))
+        funds = load_instructions(store, lei, trade.id)
+        for account, one in build_fund_statuses(store, trade.id, funds).items():
+            cash = tuple(_list_cash(store, funds[account]))
             found[account, roles[lei]] = InstructionStatus(one.standing, one.is_stuck, cash)
     return found
 
@@ -151,7 +151,9 @@ def would_fail(
     if trade.status is TradeStatus.CHANGE_REQUESTED:
         return any(one.is_stuck and one.standing != Standing.INCOMPLETE for one in statuses.values())
     if trade.status is not TradeStatus.MATCH_AGREED:
-        return any(one.standing in (Standing.CANCELLING, Standing.KEPT) for one in statuses.values())
+        # A cancelled instruction is stuck if one that it has replaced is live.
+        unwanted = (Standing.CANCELLING, Standing.KEPT, Standing.CANCELLED)
+        return any(one.is_stuck and one.standing in unwanted for one in statuses.values())
     result = find_current_result(store, trade.id) if may_differ else None
     differs = result is not None and any(list_failing_differences(store, result))
     return differs or any(one.is_stuck for one in statuses.values())

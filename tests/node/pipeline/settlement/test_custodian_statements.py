@@ -466,3 +466,28 @@ async def test_a_long_statement_is_stored_in_portions(bank: Bank):
     lines = [PendingTransaction(other, [MATCHED])] * 250 + [PendingTransaction(bank.ours, [MATCHED])]
     file = b"$".join(write_mt537(bank.header(24), lines))
     assert (await bank.send(file, file), bank.fund.state, bank.rejections) == (1, "matched", [])
+
+
+SPLIT = Status("IPRC", "CAND", "CANZ")
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("day", [20, 24], ids=["overtaken", "latest"])
+async def test_a_split_counts_once_from_any_statement(bank: Bank, day: int):
+    await bank.send(bank.pending(23, CANCELLED))
+    assert await bank.send(bank.pending(day, SPLIT), bank.pending(day + 1, SPLIT)) == 1
+    assert (bank.fund.standing, bank.fund.is_replaced) == (Standing.INSTRUCTED, True)
+
+
+@pytest.mark.smoke
+async def test_a_split_line_of_other_origin_may_still_double(bank: Bank):
+    await bank.send(bank.pending(23, SPLIT, of=bank.copy("FAX1")))
+    assert len(bank.doubles()) == 1
+
+
+@pytest.mark.smoke
+async def test_a_claim_with_the_same_references_is_a_line_of_its_own(bank: Bank):
+    lines = [PendingTransaction(bank.ours, (one,)) for one in (MATCHED, CANCELLED)]
+    [page] = write_mt537(bank.header(23), lines)
+    await bank.send(b"SETR//CLAI".join(page.rsplit(b"SETR//TRAD", 1)))
+    assert bank.fund.state == "matched"

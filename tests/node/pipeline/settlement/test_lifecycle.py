@@ -192,6 +192,61 @@ def test_only_a_dead_instruction_counts_as_cancelled(messages: list[str], state:
 
 
 @pytest.mark.parametrize(
+    ("reason", "is_live"),
+    [
+        *((one, True) for one in ("CANZ", "CANT", "CORP", "BYIY")),
+        *((one, False) for one in ("CANI", "CANS", "CSUB", "CTHP", "CXLR", "SCEX", "OTHR")),
+    ],
+)
+def test_the_reason_decides_whether_a_cancelled_instruction_can_settle(reason: str, *, is_live: bool):
+    iso = advice(f"<PrcgSts><Canc><Rsn><Cd><Cd>{reason}</Cd></Cd></Rsn></Canc></PrcgSts>")
+    of_request = edited(
+        iso, "sese.024.001.14", "sese.027.001.09", "SctiesSttlmTxStsAdvc", "SctiesTxCxlReqStsAdvc",
+        f"<TxId><AcctOwnrTxId>{OWN}</AcctOwnrTxId></TxId>", f"<CxlReqRef>{CANCEL}</CxlReqRef>",
+    )  # fmt: skip
+    for text in (status("IPRC//CAND", reason=reason), iso, of_request):
+        found = after(text)
+        assert (found.state, found.is_replaced) == ("accepted" if is_live else "cancelled", is_live)
+
+
+SPLIT = status("IPRC//CAND", reason="CANZ")
+
+
+@pytest.mark.parametrize(
+    "others",
+    [
+        [status("CPRC//DEND", CANCEL, "DCAN"), MATCHED],
+        [status("CPRC//CAND", CANCEL), CANCELLED],
+        [REJECTED, status("CPRC//REJT", CANCEL, "NRGN")],
+    ],
+    ids=["already cancelled", "confirmed", "not found"],
+)
+def test_no_answer_in_any_order_ends_a_replaced_instruction(others: list[str]):
+    for messages in permutations([SPLIT, *others]):
+        found = after(*messages, is_taken_back=True)
+        assert (found.is_dead, found.is_replaced, found.is_cancellation_refused) == (False, True, True)
+
+
+def test_a_replaced_instruction_awaits_its_answer_or_settles():
+    assert after(SPLIT, is_taken_back=True).state == "cancellation_requested"
+    assert after(SPLIT, status("CPRC//DEND", OWN, "DCAN"), is_taken_back=True).is_cancellation_refused
+    found = after(SPLIT, MT)
+    assert (found.state, found.is_replaced) == ("settled", False)
+
+
+@pytest.mark.parametrize("kind", ["CLAI", "TRAD"])
+def test_a_status_advice_tells_a_claim_from_a_trade(kind: str):
+    text = advice(
+        f"<PrcgSts><Canc>{NO_REASON}</Canc></PrcgSts><TxDtls><SfkpgAcct><Id>7001</Id></SfkpgAcct>"
+        "<FinInstrmId><ISIN>DE0007236101</ISIN></FinInstrmId><SttlmQty><Qty><Unit>0</Unit></Qty></SttlmQty>"
+        "<SttlmDt><Dt><Dt>2026-12-22</Dt></Dt></SttlmDt><SctiesMvmntTp>RECE</SctiesMvmntTp><Pmt>APMT</Pmt>"
+        f"<SttlmParams><SctiesTxTp><Cd>{kind}</Cd></SctiesTxTp></SttlmParams></TxDtls>"
+    )
+    [item] = MessageParser(MasterDataIndex(network())).items(CUSTODIANS["iso"], "0" * 64, text.encode())
+    assert item.is_claim is (kind == "CLAI")
+
+
+@pytest.mark.parametrize(
     ("text", "changes", "fields"),
     [
         (MT, ("115517,21", "115517,22"), {"amount"}),
