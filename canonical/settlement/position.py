@@ -135,7 +135,7 @@ def _list_replaced_funds(agreed: AgreedTrade, message: Message) -> set[tuple[obj
     named = [
         part
         for part in agreed.parts
-        if (message.author, message.replaces) in ((one.author, one.reference) for one in part.sources)
+        if any(one.author is message.author and one.reference == message.replaces for one in part.sources)
     ]
     return {_name_fund(part.figures.account) for part in named or agreed.parts}
 
