@@ -92,7 +92,8 @@ def _exit_if_adopted(settings: NodeSettings, act: GovernanceAct, review: Review,
             return
         preview = preview_change(view, [act])
     if as_json:
-        print_json(preview if review.dry_run else ActOutcome(act=describe_act(act), in_effect=True))
+        outcome = combine_outcomes([ActOutcome(act=describe_act(act), in_effect=True)])
+        print_json(preview if review.dry_run else outcome)
     else:
         name = (
             f"calendar {act.calendar.name}" if isinstance(act, SetCalendar) else f"market {act.market.name}"
