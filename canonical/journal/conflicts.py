@@ -179,6 +179,9 @@ class _TradeCheck:
     def _taken(self) -> dict[object, StatedLine]:
         """The lines for `_list_reconfirmed`, by fund and by quantity."""
         found, start = dict[object, StatedLine](), self._trade.revisions[0].position
+        # The firm has stated this trade too, so its other lines were never meant for it.
+        if any(one.trade is self._trade for one in self._lines.lines):
+            return found
         for one in self._lines.lines:
             if one.trade is None or not one.trade.is_agreed or one.is_apart(self._trade):
                 continue
@@ -308,8 +311,8 @@ class _TradeCheck:
         is_equal = own.line.fund == fund.key[1] and all(self._lines.is_equal(own, one) for one in since)
 
         # The line has ended with another trade. It counts only if that very line is then confirmed anew.
-        if own.trade not in (None, self._trade):
-            return is_equal and own.is_cancelled and by.position < self._trade.revisions[0].position
+        if own.trade is not None and own.trade is not self._trade:
+            return is_equal and own.is_cancelled and self._revives(own.trade, by)
         if is_equal:
             return True
         # Other figures that were replaced or rebooked are judged by the new line.
@@ -319,6 +322,17 @@ class _TradeCheck:
         # counterparty sent its figures is about this trade only if a reference says so.
         confirmed_at = self._deal.positions.get(self._history[fund.key[1]][0].agreed.origin, 0)
         return self._may_mean(fund, own) and (own.is_linked(self._trade) or by.position > confirmed_at)
+
+    def _revives(self, cancelled: Trade, by: Entry) -> bool:
+        """Return whether the trade brings back one that the firm has cancelled with the entry `by`."""
+        if by.position > self._trade.revisions[0].position:
+            return False
+        # The firm has asked for the cancellation itself.
+        if by.position < (cancelled.ended_at or 0):
+            return True
+        # It has followed the counterparty, which rebooks by cancelling. But a rebooking changes something.
+        before = {one.line for revision in cancelled.revisions[-1:] for one in revision.funds}
+        return before == {one.line for one in self._revision.funds}
 
     def _describe_withdrawal(self, fund: TradeFund, own: StatedLine, by: Entry) -> Conflict:
         found = self._describe(fund, own, Cause.REPLACED if by.statements else Cause.CANCELLED, Effect.HOLD)

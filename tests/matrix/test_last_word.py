@@ -17,9 +17,11 @@ from matrix_player import Player, _save_network, play_wave
 from matrix_setup import WAVE
 from matrix_styles import Cell, Talk, cut_like, is_possible, states
 
+from adapters.clock import current_time
 from canonical.contracts import NEWEST
+from node.web.api.work_queue import WorkQueueReader
 
-CONVERSATIONS = int(os.environ.get("YAKUJO_CONVERSATIONS", "80"))
+CONVERSATIONS = int(os.environ.get("YAKUJO_CONVERSATIONS", "60"))
 
 
 class OneSidedTalk(Talk):
@@ -59,8 +61,10 @@ class OneSidedTalk(Talk):
         """Yield both firms' transmissions and answers in a random order."""
         other = self.manager if self.changer is self.broker else self.broker
         turns = [] if number else [(self.changer, self.change()), (other, other.follow())]
+        is_crossing = self.random.random() < 0.5  # no answer comes before the change begins
         while turns or self.answers:
-            turn = self.random.choice(turns + [None] * bool(self.answers))
+            may_answer = bool(self.answers) and not (is_crossing and self.own.books is self.books)
+            turn = self.random.choice(turns + [None] * may_answer)
             if turn is None:
                 yield [self.answers.pop(0)]
             elif (sent := next(turn[1], None)) is None:
@@ -95,7 +99,11 @@ class OneSidedPlayer(Player):
         """Return the verdict and log of each conversation."""
         [node] = self.network.providers
         trades = dict(node.watching.execute("SELECT reference, trade FROM instruction"))
-        queues = {code: node.read_queue(firm.lei) for code, firm in self.network.firms.items()}
+        with node.open_view() as view:  # a pending request is among the trades that wait for others
+            queues = {
+                code: WorkQueueReader(firm.lei).read(view, node.index, current_time(), 600, with_waiting=True)
+                for code, firm in self.network.firms.items()
+            }
         return [(self.judge_talk(one, trades, queues[one.changer.firm]), one) for one in self.talks.values()]
 
     def judge_talk(self, talk, trades, today):

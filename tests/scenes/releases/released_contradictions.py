@@ -10,8 +10,6 @@ OTHER_SPLIT = 1000  # J with 600 and 400, AKs with 500 each that cite it, AUs
 BUSTED = 3000  # execution report, AKs without an order number, AUs, and then the broker's bust
 SOUND = 4000  # J, AKs, AUs
 
-CONTRADICTED = {"manager": (OTHER_SPLIT, CANCELLED), "broker": (BUSTED,)}
-"""The trades that contradict each firm's own last message."""
 INSTRUCTED = {
     OTHER_SPLIT: {"F1": 500, "F2": 500},
     CANCELLED: {"F1": 1200, "F2": 800},

@@ -97,6 +97,18 @@ SOUND = {
         *singly(**NONE),
         *affirmed(funds=["C 70"], quantity="70", **NONE),
     ],
+    "the broker's rebooking is affirmed first": [
+        *AGREED,
+        cancel("broker", "S"),
+        cancel("manager", "J"),
+        *affirmed("S2", FREE_A),
+    ],
+    "consent beside a second block": [
+        figures("K", HALF, quantity="500"),
+        *AGREED,
+        report("T", HALF, quantity="500"),
+        *REPRICED,
+    ],
     "another order was cancelled": [allocate(**O2), cancel("manager", "J"), *affirmed()],
     "a sale is open": [allocate(funds=HALF, quantity="500", side="sell", **NONE), *affirmed(**NONE)],
     "other figures were cancelled before": [
@@ -199,7 +211,13 @@ HELD = {
             REPRICED[0],
             consent("manager", "S2", "automatic"),
         ],
-        "confirmed anew": [*AGREED, cancel("manager", "J"), answer("broker", "XJ"), *affirmed("S2")],
+        "confirmed anew": [*AGREED, cancel("manager", "J"), answer("broker", "XJ"), *affirmed("S2", FREE_A)],
+        "a bust trade is confirmed again": [
+            *AGREED,
+            cancel("broker", "S"),
+            cancel("manager", "J"),
+            *affirmed("S2"),
+        ],
     },
     "replaced": {
         "a request is overruled": [

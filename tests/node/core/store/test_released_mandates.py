@@ -95,11 +95,17 @@ def test_the_drafted_json_client_is_read_and_answered(clients: SharedCustodianCl
     assert new == released != []
 
 
-def test_the_upgrade_neither_cancels_nor_repeats_a_contradicted_instruction(tmp_path: Path):
+def test_the_upgrade_shows_contradicted_trades_and_changes_no_instruction(tmp_path: Path):
     funds = sorted(one for trade in contradictions.INSTRUCTED.values() for one in trade.values())
     with start_upgraded("contradictions", tmp_path) as clients:
         clients.run("audit", clients.folder)
         for firm in FIRMS:
             assert list_items(clients, firm, contradictions.SOUND) == []
+            first = clients.read_queue(firm)["items"][:3]
+            assert {int(one["trade"]["quantity"]): one["conflict"]["cause"] for one in first} == {
+                contradictions.CANCELLED: "cancelled",
+                contradictions.OTHER_SPLIT: "other_figures",
+                contradictions.BUSTED: "report_changed",
+            }
             found = sorted(one[:3] for one in clients.read_instructions(firm))
             assert found == [("NEWM", one, one * contradictions.PRICE) for one in funds]
