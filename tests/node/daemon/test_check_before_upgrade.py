@@ -29,7 +29,10 @@ def test_each_release_has_its_keys_and_clients_checked(archive: Path, tmp_path: 
     before = read_files(node)
     [(subject, text)] = list_findings(node, "error")
     assert (subject, "fix99" in text) == ("client broker-files", True)
-    assert {"keys", "markets", "client manager-cp932"} <= dict(list_findings(node, "ok")).keys()
+    passed = dict(list_findings(node, "ok")).keys()
+    assert {"keys", "client manager-cp932"} <= passed
+    has_markets = "[[markets]]" in (node / "network.toml").read_text(encoding="utf-8")  # from 0.8.0 on
+    assert ("markets" in passed) is not has_markets, "only a network without markets is told so"
     assert read_files(node) == before
     (node / "keys/sp.key").unlink()
     assert "keys" in dict(list_findings(node, "error"))
