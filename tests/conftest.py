@@ -88,8 +88,9 @@ def pytest_itemcollected(item: pytest.Function) -> None:
 def pytest_runtest_protocol(item: pytest.Function, nextitem: pytest.Item | None):
     """Run a test and its fixtures on the loop's clock, which is virtual once an in-process node starts."""
     virtual_time.VirtualTime.is_enabled = item.get_closest_marker("real_time") is None
-    virtual_time.VirtualTime.date_offset = fixed_date.choose_offset(item)
-    result = yield
+    virtual_time.VirtualTime.date_offset = offset = fixed_date.choose_offset(item)
+    with fixed_date.hand_down(item, offset):
+        result = yield
     if nextitem is None or nextitem.path != item.path:
         waits.forget_watched()
     return result
@@ -121,6 +122,7 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
 sys.addaudithook(refuse_to_open)
 sql_calls.allow_plain_sql_in_tests()
 fork_server.begin()
+fixed_date.begin()
 process_caches.begin()
 clock._clock = ContextVar("clock", default=virtual_time.LOOP_CLOCK)  # also for threads, which inherit none
 virtual_time.VirtualTime.date_offset = fixed_date.choose_offset()

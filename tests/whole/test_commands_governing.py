@@ -1,6 +1,5 @@
 """The commands by which people govern a network, beside a node that runs and without one."""
 
-import datetime
 import json
 import shutil
 from collections.abc import Iterator
@@ -10,6 +9,7 @@ import pytest
 from scenes.nodes.running_node import Daemon, as_data, free_ports, until, yakujo
 from scenes.peers import softhsm_token
 
+from adapters.clock import current_time
 from node.consortium.encryption.cipher import DaySecret, decrypt_grant
 from node.consortium.network.loader import load_network
 from node.consortium.setup.settings import load_settings
@@ -217,7 +217,7 @@ def test_keys_are_shown_by_their_names_alone(node: Daemon):
     shown = run_ok("keys", "list", node.folder)
     assert found["signing"][0]["key"] in shown
     assert json.loads((node.folder / "keys" / "sp.key").read_text())["format"] not in shown
-    today = datetime.date.today().isoformat()  # noqa: DTZ011 - the announcement may be of any day
+    today = current_time().date().isoformat()  # the announcement may be of any day
     whose = ("--institution", MANAGER)
     past = ("--from", "2026-02-02", "--to", "2026-04-01")
     told = run_ok("keys", "announce", node.folder, *whose, *past)

@@ -5,7 +5,7 @@ import re
 import shutil
 from collections.abc import Iterator
 from contextlib import chdir
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 from unittest.mock import patch
 
@@ -22,6 +22,7 @@ from scenes.nodes.running_node import Daemon, free_ports, until, yakujo
 from scenes.settlement.instructed_custodians import status
 from stdnum.iso7064 import mod_97_10
 
+from adapters.clock import current_time
 from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.setup.settings import load_settings
 from node.core.store.store import STORE_FILE, Store, fetch_all
@@ -98,7 +99,7 @@ def read_instruction(firm: str, old: str = "", new: str = "") -> Instruction:
 
 
 def write_statement(account: str, *lines: Instruction) -> bytes:
-    header = StatementHeader("CUSTJPJT", "SPAAJPJT", account, "S", 1, datetime.now(UTC) + timedelta(days=2))
+    header = StatementHeader("CUSTJPJT", "SPAAJPJT", account, "S", 1, current_time() + timedelta(days=2))
     [page] = write_mt537(header, [PendingTransaction(one, [Status("SETT", "PEND", "FUTU")]) for one in lines])
     return page
 

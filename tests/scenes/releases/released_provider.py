@@ -22,6 +22,8 @@ from uuid import uuid4
 from scenes.messages.messages import fix
 from scenes.nodes.running_node import YAKUJO, as_data, until
 from scenes.settlement.instructed_custodians import status
+from scenes.tooling.child_clock.sitecustomize import OFFSET
+from scenes.tooling.fork_server import add_child_clock
 
 NEW, REPLACE, CANCEL = range(3)  # FIX 71
 GUEST_BIC = "HINOJPJT"
@@ -90,13 +92,8 @@ class Clients:
 
 def shift_clock(minute: int) -> dict[str, str]:
     """Return an environment in which it is now so many minutes after 06:00 UTC on the trade date."""
-    start = int(datetime(2026, 11, 20, 6, minute, tzinfo=UTC).timestamp()) * 10**9
-    paths = (str(Path(__file__).parents[2] / "released" / "shifted_clock"), os.environ.get("PYTHONPATH"))
-    return {
-        **os.environ,
-        "PYTHONPATH": os.pathsep.join(filter(None, paths)),
-        "CLOCK_SHIFT_NANOSECONDS": str(start - time.time_ns()),
-    }
+    start = int(datetime(2026, 11, 20, 6, minute, tzinfo=UTC).timestamp()) * 1_000_000
+    return add_child_clock({**os.environ, OFFSET: str(start - time.time_ns() // 1000)})
 
 
 def run_command(environment: dict[str, str], *arguments: str | Path) -> str:

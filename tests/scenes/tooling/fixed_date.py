@@ -1,29 +1,56 @@
 """The date of the tests: each starts at the same moment, whatever the machine's clock says.
 
-YAKUJO_TESTS_DATE chooses another moment, except for tests marked `starts_at`. Other processes read the
-machine's clock, so a test that is marked `process` or `real_date` does too.
+YAKUJO_TESTS_DATE chooses another moment, except for tests marked `starts_at`. A test that is marked
+`process` hands its clock to the processes that it starts: see child_clock/sitecustomize.py. One that is
+marked `real_date` runs on the machine's clock, with the set-up that is described there.
 """
 
 import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime
+from functools import wraps
+from importlib import import_module
 from pathlib import Path
+from typing import Any
 from zoneinfo import ZoneInfo
 
 import pytest
 
 from adapters.clock import SYSTEM_CLOCK
+from scenes.tooling.child_clock.sitecustomize import OFFSET, PATCHES
+from scenes.tooling.fork_server import add_child_clock
 
 TRADE_DAY = "2026-11-20T15:30"  # the close on the samples' trade date
 AFTER_SETTLEMENT = "2026-12-01T15:30"
 START = os.environ.get("YAKUJO_TESTS_DATE") or TRADE_DAY
 
 _file_offsets: dict[Path, int] = {}
+_files_with_processes: set[Path] = set()
+
+
+def begin() -> None:
+    """Patch this process like its children, and hand the clock also to those with their own environment."""
+    for name, patch in PATCHES.items():
+        patch(import_module(name))
+    as_usual = subprocess.Popen.__init__
+
+    @wraps(as_usual)
+    def start(*arguments: Any, env: dict[str, str] | None = None, **options: Any) -> None:
+        if OFFSET in os.environ:
+            env = add_child_clock({OFFSET: os.environ[OFFSET], **(os.environ if env is None else env)})
+        as_usual(*arguments, env=env, **options)
+
+    subprocess.Popen.__init__ = start
 
 
 def register_test(item: pytest.Function) -> None:
-    """Keep a file's shared fixtures on the machine's clock if any test that uses them needs it."""
+    """Record what a test needs of its file's shared fixtures, since any other test may build them."""
     if _shares_fixtures(item) and _needs_real_date(item):
         _file_offsets[item.path] = 0
+    if _shares_fixtures(item) and item.get_closest_marker("process"):
+        _files_with_processes.add(item.path)
 
 
 def choose_offset(item: pytest.Function | None = None) -> int:
@@ -42,6 +69,17 @@ def choose_offset(item: pytest.Function | None = None) -> int:
     return 0 if _needs_real_date(item) else offset
 
 
+@contextmanager
+def hand_down(item: pytest.Function, offset: int) -> Iterator[None]:
+    """Give a test's offset to the processes that it and its fixtures start."""
+    shares_processes = _shares_fixtures(item) and item.path in _files_with_processes
+    with pytest.MonkeyPatch.context() as patch:
+        if offset == 0 or shares_processes or item.get_closest_marker("process"):
+            patch.setenv(OFFSET, str(offset))
+            patch.setenv("PYTHONPATH", add_child_clock(os.environ)["PYTHONPATH"])
+        yield
+
+
 def parse_moment(text: str) -> datetime:
     """Read an ISO 8601 date or time, which is Tokyo's unless it has an offset."""
     try:
@@ -56,4 +94,4 @@ def _shares_fixtures(item: pytest.Function) -> bool:
 
 
 def _needs_real_date(item: pytest.Function) -> bool:
-    return any(marker.name in ("process", "real_date") for marker in item.iter_markers())
+    return item.get_closest_marker("real_date") is not None

@@ -32,6 +32,7 @@ from pathlib import Path
 from typing import Any, Final
 
 ROOT: Final = str(Path(__file__).parents[3])
+CHILD_CLOCK: Final = str(Path(__file__).with_name("child_clock"))
 FIRST_ENVIRONMENT: Final = dict(os.environ)
 NODE_CHILDREN: Final = (  # these start no Python themselves
     "adapters.links.fix.engine",
@@ -151,9 +152,20 @@ def can_fork(environment: Mapping[str, str]) -> bool:
 
 def select_python_variables(environment: Mapping[str, str]) -> dict[str, object]:
     """Return the variables that decide which code runs. A node adds its own folder for its children."""
-    paths = [path for path in environment.get("PYTHONPATH", "").split(os.pathsep) if path not in ("", ROOT)]
+    paths = [path for path in list_python_paths(environment) if path not in (ROOT, CHILD_CLOCK)]
     found = {name: value for name, value in environment.items() if name.startswith(("PYTHON", "LD_"))}
     return {**found, "PYTHONPATH": paths, "PYTHONHASHSEED": None}
+
+
+def list_python_paths(environment: Mapping[str, str]) -> list[str]:
+    """Return the folders in PYTHONPATH."""
+    return [path for path in environment.get("PYTHONPATH", "").split(os.pathsep) if path]
+
+
+def add_child_clock(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return an environment in which Python loads child_clock/sitecustomize.py, unless it has its own."""
+    paths = dict.fromkeys([*list_python_paths(environment), CHILD_CLOCK])
+    return {**environment, "PYTHONPATH": os.pathsep.join(paths)}
 
 
 def start_server() -> socket.socket:
@@ -162,7 +174,8 @@ def start_server() -> socket.socket:
     with theirs:
         number = theirs.fileno()
         command = [sys.executable, "-P", __file__, str(number), PADDING]
-        _servers.append(subprocess.Popen(command, pass_fds=[number], start_new_session=True))
+        environment = add_child_clock(os.environ)
+        _servers.append(subprocess.Popen(command, pass_fds=[number], start_new_session=True, env=environment))
         _servers[-1]._child_created = False  # nobody waits for it, so Popen must not warn that it still runs
     return ours
 

@@ -131,6 +131,34 @@ RELEASE_PARTS = {
         "fuzz",
     ),
 }
+# The tests with processes that are marked `real_date`, by what binds them to the machine's clock.
+REAL_DATE = {
+    "QuickFIX or TLS": (
+        "adapters/links/test_fix_*.py",
+        "adapters/links/test_promises.py",
+        "adapters/mapping/test_fix_calculation.py",
+        "whole/test_custodian_talks.py",
+        "whole/test_docs.py::test_the_client_examples_work_together",
+        "whole/test_firm_move*.py",
+        "whole/test_host_loss.py",
+        "whole/test_moved_sessions.py",
+        "whole/test_route_certificates.py",
+    ),
+    "GnuPG, which dates its keys": (
+        "adapters/openpgp",
+        "node/pipeline/inbound/test_decrypting_intake.py",
+    ),
+    "the stores of earlier releases, whose last blocks are later than the tests' date": (
+        "node/core/store/test_released.py",
+        "node/core/store/test_released_settlement.py",
+        "node/pipeline/clients/test_exposed_clients.py",
+        "whole/test_archived_releases.py",
+        "whole/test_migration_kills.py",
+        "whole/test_released_*.py",
+        "whole/test_vote_for_*.py",
+    ),
+    "the drills, which read it themselves": ("whole/test_drill_*.py",),
+}
 
 _PART = pytest.StashKey[str]()
 _LONG = {"scene", "process", "browser", "heavy"}
@@ -160,10 +188,18 @@ def assign_tier(item: pytest.Function) -> None:
     item.stash[_PART] = choose_part(_name_test(item), names | written)
     if get_part(item) in (MONEY, *GATE_PARTS):
         names.add("gate")
+    if "process" in names | written and _needs_real_date(_name_test(item), names):
+        names.add("real_date")
     if _name_test(item) in _read_deferred():
         names.add("deferred")
     for name in sorted(names):
         item.add_marker(name)
+
+
+def _needs_real_date(name: str, markers: set[str]) -> bool:
+    """Return whether a test with processes is listed in REAL_DATE, or runs only in `make test-all`."""
+    is_listed = any(matches(name, one) for patterns in REAL_DATE.values() for one in patterns)
+    return is_listed or not markers & {"quick", "gate"}
 
 
 def get_part(item: pytest.Item) -> str:

@@ -9,12 +9,13 @@ import pytest
 from scenes.nodes.running_node import Daemon, as_data, free_ports, init_without_markets, until, yakujo
 from stdnum import isin
 
+from adapters.clock import current_time
 from node.consortium.encryption.document import DocumentDisclosure
 from node.consortium.network.loader import load_network
 
 CONF = Path(__file__).parents[4] / "conf"
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
-TOMORROW = datetime.date.today() + datetime.timedelta(days=30)  # noqa: DTZ011 - far enough in any zone
+TOMORROW = current_time().date() + datetime.timedelta(days=30)  # far enough in any zone
 pytestmark = pytest.mark.xdist_group("deciding node")
 
 
