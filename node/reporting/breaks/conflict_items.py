@@ -12,6 +12,7 @@ from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.settlement.next_step import Standing
 from node.core.store import journal_table
+from node.core.store.errors import ArchivedDayError
 from node.pipeline.history.trade_results import find_last
 from node.pipeline.settlement.conflicts import (
     ConflictReader,
@@ -68,7 +69,10 @@ class ConflictItems:
         for one in journal_table.list_watched(view.connection, builder.institution):
             found = self._known.get(one)
             if found is None:
-                found = reader.read_deal(view.connection, Parties(*one.watchers.split()), one.deal)
+                try:
+                    found = reader.read_deal(view.connection, Parties(*one.watchers.split()), one.deal)
+                except ArchivedDayError:  # no part of a deal is archived while it has an open conflict
+                    continue
             known[one] = found
         self._known = known
 
@@ -93,7 +97,10 @@ def list_open_conflicts(view: StoreReader, lei: str, trade: str) -> list[OpenCon
     last = find_last(view.connection, trade)
     if last is None or last.status is TradeStatus.CHANGE_REQUESTED or lei not in (last.broker, last.investor):
         return []
-    conflicts = ConflictReader(view.network_state).read_trade(view.connection, last)
+    try:
+        conflicts = ConflictReader(view.network_state).read_trade(view.connection, last)
+    except ArchivedDayError:  # no part of a deal is archived while it has an open conflict
+        return []
     return _group(view, lei, Parties(last.broker, last.investor), conflicts)
 
 
