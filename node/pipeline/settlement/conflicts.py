@@ -51,7 +51,7 @@ class Parties(NamedTuple):
 class ConflictReader:
     """Reads conflicts, and keeps those of the last result for its funds and answers. Single-threaded."""
 
-    def __init__(self, state: NetworkState) -> None:
+    def __init__(self, state: NetworkState | None) -> None:
         self._state = state
         self._last: tuple[object, list[Conflict]] = (None, [])
 
@@ -116,6 +116,8 @@ class ConflictReader:
 
     def _load_rules(self, parties: Parties, revision: Revision) -> Rules:
         """Return the rules whose tolerances apply. A reader without the signed documents tolerates less."""
+        if self._state is None:
+            return _DEFAULT_RULES
         day = revision.subject.trade_date
         try:
             rules = self._state.rules_for(*parties, day, revision.position)
