@@ -98,11 +98,19 @@ def find_cited(
 
 
 def list_watched(connection: sqlite3.Connection, lei: str) -> list[WatchedDeal]:
-    """List a firm's unarchived deals that may have a conflict."""
-    query = """SELECT deal, watchers, MAX(due), MAX(position), COUNT(*)
+    """List a firm's unarchived deals that may have a conflict. lei: empty for those of all firms."""
+    # The count includes the rows from before the deal was watched, as a destroyed day may take only those.
+    query = """SELECT deal, watchers, MAX(due), MAX(position),
+            (SELECT COUNT(*) FROM main.journal AS own WHERE own.deal = journal.deal)
         FROM main.journal INDEXED BY journal_watched
         WHERE watchers <> '' AND instr(watchers, ?) GROUP BY deal"""
     return [WatchedDeal(*row) for row in connection.execute(declare(query, "journal"), (lei,)).fetchall()]
+
+
+def list_live_positions(connection: sqlite3.Connection, deal: str) -> list[int]:
+    """List the positions of a deal's unarchived entries."""
+    statement = declare("SELECT position FROM main.journal WHERE deal = ?", "journal")
+    return [position for (position,) in connection.execute(statement, (deal,)).fetchall()]
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:

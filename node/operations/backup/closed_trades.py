@@ -1,7 +1,8 @@
 """Choose the closed trades that leave the live store, write them into a day's file, and move them out.
 
 A trade is closed when both sides have agreed or cancelled it, all its results are final and delivered, its
-settlement date has passed, and each of its settlement instructions is settled or cancelled.
+settlement date has passed, and each of its settlement instructions is settled or cancelled. It also stays
+while its deal has an open conflict (node.operations.backup.open_conflicts).
 """
 
 import json
@@ -29,6 +30,7 @@ from node.core.store.bundles import (
 )
 from node.core.store.history import has_archived_submission
 from node.core.store.statements import declare
+from node.operations.backup.open_conflicts import list_kept_positions
 
 PACK_SUBMISSIONS: Final = 32  # a pack is full with this many
 LINKED_MAX: Final = 20_000  # trades whose messages tie more keys than this together stay in the live store
@@ -116,6 +118,7 @@ def write_closed_trades(
 
 def _choose(store: sqlite3.Connection, before: int, today: date, pause: Callable[[], None]) -> None:
     """List the bundles that may leave in the temporary table `leaving`."""
+    kept = list_kept_positions(store, before, today, pause)
     seed, following = (
         -1,
         "SELECT position FROM main.said WHERE position > ? AND position < ? ORDER BY 1 LIMIT 1",
@@ -129,7 +132,7 @@ def _choose(store: sqlite3.Connection, before: int, today: date, pause: Callable
         linked = [key for (key,) in run_live(store, query, f"p{seed}")]
         positions, sources, halves = ([key[1:] for key in linked if key[0] == kind] for kind in "psh")
         numbers, leaves_with = sorted(map(int, positions)), None
-        if numbers[-1] < before and len(linked) <= LINKED_MAX:
+        if numbers[-1] < before and len(linked) <= LINKED_MAX and kept.isdisjoint(numbers):
             query = "SELECT reference FROM reference_at WHERE position IN (SELECT value FROM json_each(?))"
             references = [one for (one,) in run_live(store, query, json.dumps(numbers))]
             keys = BundleKeys(numbers, sources, halves, references, [])
