@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from adapters.durable_files import sync_folder
+from canonical.release.finding import CONFLICT
 from node.consortium.network_state.guests import read_guests_revision
 from node.consortium.setup.data_folder import lock_data_folder
 from node.core.store.archived_days import NUMBERS, ArchivedDayReader
@@ -25,6 +26,7 @@ from node.core.store.write_lock import WriteLock
 from node.operations.recovery.restore import move_store_aside
 from node.pipeline.history.waiting_messages import list_institutions
 from node.pipeline.publishing.unconfirmed_blocks import FIRST
+from node.pipeline.settlement.holds import list_bases
 
 KEPT: Final = list_tables(lambda table: table.added_columns is not None)
 """The first release's tables. It has one unconfirmed block; `yakujo restore` resolves a second."""
@@ -105,6 +107,11 @@ def _check_supported(reading: sqlite3.Connection) -> None:
         raise StoreError(
             "messages wait for unknown codes, and an earlier release would lose them: run the node "
             "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
+        )
+    if any(one.code == CONFLICT for _, _, hold, _ in list_bases(reading) for one in hold.findings):
+        raise StoreError(
+            "a trade is held because it contradicts a firm's own message, and an earlier release would send"
+            " its instructions: run the node until the firm has answered it in its work queue"
         )
     if read_guests_revision(reading) >= 0:
         raise StoreError("a firm has guests, which releases before 0.6.0 do not serve: stay on this release")
