@@ -44,9 +44,9 @@ class Consortium:
         """An institution's folder."""
         return self.root / institution
 
-    def found(self) -> None:
-        """Everything that three members need before their first start."""
-        plan = {**tomllib.loads((CONF / "plan.toml").read_text()), "replicas": 3}
+    def found(self, **changes: object) -> None:
+        """Everything that three members need before their first start. changes: of the plan."""
+        plan = {**tomllib.loads((CONF / "plan.toml").read_text()), "replicas": 3, **changes}
         cards = [make_member(self.folder(sp), sp, served, None) for sp, served in SERVED.items()]
         identities = [create_identity(self.identity(lei), lei, None) for lei in (BROKER, MANAGER)]
         founders = {sp: load_keys(self.folder(sp) / "keys", None).signing for sp in SERVED}

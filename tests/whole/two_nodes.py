@@ -22,10 +22,10 @@ FOUR_EYES = {"institution": MANAGER, "acts": ["accept"], "above": {"JPY": "10000
 class TwoNodes(GrowingNetwork):
     """A lone provider that has upgraded from 0.4.0 and added a node. Clients read both nodes' folders."""
 
-    def set_up(self, *, has_api: bool = False) -> None:
+    def set_up(self, *, has_api: bool = False, approvals: tuple[dict, ...] = (FOUR_EYES,)) -> None:
         """Start both nodes, each with a page."""
         old, new, invitation = self.folder(OLD), self.folder(NEW), self.root / "invitation.toml"
-        edit(old / "node.toml", page={"port": free_ports(1), "approvals": [FOUR_EYES]})
+        edit(old / "node.toml", page={"port": free_ports(1), "approvals": approvals})
         if has_api:
             edit(old / "node.toml", api={"port": free_ports(1)})
         self.start(OLD)

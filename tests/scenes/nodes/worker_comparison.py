@@ -28,6 +28,7 @@ _TABLES = {
     "said": "*",
     "reference": "*",
     "outcome": "*",
+    "journal": "*",
     "state": "*",
     "decided": "position, key_id, digest, finality, contract",
     "attested": "*",
@@ -107,7 +108,7 @@ def decide_twice(monkeypatch: pytest.MonkeyPatch) -> WorkerComparison:
 def _copied(connection: sqlite3.Connection) -> sqlite3.Connection:
     """The tables as they are now, in memory."""
     made = open_sqlite(":memory:", isolation_level=None, check_same_thread=False)
-    for table in _TABLES:
+    for table in (*_TABLES, "outbox", "due_message"):  # instructing also writes these
         query = "SELECT sql FROM sqlite_master WHERE tbl_name = ? AND type = 'table'"
         [(sql,)] = connection.execute(query, (table,)).fetchall()
         made.execute(sql)

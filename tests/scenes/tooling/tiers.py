@@ -43,10 +43,12 @@ GATE_PARTS = {
         "*/test_released*.py",
         "node/pipeline/contracts/test_upgraded_members.py",
         "whole/test_archived_releases.py",
+        "whole/test_conflicts.py::test_beside_an_earlier_release_*",
         "whole/test_migration_kills.py",
         "whole/test_vote_for_bonds.py",
     ),
     "real processes": (
+        "whole/test_conflicts.py",
         "whole/test_drill_custodians.py",
         "whole/test_host_loss.py::test_a_lone_provider_with_a_mirror_loses_nothing",
         "whole/test_typed_pages.py::test_page?README.md?",

@@ -28,6 +28,7 @@ AT_ALL = (
     "SELECT * FROM said ORDER BY position",
     "SELECT * FROM reference ORDER BY reference, position, kind",
     "SELECT * FROM outcome ORDER BY position, rowid",
+    "SELECT * FROM journal ORDER BY deal, position",
     "SELECT * FROM state ORDER BY key",
     "SELECT * FROM decided ORDER BY position",
     "SELECT * FROM attested ORDER BY position, sp",
