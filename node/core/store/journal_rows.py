@@ -55,7 +55,7 @@ def build_rows(
 def fill_journal(connection: sqlite3.Connection) -> None:
     """Build the journal of the unarchived submissions that a release without one has stored."""
     valid = declare("SELECT position FROM said WHERE fault IS NULL ORDER BY position", "said")
-    query = "SELECT id, outcome, expand(agreed) FROM outcome WHERE position = ? ORDER BY rowid"
+    query = "SELECT id, outcome, expand(agreed) FROM main.outcome WHERE position = ? ORDER BY rowid"
     for (position,) in connection.execute(valid).fetchall():
         rows = connection.execute(declare(query, "outcome"), (position,)).fetchall()
         outcomes = [OUTCOME.validate_json(text) for _, text, _ in rows]
