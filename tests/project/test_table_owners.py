@@ -46,6 +46,7 @@ READERS = {
     "node/core/store/delivery_table.py": "owner",
     "node/core/store/decided_table.py": "joins with its own table",
     "node/core/store/instruction_table.py": "the same",
+    "node/core/store/journal_table.py": "the same",
     "node/core/store/raw_table.py": "the same",
     "node/core/store/attempt_table.py": "the same",
     "node/core/store/shared_ids.py": "finds the relationship that uses an id",

@@ -12,7 +12,7 @@ import sqlite3
 import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from io import FileIO
 from pathlib import Path
 from typing import Any, Literal, Protocol
@@ -195,3 +195,9 @@ def _close_read(store: _Inode) -> None:
 def _inode(store: Path) -> _Inode:
     found = store.stat()
     return found.st_dev, found.st_ino
+
+
+def fetch_all(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
+    """Run a query, close its cursor and return all rows."""
+    with closing(connection.execute(query, values)) as cursor:
+        return cursor.fetchall()

@@ -12,9 +12,9 @@ from canonical.contracts.facade import Half
 from canonical.submission import SUBMISSION, Submission
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.compression import compress
+from node.core.store.connections import fetch_all
 from node.core.store.history import fetch_named, iter_range, last_archived_position
 from node.core.store.statements import declare
-from node.core.store.store import fetch_all
 
 _ROWS = "SELECT position, sender, source, fault, expand(submission), sp, key_id FROM said"
 _WITH_REFERENCE = "position IN (SELECT position FROM reference WHERE reference = ?1 AND sender = ?2)"
@@ -108,6 +108,12 @@ def last_position(connection: sqlite3.Connection, key_id: bytes | None = None) -
         return int(fetch_all(connection, declare(query, "said"))[0][0])
     [(live,)] = fetch_all(connection, declare(f"{query} WHERE key_id = ?", "said"), key_id)
     return max(int(live), last_archived_position(connection, key_id))
+
+
+def list_live_positions(connection: sqlite3.Connection) -> list[int]:
+    """List the positions of the valid, unarchived submissions, in order."""
+    query = "SELECT position FROM main.said WHERE fault IS NULL ORDER BY position"
+    return [position for (position,) in fetch_all(connection, declare(query, "said"))]
 
 
 def last_provider(connection: sqlite3.Connection, lei: str) -> str | None:

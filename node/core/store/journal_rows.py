@@ -18,13 +18,12 @@ from canonical.journal.entry import (
     read_revision,
 )
 from canonical.message import Kind, Role
-from canonical.result import OUTCOME, AnyOutcome, Receipt, Result
+from canonical.result import AnyOutcome, Receipt, Result
 from canonical.submission import Submission
 from node.core.store import decrypted_table, journal_table, outcome_table
 from node.core.store.agreed_encoding import decode_agreed
 from node.core.store.bundle_names import NUMBER_MAX
 from node.core.store.journal_table import DealSummary, JournalRow, name_deal
-from node.core.store.statements import declare
 
 _SHOWN_FOR: Final = timedelta(days=7)  # after a message, even if its trade has settled
 _WITH_FUNDS: Final = (Kind.ALLOCATION_INSTRUCTION, Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION)
@@ -54,12 +53,9 @@ def build_rows(
 
 def fill_journal(connection: sqlite3.Connection) -> None:
     """Build the journal of the unarchived submissions that a release without one has stored."""
-    valid = declare("SELECT position FROM said WHERE fault IS NULL ORDER BY position", "said")
-    query = "SELECT id, outcome, expand(agreed) FROM main.outcome WHERE position = ? ORDER BY rowid"
-    for (position,) in connection.execute(valid).fetchall():
-        rows = connection.execute(declare(query, "outcome"), (position,)).fetchall()
-        outcomes = [OUTCOME.validate_json(text) for _, text, _ in rows]
-        records = {name: record for name, _, record in rows}
+    for position in decrypted_table.list_live_positions(connection):
+        outcomes = outcome_table.outcomes_at(connection, position)
+        records = outcome_table.records_at(connection, position)
         for submission in decrypted_table.submissions_at(connection, position):
             # Without the message's day, a trade that has settled comes into no work queue.
             journal_table.insert(connection, build_rows(connection, submission, outcomes, records, date.min))

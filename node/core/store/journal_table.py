@@ -7,6 +7,7 @@ its deal so far, and readers replay only a deal whose last row says that a confl
 import hashlib
 import sqlite3
 from collections.abc import Iterable
+from datetime import date, timedelta
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -15,6 +16,7 @@ from pydantic import TypeAdapter
 from canonical.journal.entry import Entry, Subject, name_security
 from canonical.trade import Terms
 from node.core.store.bundle_names import NUMBER_MAX
+from node.core.store.connections import fetch_all
 from node.core.store.statements import declare
 
 _ENTRY: Final = TypeAdapter(Entry)
@@ -51,6 +53,11 @@ class WatchedDeal(NamedTuple):
     due: str
     position: int
     rows: int
+
+
+def is_due(due: str, today: date) -> bool:
+    """Return whether a deal's conflicts matter without an unsettled instruction, in any time zone."""
+    return due >= (today - timedelta(days=1)).isoformat()
 
 
 def name_deal(broker: str, investor: str, terms: Terms | Subject) -> str:
@@ -105,6 +112,16 @@ def list_watched(connection: sqlite3.Connection, lei: str) -> list[WatchedDeal]:
         FROM main.journal INDEXED BY journal_watched
         WHERE watchers <> '' AND instr(watchers, ?) GROUP BY deal"""
     return [WatchedDeal(*row) for row in connection.execute(declare(query, "journal"), (lei,)).fetchall()]
+
+
+def list_unsettled_trades(connection: sqlite3.Connection, watched: WatchedDeal) -> set[str]:
+    """List a deal's trades with an instruction of either party that is neither settled nor cancelled."""
+    query = """SELECT DISTINCT outcome.trade FROM main.journal
+        CROSS JOIN main.outcome ON outcome.position = journal.position
+        CROSS JOIN main.instruction ON institution IN (?2, ?3) AND instruction.trade = outcome.trade
+        WHERE deal = ?1 AND standing NOT IN ('settled', 'cancelled')"""
+    statement = declare(query, "journal outcome instruction")
+    return {trade for (trade,) in fetch_all(connection, statement, watched.deal, *watched.watchers.split())}
 
 
 def list_live_positions(connection: sqlite3.Connection, deal: str) -> list[int]:

@@ -411,7 +411,7 @@ def _index_open_work(connection: sqlite3.Connection) -> None:
 
 def _add_journal(connection: sqlite3.Connection) -> None:
     """Each firm's own messages are indexed by deal, so that stored trades are checked against them too."""
-    from node.core.store.journal_rows import fill_journal  # noqa: PLC0415 - its tables import this module
+    from node.core.store.journal_rows import fill_journal  # noqa: PLC0415 - most commands need no matching
 
     connection.execute(
         "CREATE TABLE journal (deal TEXT NOT NULL, position INTEGER NOT NULL, traits INTEGER NOT NULL,"

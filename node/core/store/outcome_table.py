@@ -8,9 +8,9 @@ from canonical.guest_ids import GUEST_PREFIX
 from canonical.result import OUTCOME, AnyOutcome, FundState, Result
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.compression import compress
+from node.core.store.connections import fetch_all
 from node.core.store.history import iter_range
 from node.core.store.statements import declare
-from node.core.store.store import fetch_all
 
 NO_REVISION = ""
 """The column `agreed` of a result that starts no revision of an agreed trade."""
@@ -98,6 +98,12 @@ def outcomes_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcom
     """Return the outcomes of an entry, in order."""
     query = "SELECT outcome FROM outcome WHERE position = ? ORDER BY rowid"
     return list(_outcomes(connection, declare(query, "outcome", position=1, only_at=1), position))
+
+
+def records_at(connection: sqlite3.Connection, position: int) -> dict[str, str | None]:
+    """Return the column `agreed` of an entry's outcomes, by id."""
+    query = "SELECT id, expand(agreed) FROM outcome WHERE position = ?"
+    return dict(fetch_all(connection, declare(query, "outcome", position=1), position))
 
 
 def results_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome]:

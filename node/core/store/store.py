@@ -20,6 +20,7 @@ import structlog
 
 from node.core.store.archived_days import read_store
 from node.core.store.connections import BUSY_SECONDS
+from node.core.store.connections import fetch_all as fetch_all  # noqa: PLC0414 - also imported from here
 from node.core.store.file import (
     STORE_FILE,
     StoreDamagedError,
@@ -376,9 +377,3 @@ def save_setting(connection: sqlite3.Connection, name: str, value: str) -> None:
 def drop_setting(connection: sqlite3.Connection, name: str) -> None:
     """Delete `name` from the store's key-value table."""
     connection.execute("DELETE FROM setting WHERE name = ?", (name,))
-
-
-def fetch_all(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
-    """Run a query, close its cursor and return all rows."""
-    with closing(connection.execute(query, values)) as cursor:
-        return cursor.fetchall()

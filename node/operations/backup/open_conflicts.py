@@ -6,20 +6,14 @@ whole deal, so an archived deal gains no conflict.
 
 import sqlite3
 from collections.abc import Callable
-from datetime import date, timedelta
+from datetime import date
 
 from canonical.journal.conflicts import Effect
 from canonical.message import Role
 from node.core.store import journal_table
 from node.core.store.errors import ArchivedDayError
 from node.core.store.journal_table import WatchedDeal
-from node.core.store.statements import declare
 from node.pipeline.settlement.conflicts import ConflictReader, Parties, list_unanswered
-
-_UNSETTLED = """SELECT DISTINCT outcome.trade FROM main.journal
-    CROSS JOIN main.outcome ON outcome.position = journal.position
-    CROSS JOIN main.instruction ON institution IN (?2, ?3) AND instruction.trade = outcome.trade
-    WHERE deal = ?1 AND standing NOT IN ('settled', 'cancelled')"""
 
 
 def list_kept_positions(
@@ -37,12 +31,9 @@ def list_kept_positions(
 
 def _has_open_conflict(store: sqlite3.Connection, watched: WatchedDeal, today: date) -> bool:
     """Return whether a conflict is unanswered, and either still due or about a trade that can settle."""
-    parties, statement = (
-        Parties(*watched.watchers.split()),
-        declare(_UNSETTLED, "journal outcome instruction"),
-    )
-    unsettled = {trade for (trade,) in store.execute(statement, (watched.deal, *parties))}
-    is_due = watched.due >= (today - timedelta(days=1)).isoformat()
+    parties = Parties(*watched.watchers.split())
+    unsettled = journal_table.list_unsettled_trades(store, watched)
+    is_due = journal_table.is_due(watched.due, today)
     if not is_due and not unsettled:
         return False
     try:

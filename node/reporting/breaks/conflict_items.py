@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import timedelta
 from typing import Final, NamedTuple
 
 from canonical.amounts import plain
@@ -65,12 +64,11 @@ class ConflictItems:
     def list_items(self, builder: QueueItemBuilder) -> Iterator[QueueItem]:
         """Yield the items of all unarchived trades."""
         view, known = builder.view, dict[journal_table.WatchedDeal, list[Conflict]]()
-        reader = ConflictReader(view.network_state)
         for one in journal_table.list_watched(view.connection, builder.institution):
             found = self._known.get(one)
             if found is None:
                 try:
-                    found = reader.read_deal(view.connection, Parties(*one.watchers.split()), one.deal)
+                    found = _read_watched(builder, one)
                 except ArchivedDayError:  # no part of a deal is archived while it has an open conflict
                     continue
             known[one] = found
@@ -83,6 +81,14 @@ class ConflictItems:
             for own in by_trade.values():
                 parties = Parties(*one.watchers.split())
                 yield from _build_items(builder, _group(view, builder.institution, parties, own), one.due)
+
+
+def _read_watched(builder: QueueItemBuilder, watched: journal_table.WatchedDeal) -> list[Conflict]:
+    connection, reader = builder.view.connection, ConflictReader(builder.view.network_state)
+    is_due = journal_table.is_due(watched.due, builder.at.date())
+    if not is_due and not journal_table.list_unsettled_trades(connection, watched):
+        return []
+    return reader.read_deal(connection, Parties(*watched.watchers.split()), watched.deal)
 
 
 def list_trade_items(builder: QueueItemBuilder, trade: IndexedTrade) -> Iterator[QueueItem]:
@@ -138,7 +144,7 @@ def _build_items(builder: QueueItemBuilder, found: Sequence[OpenConflict], due: 
     if trade is None or trade.status is not TradeStatus.MATCH_AGREED:
         return
     records = [fund[-1] for fund in load_instructions(connection, lei, trade.id).values()]
-    is_past = due < (builder.at.date() - timedelta(days=1)).isoformat()
+    is_past = not journal_table.is_due(due, builder.at.date())
     if is_past and not any(one.standing is Standing.INSTRUCTED for one in records):
         return
     for one in found:

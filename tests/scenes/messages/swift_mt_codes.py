@@ -17,6 +17,7 @@ CODES = {
     "23/subfunction": "CODU COPY DUPL RECO",
     "25AFFM/code": "AFFI NAFI",
     "25CPRC/code": "CAND CANP DEND EXCH INTE PACK PARF REJT REPR",
+    "SETTRAN/22SETR/code": "TRAD CLAI",  # two of those that sese.024.002 shares with MT548
     "25INMH/code": "MACH NMAT",
     "25IPRC/code": "PACK PPRC REPR REJT CAND CANP CPRC MPRC COSE DONE DONF EXSE OPOD OVER NOTC",
     "25MTCH/code": "MACH NMAT",

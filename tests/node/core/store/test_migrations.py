@@ -59,6 +59,8 @@ def test_a_check_before_the_first_start_says_that_the_store_will_be_changed(
     next_release(monkeypatch, ADDED)
     found = {check["subject"]: check for check in as_data("check", folder) if check["verdict"] != "ok"}
     found.pop("python", None)  # the one that the tests run on may be a slow one
+    [asked] = (name for name in found if name.startswith("client manager"))
+    assert 'Set affirmations = "automatic"' in found.pop(asked)["text"]
     assert [check["verdict"] for check in found.values()] == ["warning"]
     assert "start the node with `yakujo run`" in found["data"]["text"]
 
