@@ -20,6 +20,7 @@ from node.core.store.connections import fetch_all
 from node.core.store.statements import declare
 
 _ENTRY: Final = TypeAdapter(Entry)
+_CACHED_CHARACTERS_MAX: Final = 4_000
 
 
 class DealSummary(NamedTuple):
@@ -132,12 +133,16 @@ def list_live_positions(connection: sqlite3.Connection, deal: str) -> list[int]:
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the entries at the positions in the table `gone`, and later ones whose record was deleted."""
-    _parse.cache_clear()
+    _parse_cached.cache_clear()
     query = """DELETE FROM journal WHERE position IN (SELECT position FROM gone UNION
         SELECT position FROM outcome WHERE position > (SELECT MIN(position) FROM gone) AND agreed = 'null')"""
     connection.execute(declare(query, "journal outcome"))
 
 
-@lru_cache(maxsize=2048)  # each slice of an order replays the same entries
 def _parse(text: str) -> Entry:
+    return _parse_cached(text) if len(text) <= _CACHED_CHARACTERS_MAX else _ENTRY.validate_json(text)
+
+
+@lru_cache(maxsize=2048)  # each slice of an order replays the same entries
+def _parse_cached(text: str) -> Entry:
     return _ENTRY.validate_json(text)

@@ -15,12 +15,13 @@ from canonical.answer import Answer, AnswerStatus, FundAnswer
 from canonical.answer_text import SEPARATOR, shortened_text
 from canonical.journal.conflicts import Cause, Conflict, Effect
 from canonical.journal.differences import FigureDifference, find_difference
-from canonical.journal.entry import shorten_source
+from canonical.journal.entry import read_entry, read_revision, shorten_source
 from canonical.message import Kind, Role
 from canonical.result import AnyOutcome, FundState, Result, Status, TradeStatus
 from canonical.settlement.annotations import list_parts
 from canonical.trade_ids import plain_id
 from node.core.store import decrypted_table, journal_table, outcome_table
+from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.settlement.conflicts import ConflictReader, Parties, list_unanswered
 
 _MATCHED: Final = (AnswerStatus.MATCHED, AnswerStatus.WITHIN_TOLERANCE)
@@ -48,6 +49,24 @@ def correct_answer(
     return _correct_agreement(
         connection, outcome, answer, [one for one in found if one.trade == answer.trade]
     )
+
+
+def correct_readdressed(
+    connection: sqlite3.Connection, reader: ConflictReader, outcome: AnyOutcome, answer: Answer
+) -> Answer:
+    """Correct a consent's answer for an earlier message, whose funds or quantities may have been amended."""
+    answer = correct_answer(connection, reader, outcome, answer)
+    record = load_agreed(connection, outcome) if isinstance(outcome, Result) else None
+    if record is None or answer.status not in _MATCHED:
+        return answer
+    revision = read_revision(record, {})
+    agreed = {(revision.subject, one.line.fund, one.line.quantity) for one in revision.funds}
+    sent = decrypted_table.submissions_of(connection, answer.to[0].raw, distinct=True)
+    statements = (one for each in sent for one in read_entry(0, each).statements)
+    stated = {
+        (one.subject, line.fund, line.quantity) for one in statements for line in one.lines if line.fund
+    }
+    return answer if stated <= agreed else _add_text(answer, render_both("advice_as_amended"))
 
 
 def report_still_agreed(trade: str, answer: Answer) -> Answer:

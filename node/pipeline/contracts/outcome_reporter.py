@@ -18,7 +18,7 @@ from node.core.store import instruction_table
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.set_aside import WorkItem, WorkKind
 from node.pipeline.contracts.advice import find_adviser
-from node.pipeline.contracts.conflict_answers import correct_answer
+from node.pipeline.contracts.conflict_answers import correct_answer, correct_readdressed
 from node.pipeline.contracts.late_outcomes import find_latest_final, trim_superseded
 from node.pipeline.contracts.open_change import with_open_change
 from node.pipeline.contracts.records import MatchStateCache
@@ -121,11 +121,12 @@ class OutcomeReporter:
         parts = find_partial_messages(connection, outcome, to.role) if isinstance(outcome, Result) else {}
         plain = answers(outcome, to.role, parts, find_uti_scope(connection, network, outcome))
         correct = partial(correct_answer, connection, self._instructing.conflicts, outcome)
+        correct_earlier = partial(correct_readdressed, connection, self._instructing.conflicts, outcome)
         again = again and correct(again)
         for answer in _with_advice(connection, alone, outcome, to.role, plain):
             own = with_finality(correct(answer), finality)
             self._deliveries.queue_answer(
-                connection, to.lei, own, to.secret.day, again, waited, correct=correct
+                connection, to.lei, own, to.secret.day, again, waited, correct=correct_earlier
             )
 
     def _copy_to_third_parties(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:

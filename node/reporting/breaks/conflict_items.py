@@ -207,7 +207,8 @@ def _choose_step(found: OpenConflict) -> str:
 
 def describe_conflict(found: OpenConflict) -> TradeConflict:
     """Put the agreed figures beside the stated ones."""
-    shown = (_disclose(one, is_own=found.is_own) for one in found.funds[:LINES_MAX])
+    differing = [one for one in found.funds if one.stated != one.agreed]
+    shown = (_disclose(one, is_own=found.is_own) for one in differing[:LINES_MAX])
     lines = tuple(
         ConflictLine(
             agreed=_describe_figures(one.agreed), stated=one.stated and _describe_figures(one.stated)
@@ -221,7 +222,7 @@ def describe_conflict(found: OpenConflict) -> TradeConflict:
         reference=first.reference,
         holds=first.effect is Effect.HOLD,
         lines=lines,
-        more_lines=len(found.funds) - len(lines),
+        more_lines=len(differing) - len(lines),
     )
 
 

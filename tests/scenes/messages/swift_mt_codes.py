@@ -17,7 +17,6 @@ CODES = {
     "23/subfunction": "CODU COPY DUPL RECO",
     "25AFFM/code": "AFFI NAFI",
     "25CPRC/code": "CAND CANP DEND EXCH INTE PACK PARF REJT REPR",
-    "SETTRAN/22SETR/code": "TRAD CLAI",  # two of those that sese.024.002 shares with MT548
     "25INMH/code": "MACH NMAT",
     "25IPRC/code": "PACK PPRC REPR REJT CAND CANP CPRC MPRC COSE DONE DONF EXSE OPOD OVER NOTC",
     "25MTCH/code": "MACH NMAT",
@@ -51,6 +50,8 @@ def is_of_swift_mt(message: str, names: tuple[str, ...], code: str) -> bool:
         return code in options(message, names[:-1])
     if place == "23/function":
         return code in FUNCTIONS.get(message, FUNCTIONS[""]).split()
+    if (message, place) == ("548", "22SETR/code"):  # a status is also about claims and other business
+        return code in codes_of("sese.024.002.12", "SecuritiesTransactionType26Code")
     if place in OF_ISO20022:
         return code in codes_of(*OF_ISO20022[place])
     if place in CODES:
