@@ -47,7 +47,7 @@ GATE_PARTS = {
         "whole/test_vote_for_bonds.py",
     ),
     "real processes": (
-        "whole/test_conflicts.py",
+        "whole/test_conflict_hosts.py",
         "whole/test_drill_custodians.py",
         "whole/test_host_loss.py::test_a_lone_provider_with_a_mirror_loses_nothing",
         "whole/test_typed_pages.py::test_page?README.md?",
@@ -64,7 +64,7 @@ RELEASE_PARTS = {
         "whole/test_drill_*.py",
         "whole/test_*_many.py",
         "whole/test_added_node_*.py",
-        "whole/test_conflicts.py::test_beside_an_earlier_release_*",
+        "whole/test_conflict_hosts.py::test_beside_an_earlier_release_*",
         "whole/test_follow_up_backups.py::test_the_node_backs_up_a_new_mirror_and_each_recovery",
         "whole/test_growing.py",
         "whole/test_host_loss.py",
