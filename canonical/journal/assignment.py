@@ -90,14 +90,16 @@ class Assignment:
         if not self._is_tolerated(self._compared.fund.quantity, stated.quantity, agreed.quantity):
             return False
         # Equal amounts settle alike, whichever price was derived from them.
-        if stated.net == agreed.net:
-            return True
-        # An allocation at the block's average leaves it to the broker which fund gets which fill.
-        if stated.is_block_price and self._has_price(stated, fund, fund.revision.price):
-            return True
-        return self._has_price(stated, fund, agreed.price)
+        return stated.net == agreed.net or self.has_price(stated, fund)
 
-    def _has_price(self, stated: Line, fund: TradeFund, price: Decimal) -> bool:
+    def has_price(self, stated: Line, fund: TradeFund) -> bool:
+        """Return whether a line has a fund's price, apart from rounding and tolerance."""
+        # An allocation at the block's average leaves it to the broker which fund gets which fill.
+        if stated.is_block_price and self._is_near(stated, fund, fund.revision.price):
+            return True
+        return self._is_near(stated, fund, fund.agreed.line.price)
+
+    def _is_near(self, stated: Line, fund: TradeFund, price: Decimal) -> bool:
         if abs(stated.price - price) < max(stated.step, fund.agreed.line.step):
             return True
         tolerance = self._compared.block.price if stated.is_block_price else self._compared.fund.price

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from decimal import localcontext
 from enum import IntEnum
 from functools import cached_property
+from itertools import pairwise
 from typing import NamedTuple, TypeAlias
 
 from canonical.base import Term
@@ -146,6 +147,7 @@ class _TradeCheck:
     def __init__(self, deal: Deal, lines: Assignment, trade: Trade, find_account: AccountLookup) -> None:
         self._deal, self._lines, self._trade, self._find_account = deal, lines, trade, find_account
         self._revision = trade.revisions[-1]
+        self._resembling = dict[int, bool]()  # by a message's position
         self._history = dict[str, list[TradeFund]]()
         for revision in trade.revisions:
             for agreed in revision.funds:
@@ -163,6 +165,7 @@ class _TradeCheck:
                     yield from self._check_stated(fund, one)
                 elif self._is_withdrawn(fund, one, one.ended_by):
                     yield self._describe_withdrawal(fund, one, one.ended_by)
+            yield from self._check_reversal(fund)
             for one in self._list_reconfirmed(fund):
                 yield self._describe(fund, one, Cause.OTHER_FIGURES, self._weigh(fund, one))
 
@@ -262,20 +265,59 @@ class _TradeCheck:
         if not own.was_agreed and own.trade in (None, self._trade) and self._may_mean(fund, own):
             yield self._describe(fund, own, Cause.OTHER_FIGURES, self._weigh(fund, own))
 
+    def _check_reversal(self, fund: TradeFund) -> Iterator[Conflict]:
+        """Yield an agreed line whose side an amendment has reversed only by a bare affirmation."""
+        pairs = pairwise(self._trade.revisions)
+        turns = [(old, new) for old, new in pairs if old.subject.side is not new.subject.side]
+        if self._lines.role is Role.BROKER or not turns:
+            return
+        old, new = turns[-1]
+        kept = (one for one in self._lines.lines if one.trade is self._trade and one.ended_by is None)
+        opposite = [one for one in kept if one.statement.subject.side is not new.subject.side]
+        if opposite and new.is_affirmed_by_system(since=old.position):
+            own = next((one for one in opposite if one.line.fund == fund.key[1]), opposite[0])
+            found = self._describe(fund, own, Cause.OTHER_FIGURES, Effect.HOLD)
+            yield found._replace(position=max(found.position, new.position))
+
+    @cached_property
+    def _has_consented(self) -> bool:
+        """Whether the firm still states all funds of an earlier revision, which was amended by consent."""
+        kept = (one for one in self._lines.lines if one.trade is self._trade and one.ended_by is None)
+        funds = {one.line.fund for one in kept if one.was_agreed}
+        return any(all(one.line.fund in funds for one in old.funds) for old in self._trade.revisions[:-1])
+
     def _may_mean(self, fund: TradeFund, own: StatedLine) -> bool:
         """Return whether a line with other figures may be about this trade."""
+        if own.trade is self._trade or own.entry.source in self._trade.replies:
+            return True
+        # The firm has its lines for this trade, so this one is for another, such as the order's next slice.
+        if self._has_consented:
+            return False
         if own.is_linked(self._trade):
             return True
         stated, agreed = own.statement.subject, self._revision.subject
         # The line is here only because it has replaced one of this deal.
         if (stated.security, stated.trade_date) != (agreed.security, agreed.trade_date):
             return False
+        line = fund.agreed.line
         # A firm may buy and sell on one day, so only the same fund and quantity suggest a mistaken side.
-        is_same_line = (own.line.fund, own.line.quantity) == (
-            fund.agreed.line.fund,
-            fund.agreed.line.quantity,
-        )
-        return stated.side is agreed.side or is_same_line
+        if stated.side is not agreed.side:
+            return (own.line.fund, own.line.quantity) == (line.fund, line.quantity)
+        if own.entry.position not in self._resembling:
+            self._resembling[own.entry.position] = self._resembles(own.entry)
+        return self._resembling[own.entry.position]
+
+    def _resembles(self, entry: Entry) -> bool:
+        """Return whether a message has a fund, a quantity, the total or a price in common with the trade."""
+        lines, funds = [line for one in entry.statements for line in one.lines], self._revision.funds
+        quantities = {one.line.quantity for one in funds}
+        if any(one.fund in self._history or one.quantity in quantities for one in lines):
+            return True
+        if sum(one.quantity for one in lines) == sum(one.line.quantity for one in funds):
+            return True
+        agreed = {one.line.price: TradeFund(self._trade, self._revision, one) for one in funds}
+        stated = {one.price: one for one in lines}
+        return any(self._lines.has_price(one, fund) for one in stated.values() for fund in agreed.values())
 
     def _weigh(self, fund: TradeFund, own: StatedLine) -> Effect:
         """Decide whether an affirmation has overruled a line with other figures."""

@@ -107,6 +107,10 @@ class Revision(NamedTuple):
     funds: tuple[AgreedLine, ...]
     sources: tuple[str, ...]
 
+    def is_affirmed_by_system(self, since: int) -> bool:
+        """Return whether it rests on an affirmation after a position that no user has given."""
+        return any(one.affirmed_at > since and one.acceptance is not Acceptance.STAFF for one in self.funds)
+
 
 class EventKind(Term):
     """The meaning of a result for a trade that is or was agreed."""

@@ -7,12 +7,14 @@ from typing import Final
 
 from canonical.agreed.record import AgreedTrade
 from canonical.journal.acceptance import Acceptance, read_acceptance
+from canonical.journal.deal import replay_deal
 from canonical.journal.entry import (
     Entry,
     EventKind,
     Line,
     Revision,
     TradeEvent,
+    name_security,
     read_entry,
     read_event,
     read_revision,
@@ -89,7 +91,6 @@ class _RowBuilder:
             return
         deal = name_deal(*self._parties, last.terms)
         event = read_event(result, self._read_record(deal, record) if record is not None else None)
-        self._events.setdefault(deal, []).append(event)
         if event.kind is EventKind.REQUESTED:
             self._doubt(_CHANGED)
         if before is not None and record is not None:
@@ -97,6 +98,23 @@ class _RowBuilder:
             self._doubt(0)
             if (former := name_deal(*self._parties, before.terms)) != deal:
                 self._events.setdefault(former, []).append(TradeEvent(result.trade, EventKind.ENDED))
+                event = self._bring_allocations(event, before, former, deal)
+        self._events.setdefault(deal, []).append(event)
+
+    def _bring_allocations(
+        self, event: TradeEvent, before: AgreedTrade, former: str, deal: str
+    ) -> TradeEvent:
+        """Keep the investor's lines with a trade that a bare affirmation has moved to another security."""
+        new = event.revision
+        if new is None or new.subject.security == name_security(before.terms):
+            return event
+        if not new.is_affirmed_by_system(since=before.position):
+            return event
+        lines = replay_deal(journal_table.list_entries(self._connection, former)).lines[Role.INVESTOR]
+        own = (one for one in lines if one.trade and one.trade.id == event.trade and one.ended_by is None)
+        entries = {one.entry.source: one.entry._replace(events=()) for one in own}
+        self._copy_foreign(deal, list(entries.values()))
+        return event._replace(sources=(*event.sources, *entries))
 
     def iter_rows(self, day: date) -> Iterator[JournalRow]:
         """Yield the rows to store."""

@@ -170,8 +170,6 @@ def _build_item(builder: QueueItemBuilder, trade: IndexedTrade, found: OpenConfl
     key = build_item_key(kind, trade.id, part)
     # A dismissal releases nothing, so it must hide no hold, and no question that the other side waits for.
     is_dismissible = state in ("sent", "elsewhere") and (kind != "conflict" or not found.is_own)
-    difference = find_difference(_disclose(first, is_own=found.is_own))
-    fund = first.agreed.line.fund or None
     is_unprotected = found.is_one_sided and first.effect is Effect.HOLD
     return builder.for_trade(
         trade,
@@ -184,8 +182,19 @@ def _build_item(builder: QueueItemBuilder, trade: IndexedTrade, found: OpenConfl
         step=words(_choose_step(found), name=name),
         note=words("conflict_one_sided", name=name) if is_unprotected else None,
         conflict=describe_conflict(found),
-        columns=difference and ColumnValues(*difference, fund, len(found.funds) - 1, ("agreed", "stated")),
+        columns=_fill_columns(found),
     )
+
+
+def _fill_columns(found: OpenConflict) -> ColumnValues | None:
+    """Put the stated figure in its author's column, and the agreed one in the other."""
+    first = found.funds[0]
+    if (difference := find_difference(_disclose(first, is_own=found.is_own))) is None:
+        return None
+    (field, agreed, stated), fund, more = difference, first.agreed.line.fund or None, len(found.funds) - 1
+    if found.is_own:
+        return ColumnValues(field, stated, agreed, fund, more, ("stated", "agreed"))
+    return ColumnValues(field, agreed, stated, fund, more, ("agreed", "stated"))
 
 
 def _write_title(found: OpenConflict, name: str, state: str) -> Words:

@@ -82,8 +82,11 @@ def link_earlier_report(
     message = submission.messages[0]
     before = find_changed_notice(connection, message)
     is_change = isinstance(message, Cancellation) or (before is None and is_correction(message, echo))
-    if is_change and not (before and before.is_agreed) and (problem := _check_booked(connection, message)):
-        return problem
+    if is_change and not (before and before.is_agreed):
+        # A change that reaches no notice is dropped, so not even an open confirmation would learn of it.
+        is_dropped = before is None and (isinstance(message, Cancellation) or message.replaces is not None)
+        if problem := _check_booked(connection, message, with_open=is_dropped):
+            return problem
     if isinstance(message, ExecutionNotice):
         if before is None or before.reference == message.reference:
             return submission if before is not None or message.replaces is None else None
@@ -107,23 +110,27 @@ def is_correction(report: Message, echo: Mapping[str, str]) -> bool:
     return report.replaces is not None or bool(echo.get(_CORRECTED_EXECUTION))
 
 
-def _check_booked(connection: sqlite3.Connection, message: Message) -> Problem | None:
+def _check_booked(connection: sqlite3.Connection, message: Message, *, with_open: bool) -> Problem | None:
     """Reject a bust or correction of an order that has agreed trades without an execution report.
 
     They are parts of the order, or were booked while it worked. The report does not say which funds it
     affects, so the broker must change the confirmations; the rejection puts that into its queue.
+    with_open: also if they are only confirmed so far.
     """
     orders = [link for link in message.links if link.kind in (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)]
     given = named(link_text(one.kind, one.value) for one in orders if one.kind is LinkKind.BROKER_ORDER)
     day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
-    references = dict[str, None]()
+    references, parties = dict[str, None](), (message.broker.lei or "", message.investor.lei or "")
     for link in orders:
         for side in find_linked_sides(connection, pair_key(message), link.kind, link.value):
             broker = side if side.role is Role.BROKER else load_side(connection, side.other)
-            if broker is not None and broker.agreed and day in (None, side.terms.trade_date):
+            if broker is not None and (broker.agreed or with_open) and day in (None, side.terms.trade_date):
                 names = named(links_of(broker))
                 if LinkKind.EXECUTION not in names and not contradict(given, names):
                     references |= dict.fromkeys(list_references(broker))
+        for one, _ in _on_the_way(connection, parties, link) if with_open else ():
+            if isinstance(one, Confirmation) and day in (None, one.terms.trade_date):
+                references[one.reference] = None
     if not references:
         return None
     listed = ", ".join([*references][:_NAMED_MAX]) + (", ..." if len(references) > _NAMED_MAX else "")

@@ -199,6 +199,24 @@ async def test_fills_that_are_busted_in_a_burst_cancel_the_instructions(tmp_path
         await firms.check(*at("99"), cancelled=True)
 
 
+@pytest.mark.parametrize("is_on_ledger", [True, False])
+@pytest.mark.parametrize("state", ["150=H|39=0|14=0|6=0", "150=G|39=1|14=1000000|6=98"])
+async def test_a_change_of_a_working_order_is_rejected_once_it_is_confirmed(tmp_path, state, is_on_ledger):
+    firms = Firms(tmp_path)
+    broker = firms.scene.sp1
+    async with running(firms.scene):
+        await firms.send(broker, "8", f"37=Ba|11=a|17=E1|19=E0|151=500|{state}")
+        block = firms.describe_block(BOTH, "99", ["a"])
+        await firms.send(broker, "AS", f"755=S|71=0|794=3|87=0|857=1|{block}")
+        if is_on_ledger:
+            await firms.scene.settled()
+        await firms.send(broker, "8", f"37=Ba|11=a|17=E2|19=E0|151=500|{state}")
+        await firms.scene.settled()
+        (rejection,) = [one.raw.decode() for one in broker.link.to("broker") if b"379=E" in one.raw]
+        assert "379=E2" in rejection
+        assert "replace the affected confirmations (S)" in rejection
+
+
 @pytest.mark.parametrize(("is_reported", "contract"), [(False, NEWEST), (True, "matching/7")])
 async def test_a_bust_that_cannot_reach_an_agreed_trade_is_rejected_with_its_remedy(
     tmp_path, is_reported, contract

@@ -226,7 +226,7 @@ async def test_a_changed_account_is_shown(scene, firms):
     assert trade.items(firms[INVESTOR]) == []
     await trade.allocate("K", words=f"{words} investor_account=7002", replaces=f"J{trade.number}")
     [item] = trade.items(firms[INVESTOR])
-    assert (item.conflict.cause, item.columns.theirs) == ("other_account", "7002")
+    assert (item.conflict.cause, item.columns.yours) == ("other_account", "7002")
 
 
 async def test_a_correction_sent_as_new_does_not_release_the_wrong_trade(scene):
