@@ -7,9 +7,13 @@ throwaway keys of the tests: they protect nothing.
 import re
 import tarfile
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from adapters.clock import SYSTEM_CLOCK, use_clock
 from scenes.nodes.running_node import free_ports
 
 RELEASED = Path(__file__).parents[2] / "released"
@@ -38,6 +42,12 @@ def with_free_ports(nodes: Sequence[Path]) -> dict[int, int]:
         moved = _PORT.sub(lambda found: str(new[int(found[0])]), text)
         file.write_text(re.sub(r"(?m)^after_days = \d+", "after_days = 36500", moved), encoding="utf-8")
     return new
+
+
+def at_recorded_time(stats: dict[str, Any]) -> AbstractContextManager[None]:
+    """Run commands at the time of recorded statistics: an open trade counts as a touch once it is late."""
+    moment = int(datetime.fromisoformat(stats["time"]).timestamp() + 1) * 1_000_000
+    return use_clock(replace(SYSTEM_CLOCK, microseconds=lambda: moment))
 
 
 def missing(told: Any, found: Any, but: Iterable[str] = (), at: str = "") -> Iterator[str]:

@@ -7,7 +7,14 @@ from pathlib import Path
 
 import pytest
 from scenes.nodes.running_node import Daemon, as_data, until
-from scenes.releases.released_nodes import MOVES_ON, RELEASED, missing, unpacked, with_free_ports
+from scenes.releases.released_nodes import (
+    MOVES_ON,
+    RELEASED,
+    at_recorded_time,
+    missing,
+    unpacked,
+    with_free_ports,
+)
 
 from node.core.store.store import STORE_FILE, close_store, open_store
 
@@ -28,12 +35,14 @@ def test_a_released_node_goes_on_where_it_was(release: Path, tmp_path: Path):
     store = folder / "data" / STORE_FILE
     close_store(open_store(store), store)  # as each start does: changes of the tables are made here
     told = {name: json.loads((release / f"{name}.json").read_text()) for name in ("trades", "stats")}
-    for name, said in told.items():
-        assert list(missing(said, as_data(name, folder))) == []
+    with at_recorded_time(told["stats"]):
+        for name, said in told.items():
+            assert list(missing(said, as_data(name, folder))) == []
     with Daemon(folder) as daemon:
         until(lambda: as_data("status", folder)["outbox"] == 0)
         assert list(missing(told["trades"], as_data("trades", folder))) == []
-        assert list(missing(told["stats"], as_data("stats", folder), MOVES_ON)) == []
+        with at_recorded_time(told["stats"]):
+            assert list(missing(told["stats"], as_data("stats", folder), MOVES_ON)) == []
         for message in sorted(AFTER.glob("*/*"), key=lambda path: path.name):
             daemon.drop(message.parent.name, message)
         agreed = {"A20261120-1", "A20261120-6-0", "A20261120-7"}  # 6: the last of its parts was missing

@@ -12,7 +12,7 @@ import pytest
 from aiohttp import ClientSession, DummyCookieJar
 from scenes.nodes.running_node import Daemon, as_data, until, yakujo
 from scenes.page.page_browser import Browser
-from scenes.releases.released_nodes import RELEASED, missing, unpacked, with_free_ports
+from scenes.releases.released_nodes import RELEASED, at_recorded_time, missing, unpacked, with_free_ports
 from scenes.releases.released_settlement import add_ssi, open_invitation, read_instructions, upload_trade
 from scenes.settlement.settlement_views import confirmation
 
@@ -42,9 +42,10 @@ def node(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
 def test_live_and_archived_records_are_whole(node: Path, tmp_path: Path):
     store = node / "data" / STORE_FILE
     close_store(open_store(store), store)
-    for command in (("trades",), ("stats",), ("trace", "J-SETTLED")):
-        expected = json.loads((node / "expected" / f"{command[0]}.json").read_text(encoding="utf-8"))
-        assert list(missing(expected, as_data(*command, node))) == []
+    with at_recorded_time(json.loads((node / "expected" / "stats.json").read_text(encoding="utf-8"))):
+        for command in (("trades",), ("stats",), ("trace", "J-SETTLED")):
+            expected = json.loads((node / "expected" / f"{command[0]}.json").read_text(encoding="utf-8"))
+            assert list(missing(expected, as_data(*command, node))) == []
     for command in (("audit",), ("scrub",), ("prove", "--output", tmp_path, "J-SETTLED")):
         done = yakujo(*command, node)
         assert done.returncode == 0, done.stdout + done.stderr
