@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator, Sequence
 from decimal import localcontext
 from enum import IntEnum
 from functools import cached_property
-from itertools import pairwise
 from typing import NamedTuple, TypeAlias
 
 from canonical.base import Term
 from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import Assignment, TradeFund
+from canonical.journal.consents import find_overruling, is_repeated, outlasts_rebooking
 from canonical.journal.deal import Deal, StatedLine, Trade, replay_deal
 from canonical.journal.entry import AgreedLine, Entry, Line, Subject
 from canonical.journal.reports import find_shortfalls, total_trade
@@ -146,7 +146,7 @@ class _TradeCheck:
 
     def __init__(self, deal: Deal, lines: Assignment, trade: Trade, find_account: AccountLookup) -> None:
         self._deal, self._lines, self._trade, self._find_account = deal, lines, trade, find_account
-        self._revision = trade.revisions[-1]
+        self._revision, self._is_investor = trade.revisions[-1], lines.role is Role.INVESTOR
         self._resembling = dict[int, bool]()  # by a message's position
         self._history = dict[str, list[TradeFund]]()
         for revision in trade.revisions:
@@ -165,7 +165,7 @@ class _TradeCheck:
                     yield from self._check_stated(fund, one)
                 elif self._is_withdrawn(fund, one, one.ended_by):
                     yield self._describe_withdrawal(fund, one, one.ended_by)
-            yield from self._check_reversal(fund)
+            yield from self._check_amended(fund)
             for one in self._list_reconfirmed(fund):
                 yield self._describe(fund, one, Cause.OTHER_FIGURES, self._weigh(fund, one))
 
@@ -262,29 +262,34 @@ class _TradeCheck:
 
     def _check_stated(self, fund: TradeFund, own: StatedLine) -> Iterator[Conflict]:
         """Yield a line in force that no trade has had, beside a fund that the firm has not stated."""
-        if not own.was_agreed and own.trade in (None, self._trade) and self._may_mean(fund, own):
+        if own.trade is None or own.trade is self._trade:
+            is_open = not own.was_agreed
+        else:
+            is_open = self._is_investor and outlasts_rebooking(self._lines, fund, own, own.trade)
+        if is_open and self._may_mean(fund, own):
             yield self._describe(fund, own, Cause.OTHER_FIGURES, self._weigh(fund, own))
 
-    def _check_reversal(self, fund: TradeFund) -> Iterator[Conflict]:
-        """Yield an agreed line whose side an amendment has reversed only by a bare affirmation."""
-        pairs = pairwise(self._trade.revisions)
-        turns = [(old, new) for old, new in pairs if old.subject.side is not new.subject.side]
-        if self._lines.role is Role.BROKER or not turns:
+    def _check_amended(self, fund: TradeFund) -> Iterator[Conflict]:
+        """Yield a line that was agreed, if the affirmation of an amendment is no consent to change it."""
+        if not self._is_investor or not self._kept:
             return
-        old, new = turns[-1]
-        kept = (one for one in self._lines.lines if one.trade is self._trade and one.ended_by is None)
-        opposite = [one for one in kept if one.statement.subject.side is not new.subject.side]
-        if opposite and new.is_affirmed_by_system(since=old.position):
-            own = next((one for one in opposite if one.line.fund == fund.key[1]), opposite[0])
+        own = self._kept.get(fund.key[1]) or next(reversed(self._kept.values()))
+        if by := find_overruling(self._deal, self._lines, self._history[fund.key[1]], own):
             found = self._describe(fund, own, Cause.OTHER_FIGURES, Effect.HOLD)
-            yield found._replace(position=max(found.position, new.position))
+            yield found._replace(position=by.position)
+
+    @cached_property
+    def _kept(self) -> dict[str, StatedLine]:
+        """Each fund's last line in force whose figures the trade has had."""
+        own = (one for one in self._lines.lines if one.trade is self._trade and one.was_agreed)
+        return {one.line.fund: one for one in own if one.ended_by is None}
 
     @cached_property
     def _has_consented(self) -> bool:
-        """Whether the firm still states all funds of an earlier revision, which was amended by consent."""
-        kept = (one for one in self._lines.lines if one.trade is self._trade and one.ended_by is None)
-        funds = {one.line.fund for one in kept if one.was_agreed}
-        return any(all(one.line.fund in funds for one in old.funds) for old in self._trade.revisions[:-1])
+        """Whether the firm still states all funds of an earlier revision."""
+        return any(
+            all(one.line.fund in self._kept for one in old.funds) for old in self._trade.revisions[:-1]
+        )
 
     def _may_mean(self, fund: TradeFund, own: StatedLine) -> bool:
         """Return whether a line with other figures may be about this trade."""
@@ -328,7 +333,7 @@ class _TradeCheck:
         # Only an investor affirms, and only a later affirmation overrules a line.
         later = (one for one in self._history[fund.key[1]] if one.agreed.affirmed_at > own.entry.position)
         affirmed = next(later, None)
-        if affirmed is None or self._lines.role is Role.BROKER:
+        if affirmed is None or not self._is_investor:
             return Effect.HOLD
         # The affirmation may have crossed the correction, as when another desk or a custodian affirms.
         if self._is_later_correction(affirmed, own):
@@ -354,16 +359,24 @@ class _TradeCheck:
 
         # The line has ended with another trade. It counts only if that very line is then confirmed anew.
         if own.trade is not None and own.trade is not self._trade:
-            return is_equal and own.is_cancelled and self._revives(own.trade, by)
+            is_same = is_equal or (not own.was_agreed and is_repeated(fund, own.trade))
+            return is_same and own.is_cancelled and self._revives(own.trade, by)
         if is_equal:
             return True
         # Other figures that were replaced or rebooked are judged by the new line.
         if not own.is_cancelled or any(one.ended_by is None for one in self._lines.list_owned(fund)):
             return False
-        # Cancelling a line that differs must not release the trade. One that was gone before the
-        # counterparty sent its figures is about this trade only if a reference says so.
-        confirmed_at = self._deal.positions.get(self._history[fund.key[1]][0].agreed.origin, 0)
-        return self._may_mean(fund, own) and (own.is_linked(self._trade) or by.position > confirmed_at)
+        # Cancelling a line that differs must not release the trade.
+        return self._may_mean(fund, own) and (own.is_linked(self._trade) or self._was_rival(fund, own, by))
+
+    def _was_rival(self, fund: TradeFund, own: StatedLine, by: Entry) -> bool:
+        """Return whether a cancelled line was about this trade, although no reference says so."""
+        first = self._history[fund.key[1]][0]
+        # It came after the agreement, so with another quantity and price it was the fund's next order.
+        if own.entry.position > first.revision.position:
+            return own.line.quantity == fund.agreed.line.quantity or self._lines.has_price(own.line, fund)
+        # It must still have been in force when the counterparty sent its figures.
+        return by.position > self._deal.positions.get(first.agreed.origin, 0)
 
     def _revives(self, cancelled: Trade, by: Entry) -> bool:
         """Return whether the trade brings back one that the firm has cancelled with the entry `by`."""

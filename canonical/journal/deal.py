@@ -19,6 +19,7 @@ class Trade:
 
     orders, cites: from its messages. replies: the sources of messages that were only compared with it.
     requests: the pending ones. refusals: by firm, the position at which its last request was refused.
+    retracted: the lines of the requests that were taken back, by firm and fund.
     """
 
     id: str
@@ -29,6 +30,7 @@ class Trade:
     replies: set[str] = field(default_factory=set)
     requests: list[Entry] = field(default_factory=list)
     refusals: dict[Role, int] = field(default_factory=dict)
+    retracted: dict[tuple[Role, str], list["StatedLine"]] = field(default_factory=dict)
 
     @property
     def is_agreed(self) -> bool:
@@ -142,6 +144,11 @@ class _TradeHistory:
         elif named := [one for one in own if not retracted.isdisjoint(one.references)]:
             # Taking back one request may end the whole draft.
             self._end(trade, [entry, *(named if is_pending else own)], self._retracted)
+            for request in named:
+                for statement in request.statements:
+                    for line in statement.lines:
+                        stated = StatedLine(line, statement, request, trade, entry)
+                        trade.retracted.setdefault((entry.author, line.fund), []).append(stated)
         elif entry.gives_way and event.revision is not None:
             # The firm has chosen the counterparty's amendment instead of its own.
             self._end(trade, own, self._retracted)

@@ -77,8 +77,9 @@ def _select_unlinked(
 
 
 def _was_booked(report: StatedLine, by: Entry, peers: Sequence[StatedLine], own: Line) -> bool:
-    """Return whether a trade without order numbers has a report's price, or the reports' former total."""
-    if _has_price(report.line, own):
+    """Return whether a trade without order numbers fits the reports at its price, or their total."""
+    at_price = [one for one in peers if _has_price(one.line, own)]
+    if report in at_price and sum(one.line.quantity for one in at_price) >= own.quantity:
         return True
     earlier = (one for one in peers if one.entry.position < by.position)
     before = [one.line for one in earlier if one.ended_by is None or one.ended_by.position >= by.position]

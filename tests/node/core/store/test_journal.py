@@ -61,7 +61,38 @@ AGREED, CROSSED = [figures("J"), report("S")], [allocate(), report("S")]
 DROPPED = [*affirmed(), figures("J", YEN_MORE)]  # the matching only answers this allocation
 PRICES = ["A 600 price=990", "A 400 price=1015"]
 REPRICED = [report("S2", price="1100", replaces="S"), answer("manager", "S2")]
+ASKED = [allocate(), *affirmed(), allocate("J2", EVEN, replaces="J")]
+BUST = [cancel("broker", "S"), answer("manager", "XS")]
 SOUND = {
+    "a rebooked price is affirmed": [allocate(), *affirmed(), *BUST, *affirmed("S2", price="1100")],
+    "a user affirms a rebooked side": [
+        allocate(),
+        *affirmed(),
+        *BUST,
+        *affirmed("S2", how="staff", side="sell"),
+    ],
+    "a held trade is rebooked as allocated": [allocate(), *affirmed(funds=EVEN), *BUST, *affirmed("S2")],
+    "another request is taken back": [
+        *ASKED,
+        cancel("manager", "J2"),
+        *affirmed("S2", price="1100", replaces="S"),
+    ],
+    "a user affirms what was taken back": [
+        *ASKED,
+        cancel("manager", "J2"),
+        *affirmed("S2", EVEN, how="staff", replaces="S"),
+    ],
+    "the first figures are affirmed again": [
+        *ASKED,
+        *affirmed("S2", EVEN, replaces="S"),
+        *affirmed("S3", replaces="S2"),
+    ],
+    "the next order is cancelled": [
+        *singly(**NONE),
+        allocate(funds=["A 70"], quantity="70", price="990", **NONE),
+        cancel("manager", "J"),
+    ],
+    "a smaller order is bust": [fill(quantity="300"), cancel("broker", "E"), *affirmed(**NONE)],
     "only affirmed": affirmed(),
     "allocated and affirmed": [allocate(), *affirmed()],
     "other charges are affirmed": [figures("J", FREE_A), *affirmed()],
@@ -224,6 +255,23 @@ SOUND = {
 HELD = {
     "cancelled": {
         "crossed": [*CROSSED, cancel("manager", "J"), affirm(how="deliberate")],
+        "a withdrawn trade is repeated": [
+            allocate(),
+            *affirmed(funds=EVEN),
+            cancel("manager", "J"),
+            answer("broker", "XJ"),
+            *affirmed("S2", EVEN),
+        ],
+        "a late line with the price": [
+            *singly(**NONE),
+            allocate(funds=["A 70"], quantity="70", **NONE),
+            cancel("manager", "J"),
+        ],
+        "a late line with the quantity": [
+            *singly(**NONE),
+            allocate(funds=["A 600"], quantity="600", price="990", **NONE),
+            cancel("manager", "J"),
+        ],
         "crossed by a user": [*CROSSED, cancel("manager", "J"), affirm(how="staff")],
         "before the confirmation": [allocate(**NONE), cancel("manager", "J"), *affirmed(**NONE)],
         "other figures of the order": [allocate(funds=EVEN), cancel("manager", "J"), *affirmed()],
@@ -310,6 +358,26 @@ HELD = {
         ],
         "only the price in common": [allocate(funds=["C 70"], quantity="70", **NONE), *singly(**NONE)],
         "only the total in common": [*affirmed(**NONE), allocate(funds=["C 1000"], price="990", **NONE)],
+        "a rebooked side": [allocate(), *affirmed(), *BUST, *affirmed("S2", how="deliberate", side="sell")],
+        "a held trade is rebooked": [
+            allocate(),
+            *affirmed(funds=EVEN),
+            *BUST,
+            *affirmed("S2", EVEN, price="990"),
+        ],
+        "a held trade is repeated": [allocate(), *affirmed(funds=EVEN), *BUST, *affirmed("S2", EVEN, **NONE)],
+        "a request is corrected back": [
+            *ASKED,
+            allocate("J3", replaces="J2"),
+            *affirmed("S2", EVEN, replaces="S"),
+        ],
+        "a request is taken back": [*ASKED, cancel("manager", "J2"), *affirmed("S2", EVEN, replaces="S")],
+        "restated after an amendment": [
+            *AGREED,
+            REPRICED[0],
+            figures("J2", replaces="J"),
+            affirm("S2", "deliberate"),
+        ],
         "a cent": [allocate(price="1000.01"), *affirmed()],
         "a bond's price": [allocate(price="0.9951", bond=True), *affirmed(price="0.995", bond=True)],
         "side": [allocate(), *affirmed(how="deliberate", side="sell")],
