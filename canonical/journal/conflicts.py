@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeAlias
 from canonical.base import Term
 from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import Assignment, TradeFund
-from canonical.journal.consents import find_overruling, is_repeated, outlasts_rebooking
+from canonical.journal.consents import find_overruling, gives_up_break, is_repeated, outlasts_rebooking
 from canonical.journal.deal import Deal, StatedLine, Trade, replay_deal
 from canonical.journal.entry import AgreedLine, Entry, Line, Subject
 from canonical.journal.reports import find_shortfalls, total_trade
@@ -361,6 +361,8 @@ class _TradeCheck:
         if own.trade is not None and own.trade is not self._trade:
             is_same = is_equal or (not own.was_agreed and is_repeated(fund, own.trade))
             return is_same and own.is_cancelled and self._revives(own.trade, by)
+        if own.is_cancelled and gives_up_break(self._lines, fund, own, by):
+            return False
         if is_equal:
             return True
         # Other figures that were replaced or rebooked are judged by the new line.

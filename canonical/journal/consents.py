@@ -1,4 +1,4 @@
-"""Find the investor's lines that outlast a system's affirmation of an amendment or a rebooking.
+"""Decide which of the investor's lines outlast an affirmation that follows a change or a cancellation.
 
 Affirming the broker's change of an agreed trade is consent, so the lines with the former figures usually end.
 """
@@ -6,9 +6,11 @@ Affirming the broker's change of an agreed trade is consent, so the lines with t
 from collections.abc import Sequence
 from itertools import pairwise
 
+from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import Assignment, TradeFund
 from canonical.journal.deal import Deal, StatedLine, Trade
-from canonical.journal.entry import Revision
+from canonical.journal.entry import Entry, Revision
+from canonical.message import Role
 
 
 def find_overruling(
@@ -50,6 +52,16 @@ def outlasts_rebooking(lines: Assignment, fund: TradeFund, own: StatedLine, canc
         return own.statement.subject.side is not fund.revision.subject.side
     # The cancelled trade contradicted the line, and sending it again must not get around that.
     return not lines.is_equal(own, fund) and (own.is_linked(fund.trade) or is_repeated(fund, cancelled))
+
+
+def gives_up_break(lines: Assignment, fund: TradeFund, own: StatedLine, by: Entry) -> bool:
+    """Return whether the firm has cancelled other charges, and a user has then accepted the broker's."""
+    is_accepted = fund.agreed.acceptance is Acceptance.STAFF and fund.agreed.affirmed_at > by.position
+    if not is_accepted or lines.role is not Role.INVESTOR or own.line.fund != fund.key[1]:
+        return False
+    nets = {one.line.fund: one.line.net for one in fund.revision.funds}
+    differs = any(one.net not in (None, nets.get(one.fund)) for one in own.statement.lines)
+    return differs and lines.is_equal(own, fund)
 
 
 def is_repeated(fund: TradeFund, cancelled: Trade) -> bool:

@@ -245,6 +245,19 @@ def fetch_named(
         return history.run_with(history.finder.keep_current(numbers), query, values).fetchall()
 
 
+def peek_archived(connection: sqlite3.Connection, name: str, table: str) -> list[dict[str, Any]]:
+    """Return a table's rows in the bundles with a name, and recall none. Raises ArchivedDayError."""
+    history = _access_required(connection)
+    found = history.finder.keep_current(history.finder.list_named([name]))
+    return [row for number, group in found for row in history.reader.read(group, number)[table]]
+
+
+def recalls_archived(connection: sqlite3.Connection) -> bool:
+    """Return whether a statement's keys may bring archived trades back into the live store."""
+    history = _access(connection)
+    return history is not None and history.connection.is_writer and history.finder.has_archive()
+
+
 def highest_archived(connection: sqlite3.Connection, series: Series) -> int:
     """Return the highest number of a series that may be archived; -1 if none is."""
     history = _access(connection)

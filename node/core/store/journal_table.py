@@ -6,17 +6,18 @@ its deal so far, and readers replay only a deal whose last row says that a confl
 
 import hashlib
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from pydantic import TypeAdapter
 
 from canonical.journal.entry import Entry, Subject, name_security
 from canonical.trade import Terms
-from node.core.store.bundle_names import NUMBER_MAX
+from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.connections import fetch_all
+from node.core.store.history import highest_archived, peek_archived, recalls_archived
 from node.core.store.statements import declare
 
 _ENTRY: Final = TypeAdapter(Entry)
@@ -78,15 +79,30 @@ def read_summary(connection: sqlite3.Connection, deal: str) -> DealSummary:
     """Return the summary in a deal's last row."""
     query = """SELECT position, traits, doubted, due, watchers FROM journal
         WHERE deal = ? ORDER BY position DESC LIMIT 1"""
-    rows = connection.execute(declare(query, "journal", text=1), (deal,)).fetchall()
-    return DealSummary(*rows[0]) if rows else DealSummary()
+    if not recalls_archived(connection):
+        rows = fetch_all(connection, declare(query, "journal", text=1), deal)
+    else:
+        rows = fetch_all(connection, declare(query, "journal"), deal)
+        if not rows or rows[0][0] < highest_archived(connection, Series.POSITION):
+            rows += _peek(connection, deal, DealSummary._fields)
+    return DealSummary(*max(rows, default=()))
 
 
 def list_entries(connection: sqlite3.Connection, deal: str, upto: int = NUMBER_MAX) -> list[Entry]:
     """List a deal's entries up to a position, in ledger order."""
-    query = "SELECT entry, position FROM journal WHERE deal = ? AND position <= ? ORDER BY position"
-    rows = connection.execute(declare(query, "journal", text=1), (deal, upto)).fetchall()
-    return [_parse(text) for text, _ in rows]
+    query = "SELECT position, entry FROM journal WHERE deal = ?"
+    if not recalls_archived(connection):
+        rows = fetch_all(connection, declare(query, "journal", text=1), deal)
+    else:
+        rows = fetch_all(connection, declare(query, "journal"), deal)
+        rows += _peek(connection, deal, ("position", "entry"))
+    return [_parse(text) for position, text in sorted(dict(rows).items()) if position <= upto]
+
+
+def _peek(connection: sqlite3.Connection, deal: str, columns: Sequence[str]) -> list[tuple[Any, ...]]:
+    """Read a deal's archived rows, so that a late message recalls only its own trade."""
+    rows = (one for one in peek_archived(connection, deal, "journal") if one["deal"] == deal)
+    return [tuple(one[name] for name in columns) for one in rows]
 
 
 def find_entries(connection: sqlite3.Connection, position: int) -> dict[str, Entry]:

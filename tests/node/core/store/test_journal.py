@@ -64,6 +64,12 @@ REPRICED = [report("S2", price="1100", replaces="S"), answer("manager", "S2")]
 ASKED = [allocate(), *affirmed(), allocate("J2", EVEN, replaces="J")]
 BUST = [cancel("broker", "S"), answer("manager", "XS")]
 SOUND = {
+    "a user gives up other charges": [
+        figures("J", FREE_A),
+        report("S"),
+        cancel("manager", "J"),
+        affirm(how="staff"),
+    ],
     "a rebooked price is affirmed": [allocate(), *affirmed(), *BUST, *affirmed("S2", price="1100")],
     "a user affirms a rebooked side": [
         allocate(),
@@ -271,6 +277,12 @@ HELD = {
             *singly(**NONE),
             allocate(funds=["A 600"], quantity="600", price="990", **NONE),
             cancel("manager", "J"),
+        ],
+        "other charges": [
+            figures("J", FREE_A),
+            report("S"),
+            cancel("manager", "J"),
+            affirm(how="deliberate"),
         ],
         "crossed by a user": [*CROSSED, cancel("manager", "J"), affirm(how="staff")],
         "before the confirmation": [allocate(**NONE), cancel("manager", "J"), *affirmed(**NONE)],
