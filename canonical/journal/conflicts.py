@@ -313,12 +313,9 @@ class _TradeCheck:
         return self._resembling[own.entry.position]
 
     def _resembles(self, entry: Entry) -> bool:
-        """Return whether a message has a fund, a quantity, the total or a price in common with the trade."""
+        """Return whether a message shares a fund or a price with the trade. Equal lots are too common."""
         lines, funds = [line for one in entry.statements for line in one.lines], self._revision.funds
-        quantities = {one.line.quantity for one in funds}
-        if any(one.fund in self._history or one.quantity in quantities for one in lines):
-            return True
-        if sum(one.quantity for one in lines) == sum(one.line.quantity for one in funds):
+        if any(one.fund in self._history for one in lines):
             return True
         agreed = {one.line.price: TradeFund(self._trade, self._revision, one) for one in funds}
         stated = {one.price: one for one in lines}
@@ -361,10 +358,11 @@ class _TradeCheck:
         if own.trade is not None and own.trade is not self._trade:
             is_same = is_equal or (not own.was_agreed and is_repeated(fund, own.trade))
             return is_same and own.is_cancelled and self._revives(own.trade, by)
-        if own.is_cancelled and gives_up_break(self._lines, fund, own, by):
+        if own.is_cancelled and any(gives_up_break(self._lines, one, own, by) for one in since):
             return False
         if is_equal:
-            return True
+            # A notice in its place keeps the block, and leaves the funds to a calculation or an acceptance.
+            return own.is_cancelled or any(one.lines[0].fund for one in by.statements)
         # Other figures that were replaced or rebooked are judged by the new line.
         if not own.is_cancelled or any(one.ended_by is None for one in self._lines.list_owned(fund)):
             return False

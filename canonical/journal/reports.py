@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from canonical.journal.deal import Deal, StatedLine, Trade
-from canonical.journal.entry import Entry, Line, add_lines
+from canonical.journal.entry import Entry, Line, Revision, add_lines
 
 
 class Shortfall(NamedTuple):
@@ -31,24 +31,42 @@ def find_shortfalls(deal: Deal, trade: Trade) -> Iterator[Shortfall]:
     reports, trades = (_select_linked if is_linked else _select_unlinked)(trade, reports, trades)
     if trade not in trades:
         return
-    own, booked = total_trade(trade), add_lines([total_trade(one) for one in trades])
+    own, others = total_trade(trade), [total_trade(one) for one in trades if one is not trade]
+    # Once the reports have covered the trade, any later amendment has had the broker's consent.
+    changed_at = max(((one.ended_by or one.entry).position for one in reports), default=0)
+    totals = [_total_revision(one) for one in trade.list_since(changed_at)]
+    versions = [(one, add_lines([one, *others])) for one in totals]
+    absorbed = _list_absorbed(deal.reports)
 
     for report in reports:
         by = report.ended_by
-        # A notice that is replaced by a message with funds lives on in those.
-        if by is None or any(one.lines[0].fund for one in by.statements):
+        if by is None or report.entry.position in absorbed:
             continue
         # A block's notice only repeats its executions, so it cannot stand in for one.
         peers = [one for one in reports if one.statement.is_execution or not report.statement.is_execution]
         left = [one.line for one in peers if one.ended_by is None]
         is_concerned = report.is_linked(trade) if is_linked else _was_booked(report, by, peers, own)
-        if is_concerned and not _is_covered(report.line, left, own, booked):
+        if is_concerned and not any(_is_covered(report.line, left, *one) for one in versions):
             yield Shortfall(report, by, add_lines(left) if left else None)
 
 
 def total_trade(trade: Trade) -> Line:
     """Add up the funds of a trade's last revision."""
-    return add_lines([one.line for one in trade.revisions[-1].funds])._replace(fund="", net=None)
+    return _total_revision(trade.revisions[-1])
+
+
+def _total_revision(revision: Revision) -> Line:
+    return add_lines([one.line for one in revision.funds])._replace(fund="", net=None)
+
+
+def _list_absorbed(reports: Sequence[StatedLine]) -> set[int]:
+    """List the positions of the notices that live on in funds, since their last replacement has some."""
+    found = set[int]()
+    for report in reversed(reports):
+        by = report.ended_by
+        if by is not None and (by.position in found or any(one.lines[0].fund for one in by.statements)):
+            found.add(report.entry.position)
+    return found
 
 
 def _select_linked(

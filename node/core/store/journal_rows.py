@@ -124,6 +124,8 @@ class _RowBuilder:
             last = journal_table.read_summary(self._connection, deal)
             traits = last.traits | self._traits
             is_watched = traits & _CHANGED or any(traits & _STATES[r] and traits & _UNBACKED[r] for r in Role)
+            if is_watched:  # the submission waits, because its answers and instructions need the whole deal
+                journal_table.require_files(self._connection, deal)
             days = (
                 fund.line.settlement_date for one in events if one.revision for fund in one.revision.funds
             )

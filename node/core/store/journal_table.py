@@ -99,6 +99,20 @@ def list_entries(connection: sqlite3.Connection, deal: str, upto: int = NUMBER_M
     return [_parse(text) for position, text in sorted(dict(rows).items()) if position <= upto]
 
 
+def recall_deal(connection: sqlite3.Connection, deal: str) -> None:
+    """Bring a deal's archived trades back, if this is the writer. Raises ArchivedDayError."""
+    if recalls_archived(connection):
+        fetch_all(
+            connection, declare("SELECT 1 FROM journal WHERE deal = ? LIMIT 1", "journal", text=1), deal
+        )
+
+
+def require_files(connection: sqlite3.Connection, deal: str) -> None:
+    """Raise ArchivedDayError if the writer cannot read a deal's archived entries."""
+    if recalls_archived(connection):
+        peek_archived(connection, deal, "journal")
+
+
 def _peek(connection: sqlite3.Connection, deal: str, columns: Sequence[str]) -> list[tuple[Any, ...]]:
     """Read a deal's archived rows, so that a late message recalls only its own trade."""
     rows = (one for one in peek_archived(connection, deal, "journal") if one["deal"] == deal)

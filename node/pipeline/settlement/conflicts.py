@@ -112,7 +112,10 @@ class ConflictReader:
         def find_account(trade: str, role: Role, fund: str) -> str | None:
             return load_accounts(trade, role).get(fund)
 
-        return find_conflicts(entries, self._load_rules(parties, last), find_account, only)
+        conflicts = find_conflicts(entries, self._load_rules(parties, last), find_account, only)
+        if any(one.effect >= Effect.SHOW for one in conflicts):  # a missing file must not hide them
+            journal_table.recall_deal(connection, deal)
+        return conflicts
 
     def _load_rules(self, parties: Parties, revision: Revision) -> Rules:
         """Return the rules whose tolerances apply. A reader without the signed documents tolerates less."""

@@ -64,6 +64,16 @@ REPRICED = [report("S2", price="1100", replaces="S"), answer("manager", "S2")]
 ASKED = [allocate(), *affirmed(), allocate("J2", EVEN, replaces="J")]
 BUST = [cancel("broker", "S"), answer("manager", "XS")]
 SOUND = {
+    "only a quantity in common": [
+        *singly(**NONE),
+        allocate(funds=["C 600", "D 70"], quantity="670", price="990", **NONE),
+    ],
+    "a corrected notice gains its funds": [
+        state("broker", "notice", "N", price="990"),
+        state("broker", "notice", "N2", replaces="N"),
+        report("S", replaces="N2"),
+        figures("J"),
+    ],
     "a user gives up other charges": [
         figures("J", FREE_A),
         report("S"),
@@ -364,12 +374,7 @@ HELD = {
             allocate(funds=["A 70"], quantity="70", price="990", **NONE),
             *singly(**NONE),
         ],
-        "only a quantity in common": [
-            allocate(funds=["C 600", "D 70"], quantity="670", price="990", **NONE),
-            *singly(**NONE),
-        ],
         "only the price in common": [allocate(funds=["C 70"], quantity="70", **NONE), *singly(**NONE)],
-        "only the total in common": [*affirmed(**NONE), allocate(funds=["C 1000"], price="990", **NONE)],
         "a rebooked side": [allocate(), *affirmed(), *BUST, *affirmed("S2", how="deliberate", side="sell")],
         "a held trade is rebooked": [
             allocate(),
