@@ -8,6 +8,7 @@ that it has paired, and lets an affirmation prevail. The journal has every messa
     deal        the replay of a deal's entries: the lines in force, and the trades' revisions
     assignment  which lines belong to which trade
     conflicts   the rule
+    consents    its part about affirmed amendments and rebookings
     reports     its part about execution reports
     differences the figure to show for a conflict
 """
