@@ -305,7 +305,11 @@ def test_too_much_is_refused(node: ApiNode):
 def test_check_and_status_know_it(node: ApiNode):
     """Operators see what is set up, and how many answers each client has yet to take."""
     found = as_data("check", node.folder)
-    told = {one["subject"] for one in found if one["verdict"] != "ok"}
+    asked = [one for one in found if 'Set affirmations = "automatic"' in one["text"]]
+    assert {one["subject"] for one in asked} == {
+        f"client {one}-api" for one in ("manager", "other", "stranger")
+    }
+    told = {one["subject"] for one in found if one["verdict"] != "ok" and one not in asked}
     assert told <= {"python"}  # the one that the tests run on may be a slow one
     assert any("manager-api" in one["subject"] and "canonical" in one["text"] for one in found)
     assert node.broker.get(f"/v1/answers?after={node.broker.taken}").status == 200

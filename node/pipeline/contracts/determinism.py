@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "1cbe1a92788ecb4dca04653c77adebe6644868c4b137331163ff716f1a0e50a6"
+JUDGED = "2e7999b96c655cb28e51e86f57b18b7fe05e53bf5f537ddb625d94acffa2ce0a"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

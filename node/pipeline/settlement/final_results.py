@@ -2,6 +2,7 @@
 
 import sqlite3
 from functools import lru_cache
+from typing import TYPE_CHECKING
 
 from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.facade import Half, account_key, half_key
@@ -9,8 +10,10 @@ from canonical.message import Role
 from canonical.result import OUTCOME, Result, TradeStatus
 from node.core.store import outcome_table
 from node.pipeline.history.trade_results import gives_trade_state
-from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.instructing_range import InstructingRange
+
+if TYPE_CHECKING:  # `yakujo trade list` starts without the pipeline
+    from node.pipeline.outbound.deliveries import DeliveryRouter
 
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
 """Statuses that leave the agreed trade in force."""
@@ -33,7 +36,7 @@ def _parse_result(text: str) -> Result:
     return Result.model_validate_json(text)
 
 
-def find_other_id(connection: sqlite3.Connection, deliveries: DeliveryRouter, trade: str) -> str | None:
+def find_other_id(connection: sqlite3.Connection, deliveries: "DeliveryRouter", trade: str) -> str | None:
     """Return the id of the side that is paired with the one that gave a trade its id."""
     side = deliveries.find_record(connection, half_key(trade))
     return side.other if isinstance(side, Half) else None
