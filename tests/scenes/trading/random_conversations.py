@@ -182,6 +182,10 @@ class Conversation:
         elif self.agreed:
             if step.kind == "affirm":
                 self._apply(step)
+            # After an adoption, the matching takes another split without a request. The trade contradicts it.
+            is_other = {one[:3] for one in step.parts} != {one[:3] for one in self.agreed}
+            if step.kind == "split" and status == "MAGR" and is_other:
+                self.doubts.add("split")
             return  # only consent changes an agreed trade
         else:
             self._apply(step)
