@@ -28,7 +28,7 @@ from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import write_private
 from node.core.base.toml_files import validate_model
 from node.core.keys.files import load_keys
-from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.blotter_client import list_blotter_remarks, mark_as_blotter
 from node.onboarding.new_client.client_files import REQUEST_SUFFIX, ClientFiles, NewClient
 from node.onboarding.new_client.contract_text import list_remarks

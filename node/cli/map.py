@@ -28,7 +28,7 @@ from node.consortium.setup.settings import load_client_settings
 from node.core.base.exit_codes import FOUND
 from node.onboarding.mapping_tools.check import MappingFinding, check_mapping_file
 from node.onboarding.mapping_tools.client_file import read_client_file
-from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.mapping_tools.examples import find_example_folders, run_example_cases
 from node.onboarding.mapping_tools.mapping_diff import diff_mappings, list_example_inputs
 from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, message_name, save_new_mapping

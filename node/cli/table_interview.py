@@ -11,7 +11,7 @@ import typer
 from node.cli.line_wrapping import find_width
 from node.cli.plain_table import escape_controls
 from node.cli.prose import wrap_prose
-from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.contract_text import (
     describe_contract,
     format_option,

@@ -1,6 +1,6 @@
 """Draft a mapping for a client's own layout from a sample, marking guesses and placeholders."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -22,6 +22,7 @@ from node.onboarding.mapping_tools.column_choices import (
     assign_columns,
     locate_trade_choices,
 )
+from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.mapping_tools.draft_text import (
     DraftGroup,
     DraftRule,
@@ -102,22 +103,6 @@ class AnswerMappingNames:
 
     answer: tuple[str, ...]
     refusal: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class DraftOptions:
-    """The operator's additional input for a sample.
-
-    columns: assigned pairs of field and heading. counterparty: the LEI for a sample that names none.
-    is_proved: the sample will be run against master data, so the node may derive what the sample omits.
-    answers: to the questions about a table, by name. is_blotter: its rows are compared, and never sent.
-    """
-
-    columns: Sequence[tuple[str, str]] = ()
-    counterparty: str = ""
-    is_proved: bool = False
-    answers: Sequence[tuple[str, str]] = ()
-    is_blotter: bool = False
 
 
 class MappingDraft:

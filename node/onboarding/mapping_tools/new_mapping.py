@@ -5,13 +5,13 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from adapters.catalog import LAYOUTS
-from adapters.errors import YakujoError
 from adapters.layout import FieldSpecification, LayoutSketch
 from canonical.message import Role
 from canonical.problems import Rule
 from node.consortium.setup.package_data import shared_folder
 from node.core.base.output_model import OutputModel
-from node.onboarding.mapping_tools.draft import AnswerMappingNames, DraftOptions, MappingDraft, UncertainGuess
+from node.onboarding.mapping_tools.draft import AnswerMappingNames, MappingDraft, UncertainGuess
+from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
 from node.onboarding.mapping_tools.draft_text import format_toml
 from node.onboarding.mapping_tools.field_list import parse_field_list
 from node.onboarding.mapping_tools.selection import (
@@ -24,10 +24,6 @@ from node.onboarding.mapping_tools.trial import MappingTrialField, try_mappings
 from node.pipeline.tables.column_guess import format_examples
 
 SCHEMA = "mapping.schema.json"
-
-
-class SampleError(YakujoError):
-    """No mapping can be created from the sample; the text says what to supply instead."""
 
 
 class NewMapping(OutputModel):

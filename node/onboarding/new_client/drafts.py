@@ -20,8 +20,8 @@ from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.onboarding.fix_tools.recorded_log import read_fix_log, reframe
 from node.onboarding.fix_tools.secrets import mask_passwords
 from node.onboarding.mapping_tools.client_file import read_client_file
-from node.onboarding.mapping_tools.draft import DraftOptions
-from node.onboarding.mapping_tools.new_mapping import NewMapping, SampleError, draft_new_mapping
+from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
+from node.onboarding.mapping_tools.new_mapping import NewMapping, draft_new_mapping
 from node.onboarding.mapping_tools.selection import LoadedMapping, load_client_mappings, select_mapping
 from node.onboarding.mapping_tools.trial import MappingTrialMessage, try_mappings
 from node.onboarding.new_client.answer_mappings import draft_answer_mappings

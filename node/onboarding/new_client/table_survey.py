@@ -18,8 +18,7 @@ from adapters.formats.delimited.table import RowKind, Table
 from adapters.layout import SampleColumn
 from adapters.mapping.table_rule import TableRule
 from adapters.messages import TEXTS
-from node.onboarding.mapping_tools.draft import DraftOptions
-from node.onboarding.mapping_tools.new_mapping import SampleError
+from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
 from node.onboarding.new_client.contract_questions import (
     ACTION_QUESTION,
     COLUMN_OF,

@@ -9,7 +9,7 @@ from openpyxl import Workbook
 from typer.testing import CliRunner
 
 from node.cli.map import map as map_command
-from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, save_new_mapping
 from node.onboarding.mapping_tools.selection import select_mapping
 from node.onboarding.mapping_tools.trial import try_mappings

@@ -18,7 +18,7 @@ from canonical.message import Role
 from node.cli.options import load_node_settings
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.settings import ClientSettings, load_client_settings
-from node.onboarding.mapping_tools.draft import DraftOptions
+from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.client_files import ClientFiles, NewClient
 from node.onboarding.new_client.drafts import draft_file_client, draft_fix_client
 from node.operations.enrolment.planned_node import PlannedNode

@@ -1,0 +1,26 @@
+"""The operator's options for drafting a mapping, and the error for a sample that allows no draft."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from adapters.errors import YakujoError
+
+
+@dataclass(frozen=True, slots=True)
+class DraftOptions:
+    """The operator's additional input for a sample.
+
+    columns: assigned pairs of field and heading. counterparty: the LEI for a sample that names none.
+    is_proved: the sample will be run against master data, so the node may derive what the sample omits.
+    answers: to the questions about a table, by name. is_blotter: its rows are compared, and never sent.
+    """
+
+    columns: Sequence[tuple[str, str]] = ()
+    counterparty: str = ""
+    is_proved: bool = False
+    answers: Sequence[tuple[str, str]] = ()
+    is_blotter: bool = False
+
+
+class SampleError(YakujoError):
+    """No mapping can be created from the sample; the text says what to supply instead."""
