@@ -67,8 +67,18 @@ FORMATS: dict[str, type[FormatSettings]] = {
 }
 
 LAYOUTS: dict[str, LayoutEntry] = {
-    "json": LayoutEntry(JsonLayout, None, _on_use("adapters.formats.json.sketch", "sketch")),
-    "xml": LayoutEntry(XmlLayout, None, _on_use("adapters.formats.xml.sketch", "sketch")),
+    "json": LayoutEntry(
+        JsonLayout,
+        None,
+        _on_use("adapters.formats.json.sketch", "sketch"),
+        _on_use("adapters.formats.json.elements", "read_elements"),
+    ),
+    "xml": LayoutEntry(
+        XmlLayout,
+        None,
+        _on_use("adapters.formats.xml.sketch", "sketch"),
+        _on_use("adapters.formats.xml.elements", "read_elements"),
+    ),
     "delimited": LayoutEntry(
         DelimitedLayout,
         _on_use("adapters.formats.delimited.sketch", "places"),
@@ -78,6 +88,7 @@ LAYOUTS: dict[str, LayoutEntry] = {
         FixedWidthLayout,
         _on_use("adapters.formats.fixed_width.sketch", "places"),
         _on_use("adapters.formats.fixed_width.sketch", "sketch"),
+        _on_use("adapters.formats.fixed_width.elements", "read_elements"),
     ),
 }
 """The formats whose structure a mapping defines under [layout], in the order tried on a sample."""

@@ -10,6 +10,8 @@ from typing import Any
 
 from pydantic import BaseModel
 
+from adapters.document_tree import Element
+
 
 @dataclass(frozen=True, slots=True)
 class SampleColumn:
@@ -66,8 +68,10 @@ class LayoutEntry:
 
     places: lists a layout's fields; None if any name may occur. sketch: infers a layout from a sample and an
     optional field specification; returns None for another format, raises ValueError if that is inconsistent.
+    read_elements: parses a file by its layout for the table reader; None if the files are tables already.
     """
 
     model: type[BaseModel]
     places: Callable[[Any], LayoutFields] | None
     sketch: Callable[[bytes, FieldSpecification], LayoutSketch | None]
+    read_elements: Callable[[bytes, Any], Sequence[Element]] | None = None

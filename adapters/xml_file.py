@@ -22,7 +22,9 @@ _SEVERAL_ROOTS = {etree.ErrorTypes.ERR_DOCUMENT_END, etree.ErrorTypes.ERR_RESERV
 _BAD_CHARACTERS = {etree.ErrorTypes.ERR_INVALID_CHAR, etree.ErrorTypes.ERR_INVALID_ENCODING}
 
 
-def parse_xml(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False) -> etree._Element | Problem:
+def parse_xml(
+    raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False, tags_max: int = TAGS_MAX
+) -> etree._Element | Problem:
     """Parse XML and return its root, or the Problem that rejects it. Loads no external resource.
 
     verbatim: keep the white space and comments between elements, which signatures cover.
@@ -35,8 +37,8 @@ def parse_xml(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False)
         plain = xml_to_utf_8(raw).rstrip(b"\0\x1a\r\n")  # padding from old systems
     except UndecodableError as error:
         return _refusal(Rule.UNDECODABLE, str(error), line=error.line)
-    if plain.count(b"<") - plain.count(b"</") > TAGS_MAX:
-        return _refusal(Rule.TOO_LARGE, f"more than {TAGS_MAX} elements: send several smaller files")
+    if plain.count(b"<") - plain.count(b"</") > tags_max:
+        return _refusal(Rule.TOO_LARGE, f"more than {tags_max} elements: send several smaller files")
     doctype = _DOCTYPE.match(plain)
     if doctype:
         return _refusal(Rule.STRUCTURE, NO_DTD, line=plain.count(b"\n", 0, doctype.end()) + 1)

@@ -29,8 +29,7 @@ def validate_mapping(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
     A mapping must fill each message that it declares; it writes from one of these or from an answer.
     """
     yield from (MappingDiagnostic(f"undecided: {entry}", key="undecided") for entry in mapping.undecided)
-    if mapping.table and (mapping.says or mapping.field or mapping.group or "columns" not in mapping.layout):
-        yield MappingDiagnostic("[table] needs `columns` in [layout], and takes no rules", key="table")
+    yield from _check_table(mapping)
     classes: list[Any] = [CLASSES[says.kind] for says in mapping.says]
     if mapping.custodian:
         classes = [MappedCustodianAnswer]
@@ -191,3 +190,16 @@ def _bare(annotation: Any) -> Iterator[Any]:
         yield from _bare(arguments[0])
     elif annotation is not type(None):
         yield annotation
+
+
+def _check_table(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
+    if mapping.table is None:
+        return
+    has_rules = mapping.says or mapping.field or mapping.group
+    if mapping.format in ("json", "xml", "fixed_width"):
+        if has_rules or not mapping.table.paths or not isinstance(mapping.layout.get("messages", ""), str):
+            yield MappingDiagnostic(
+                "[table] needs `paths`, and takes one place of `messages` and no rules", key="table"
+            )
+    elif has_rules or "columns" not in mapping.layout:
+        yield MappingDiagnostic("[table] needs `columns` in [layout], and takes no rules", key="table")

@@ -14,6 +14,9 @@ class TableRule(BaseModel):
     answers: the answer to each question about the files, by the question's name or key.
     constants: the value of each unread column that was constant or empty in the sample. Mappings up to
     release 0.7.0 have none, and ask about all short codes and unfamiliar names.
+
+    Only for JSON, XML and fixed width: paths: the sample's headings. funds: the path of a record's funds.
+    envelope: the parts around the records that describe them. lists: the code's name, by a list's path.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -23,6 +26,10 @@ class TableRule(BaseModel):
     columns: dict[str, str] = {}
     answers: dict[str, str] = {}
     constants: dict[str, str] | None = None
+    paths: tuple[str, ...] = ()
+    funds: str = ""
+    envelope: tuple[str, ...] = ()
+    lists: dict[str, str] = {}
 
     @model_validator(mode="after")
     def _check_key(self) -> Self:

@@ -213,6 +213,7 @@ class _Addition:
                     options.counterparty,
                     plan.today,
                     is_blotter=options.is_blotter,
+                    source=draft.source,
                 ),
                 options,
             )

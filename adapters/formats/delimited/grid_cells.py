@@ -2,11 +2,21 @@
 
 import re
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Final, Literal
+
+from canonical.problems import Problem
 
 COLUMNS_MAX: Final = 200
 """The maximum number of filled columns in a grid."""
 _LITERAL: Final = re.compile(r'"[^"]*"|[\\_*].')  # in a number format
+
+
+class Sharing(StrEnum):
+    """The rows in which one value of a document is repeated."""
+
+    FUNDS = "funds"
+    TRADES = "trades"
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,6 +28,8 @@ class GridCell:
     merged_from: a merged range covers the cell, and `text` repeats the range's text.
     error: why nobody knows the value: a formula that was never calculated, or a number that Excel rounded.
     written: the file's text, if a declaration has changed it. unit: the one that its stripped text states.
+    repeated: the distinct values of a path that a document has several times. shared_by: other rows have it
+    too.
     """
 
     text: str = ""
@@ -28,6 +40,8 @@ class GridCell:
     error: str = ""
     written: str = ""
     unit: str = ""
+    repeated: tuple[str, ...] = ()
+    shared_by: Sharing | None = None
 
     @property
     def is_percentage(self) -> bool:
@@ -40,11 +54,16 @@ EMPTY: Final = GridCell()
 
 @dataclass(frozen=True, slots=True)
 class GridRow:
-    """A row with some text. line: its number in the sheet, or the physical line where it starts, from 1."""
+    """A row with some text. line: its number in the sheet, or the physical line where it starts, from 1.
+
+    record: the number of its record in a document. problems: those of that record.
+    """
 
     line: int
     cells: tuple[GridCell, ...]
     is_hidden: bool = False
+    record: int = 0
+    problems: tuple[Problem, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,8 +6,8 @@ stream, by the same vocabulary.
 
 import hashlib
 import re
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property
 from string import ascii_uppercase
@@ -62,6 +62,10 @@ class Table:
     """A file's table. titles: the rows above the header. body: the rows below it, each with its role.
 
     kept: the columns that count even without a value.
+
+    A document's table also has `paths`, which name its columns, while the header has only their labels.
+    usual_record: the name of the records that are trades. of_block: the columns that several rows may share.
+    block_totals: the meaning of those among them that only check the sum of the funds.
     """
 
     grid: Grid
@@ -69,6 +73,14 @@ class Table:
     header: tuple[GridRow, ...]
     body: tuple[tuple[RowKind, GridRow], ...]
     kept: frozenset[int] = frozenset()
+    paths: tuple[str, ...] = ()
+    usual_record: str = ""
+    of_block: frozenset[int] = frozenset()
+    block_totals: Mapping[int, str] = field(default_factory=dict[int, str])
+
+    def get_heading(self, index: int) -> str:
+        """Return a column's heading as the client knows it; empty if it has none."""
+        return self.paths[index] if self.paths else " / ".join(self.names[index])
 
     @cached_property
     def trade_rows(self) -> tuple[GridRow, ...]:

@@ -76,6 +76,8 @@ class FixedWidthFormat:
         self._places: dict[Role, list[tuple[FieldOfRecord, int]]] = {
             record.role: record.places() for record in layout.records
         }
+        self._slots = {record.role: record.locate_slots() for record in layout.records}
+        self._blank = encode_field(" ", layout.encoding) + b"\0"
         # Packed and binary fields may contain line-end bytes.
         kinds = {each.kind for record in layout.records for each in record.fields}
         self._is_binary = bool(kinds & {"packed", "binary"})
@@ -186,6 +188,10 @@ class FixedWidthFormat:
         read = ParsedRecord(number, role)
         for kind, start in self._places[role]:
             raw = record[start : start + kind.bytes]
+            # COBOL clears an unused entry as a whole, so its packed and binary fields hold no numbers.
+            if (slot := self._slots[role].get(kind.name)) and not record[slot].strip(self._blank):
+                read.fields[kind.name] = ""
+                continue
             try:
                 read.fields[kind.name] = parse_field(raw, kind, self._layout.encoding)
             except ValueError as error:

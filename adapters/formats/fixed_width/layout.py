@@ -1,5 +1,6 @@
 """The layout of a client's fixed-width files, as its mapping states it under [layout]."""
 
+import re
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
@@ -10,6 +11,8 @@ ROWS: Final = "rows"
 """The key that holds a message's detail records."""
 LINE: Final = "@line"
 """The key that holds a record's number in the file, from 1."""
+SLOT: Final = re.compile(r"(?P<list>[^.()]+)\((?P<number>\d+)\)\.(?=.)")
+"""The beginning of a field's name in one entry of a list, as in FUND(2).QUANTITY."""
 
 Name = Annotated[str, Field(min_length=1, max_length=128, pattern=r"^[^@/\[\]]")]
 Role = Literal["header", "parent", "detail", "trailer"]
@@ -40,7 +43,7 @@ class RecordLayout(BaseModel):
     starts: the prefix of every record of this type. A parent begins a message, and the details after it
     belong to that message. counts: the field of a trailer or parent that counts the details, or several
     fields, each with the records that it counts. totals: its sum fields, each with the field of the details
-    or parents that it adds up.
+    or parents that it adds up. depending_on: the field that counts the used entries, by a list's name.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -50,6 +53,7 @@ class RecordLayout(BaseModel):
     fields: tuple[FieldOfRecord, ...] = Field(min_length=1)
     counts: str | dict[str, Counted] = ""
     totals: dict[str, str] = Field(default={})
+    depending_on: dict[str, str] = Field(default={})
 
     @model_validator(mode="after")
     def _is_coherent(self) -> Self:
@@ -59,7 +63,7 @@ class RecordLayout(BaseModel):
         named = {*self.totals, *self.count_fields}
         if named and self.role not in ("trailer", "parent"):
             raise ValueError(f"counts and totals belong to a trailer or a parent, not to a {self.role}")
-        if absent := sorted(named - set(names)):
+        if absent := sorted({*named, *self.depending_on.values()} - set(names)):
             raise ValueError(
                 f"counts and totals name fields that the {self.role} lacks: {', '.join(absent)}."
                 " Correct the names"
@@ -89,6 +93,15 @@ class RecordLayout(BaseModel):
             found.append((each, start))
             end = start + each.bytes
         return found
+
+    def locate_slots(self) -> dict[str, slice]:
+        """Return the bytes of the list's entry that a field belongs to, by the name of each such field."""
+        entries = {each.name: each.name.rpartition(").")[0] for each in self.fields if SLOT.match(each.name)}
+        spans = dict[str, slice]()
+        for each, start in self.places():
+            if entry := entries.get(each.name):
+                spans[entry] = slice(spans[entry].start if entry in spans else start, start + each.bytes)
+        return {name: spans[entry] for name, entry in entries.items()}
 
     @property
     def end(self) -> int:

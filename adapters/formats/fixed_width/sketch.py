@@ -17,7 +17,7 @@ from pydantic import ValidationError
 from adapters.formats.fixed_width.ebcdic import decode_field
 from adapters.formats.fixed_width.field_guessing import guess_records
 from adapters.formats.fixed_width.format import FixedWidthFormat
-from adapters.formats.fixed_width.layout import LINE, ROWS, FixedWidthLayout, Role
+from adapters.formats.fixed_width.layout import LINE, ROWS, SLOT, FixedWidthLayout, Role
 from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, SampleColumn
 
 _ENCODINGS: Final = ("cp932", "utf-8", "euc_jp")
@@ -62,6 +62,7 @@ _ASKED: Final = {  # the columns of a field specification, and their usual names
     "record": ("record", "recordtype", "role", "レコード区分", "レコード種別", "レコード", "データ区分"),
     "codes": ("codes", "values", "description", "remarks", "notes", "説明", "備考", "コード値", "摘要"),
     "value": ("value", "constant", "固定値", "値", "設定値"),
+    "depending_on": ("dependingon",),
 }
 _ROLE_WORDS: Final[dict[str, Role]] = {
     **dict.fromkeys(
@@ -79,9 +80,11 @@ _ROLE_WORDS: Final[dict[str, Role]] = {
     ),
     **dict.fromkeys(("トレーラーレコード", "合計", "エンド", "8", "9"), "trailer"),
 }
-_PICTURE: Final = re.compile(
-    r"(?P<sign>S?)(?P<whole>9(?:\(\d+\)|9*))(?:V(?P<part>9(?:\(\d+\)|9*)))?(?P<use>.*)"
+_PICTURE: Final = re.compile(r"(?P<sign>S?)(?=V?9)(?P<whole>9*)(?:V(?P<part>9*))?")
+_USAGE: Final = re.compile(
+    r"(?:USAGE|COMP|BINARY|PACKED|SIGN|LEADING|TRAILING|SEPARATE|DISPLAY|VALUE|パック).*"
 )
+_BINARY_BYTES: Final = ((4, 2), (9, 4), (18, 8))  # the bytes for up to so many digits
 _CODE: Final = re.compile(r"([0-9A-Za-z]+)\s*[:=]\s*([^\s,;、/0-9]+)")
 _RANGE: Final = re.compile(r"(\d+) ?[-~–—〜～] ?(\d+)")
 _WITH_UNIT: Final = re.compile(
@@ -99,6 +102,7 @@ class _Record:
     role: Role
     fields: list[dict[str, Any]] = field(default_factory=list)
     starts: str = ""
+    depending_on: dict[str, str] = field(default_factory=dict[str, str])
 
 
 def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
@@ -125,7 +129,8 @@ def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
             {
                 "role": record.role,
                 **({"starts": record.starts} if record.starts else {}),
-                "fields": record.fields,
+                **({"depending_on": record.depending_on} if record.depending_on else {}),
+                "fields": [*_fill_gaps(record, size)],
             }
             for record in records
         ],
@@ -166,9 +171,15 @@ def places(layout: FixedWidthLayout) -> LayoutFields:
 
 def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
     """Split a sample into records; also return whether it uses line ends. Packed numbers can mimic those."""
-    end = next((each for each in (b"\r\n", b"\n", b"\r") if raw.startswith(each, size)), b"") if size else b""
-    if size and not end and len(raw) % size == 0:
-        return [raw[start : start + size] for start in range(0, len(raw), size)], False
+    ends = (b"\r\n", b"\n", b"\r", *((b"\r\x25", b"\x25", b"\x15") if _encoding(raw) == _EBCDIC else ()))
+    for end in (*ends, b"") if size else ():
+        starts = range(0, len(raw), size + len(end))
+        if len(raw) % (size + len(end)) == 0 and all(raw.startswith(end, at + size) for at in starts):
+            return [raw[at : at + size] for at in starts], bool(end)
+    if size and len(raw) >= 2 * size and not re.search(rb"[\r\n]", raw):
+        raise ValueError(
+            f"its records have {size} bytes, and the sample's {len(raw)} are no multiple of that"
+        )
     lines = [line for line in re.split(rb"\r\n|\n|\r", raw.removesuffix(b"\x1a")) if line.strip()]
     return lines, True
 
@@ -182,8 +193,8 @@ def _alike(lines: Sequence[bytes]) -> bool:
 
 
 def _encoding(raw: bytes) -> str:
-    """Guess the encoding. An EBCDIC space reads as "@" in the other encodings."""
-    if raw.count(b"@") > raw.count(b" "):
+    """Guess the encoding. EBCDIC has other bytes for spaces and digits than all the others."""
+    if sum(map(raw.count, " 0123456789".encode("cp037"))) > sum(map(raw.count, b" 0123456789")):
         return _EBCDIC
     return next((each for each in _ENCODINGS if _fits(raw, each)), _ENCODINGS[0])
 
@@ -206,12 +217,16 @@ def _described(rows: FieldSpecification) -> list[_Record]:
         role = _ROLE_WORDS.get(cells["record"].casefold(), role)
         is_open = has_lengths and len(cells["kind"]) == 1 and not cells["bytes"] + cells["end"]
         found = {} if is_open else _field(cells)
+        if not found and cells["name"] and cells["kind"] and not has_lengths and not cells["at"]:
+            raise ValueError(f"{cells['name']} is {cells['kind']}, whose length is not known")
         if not found:
             continue
         record = records.setdefault(role, _Record(role))
         names = [each["name"] for each in record.fields]
         number = next(n for n in range(1, len(names) + 2) if _numbered(found["name"], n) not in names)
         record.fields.append({**found, "name": _numbered(found["name"], number)})
+        if cells["depending_on"] and (slot := SLOT.match(found["name"])):
+            record.depending_on[slot["list"]] = cells["depending_on"]
         if cells["value"] and len(record.fields) == 1:
             record.starts = cells["value"]
     return [records[role] for role in _ROLES if role in records]
@@ -265,31 +280,46 @@ def _field(cells: Mapping[str, str]) -> dict[str, Any]:
 
 def _written(kind: str, name: str) -> tuple[str, int, int]:
     """Return a field's kind, decimals and length, as far as a type or COBOL picture gives them."""
-    word = kind.upper().removeprefix("PIC ").strip()
-    if found := _PICTURE.fullmatch(word.replace(" ", "")):
-        whole, part = _digits(found["whole"]), _digits(found["part"] or "")
-        if re.search("COMP-?3|PACKED|パック", found["use"]):
-            return "packed", part, (whole + part) // 2 + 1
-        if found["sign"] and "SEPARATE" not in found["use"]:
-            return "zoned", part, whole + part
-        return _plain(name, part), part, whole + part + ("SEPARATE" in found["use"])
+    word = kind.upper().removeprefix("PIC ").strip().replace("COMPUTATIONAL", "COMP")
+    usage = "".join(_USAGE.findall(word))
+    picture = re.sub(
+        r"(.)\((\d{1,5})\)",
+        lambda one: one[1] * int(one[2]),
+        word.removesuffix(usage).replace(" ", "").rstrip("."),
+    )
+    found = _PICTURE.fullmatch(picture)
+    digits, decimals = (picture.count("9"), len(found["part"] or "")) if found else (0, 0)
+    if re.search("COMP-[^34]", usage) or (re.fullmatch("[S9VP]+", picture) and "9" in picture and not found):
+        raise ValueError(f"{name} is {kind}, which is not supported")
     if re.search("COMP-?3|PACKED|パック", word):
-        return "packed", 0, 0
-    if re.search("ZONED|ゾーン", word):
-        return "zoned", 0, 0
-    if found := re.fullmatch(r"(X|N)(?:\((\d+)\)|\1*)", word):
-        length = int(found[2] or len(word))
-        return "text", 0, length * (2 if found[1] == "N" else 1)
+        return "packed", decimals, digits and digits // 2 + 1
+    if re.search("COMP|BINARY", usage):
+        return (
+            "binary",
+            decimals,
+            digits and next((size for most, size in _BINARY_BYTES if digits <= most), 16),
+        )
+    if re.search("ZONED|ゾーン", word) or (found and found["sign"] and "SEPARATE" not in usage):
+        return "zoned", decimals, digits
+    if found:
+        return _plain(name, decimals), decimals, digits + bool(found["sign"])
+    if re.fullmatch(r"[XAN9ZB0/,.+*$-]+(?:CR|DB)?", picture):  # text, or a number as it is printed
+        return "text", 0, len(picture) + picture.count("N")
     return _plain(name, 0) if _NUMBER.fullmatch(word.casefold()) else "text", 0, 0
 
 
-def _digits(picture: str) -> int:
-    found = re.search(r"\((\d+)\)", picture)
-    return int(found[1]) if found else len(picture)
-
-
 def _plain(name: str, decimals: int) -> str:
-    return "text" if not decimals and _NO_QUANTITY.search(name.casefold()) else "number"
+    return "text" if not decimals and _NO_QUANTITY.search(name.rpartition(").")[2].casefold()) else "number"
+
+
+def _fill_gaps(record: _Record, size: int) -> Iterator[dict[str, Any]]:
+    """Yield a record's fields, and one for each run of unlisted bytes, where a cancellation may be marked."""
+    end = len(record.starts) if record.fields[0].get("at", 1) > 1 else 0
+    for each in (*record.fields, {"at": size + 1, "bytes": 0}):
+        if (start := each.get("at", end + 1) - 1) > end and record.role in ("parent", "detail"):
+            yield {"name": f"FILLER at {end + 1}", "at": end + 1, "bytes": start - end}
+        end = start + each["bytes"]
+        yield from [each] if each["bytes"] else []
 
 
 def _end(fields: Sequence[Mapping[str, Any]]) -> int:

@@ -48,7 +48,7 @@ class JsonReader:
         self._places = places
         self._names: dict[str, str] = {}
         self._decoder = json.JSONDecoder(
-            object_pairs_hook=self._fields, parse_float=_digits, parse_int=str, parse_constant=str
+            object_pairs_hook=self._fields, parse_float=expand_exponent, parse_int=str, parse_constant=str
         )
 
     def read(self, text: str, line: int = 1) -> list[NativeMessage]:
@@ -185,7 +185,7 @@ def _twice(name: str) -> Problem:
     return build_problem(field=name, value=name, rule=Rule.STRUCTURE, text=text)
 
 
-def _digits(number: str) -> str:
+def expand_exponent(number: str) -> str:
     """Expand an exponent exactly: Java writes 56972601.0 as 5.6972601E7."""
     if "e" not in number.lower():
         return number

@@ -11,6 +11,7 @@ import tomli_w
 from adapters.formats.delimited.grid import detect_encoding
 from canonical.message import Role
 from node.consortium.setup.package_data import shared_folder
+from node.onboarding.mapping_tools.selection import list_shipped_mappings
 
 _JAPANESE = re.compile("[\u3040-\u30ff\u4e00-\u9fff\uff66-\uff9f]")
 _WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
@@ -70,6 +71,14 @@ def draft_answer_mappings(
             mapping = {"extends": f"{form}/{name}", **changes}
         found[f"{name}.toml"] = tomli_w.dumps(mapping)
     return found
+
+
+def name_answer_mappings(form: str) -> dict[str, tuple[str, ...]]:
+    """Return the settings `answer` and `refusal` that a format's shipped mappings have."""
+    shipped = next(
+        one.mapping for one in list_shipped_mappings() if one.mapping.format == form and one.mapping.answer
+    )
+    return {"answer": shipped.answer} | ({"refusal": shipped.refusal} if shipped.refusal else {})
 
 
 def _read_table(sample: bytes, layout: Mapping[str, Any]) -> tuple[dict[str, Any], bool]:

@@ -14,7 +14,7 @@ _ROWS_SHOWN_MAX: Final = 10
 def mark_as_blotter(draft: NewClient) -> NewClient:
     """Add [blotter] to a draft, and remove its copies. Raises SetupError unless its sample is a table."""
     if draft.mappings.get(INBOUND_FILE) != "":
-        raise SetupError("--blotter needs a CSV or Excel file as the sample")
+        raise SetupError("--blotter needs a file in the firm's own layout as the sample")
     for key in ("copies", "staff", "dialect", "affirmations", "unknown_code_wait_seconds"):
         draft.settings.pop(key, None)
     draft.settings["blotter"] = {"some_funds": False, "other_counterparties": []}

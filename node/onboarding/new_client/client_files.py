@@ -8,6 +8,7 @@ from typing import Any
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.node_folder import write_toml_data
 from node.core.base.private_file import make_private_folder, write_private
+from node.pipeline.tables.source import TableSource
 
 DRAFTS_FOLDER = "onboarding"
 REQUEST_SUFFIX = ".request.json"
@@ -17,7 +18,7 @@ REQUEST_SUFFIX = ".request.json"
 class NewClient:
     """A drafted client. settings: its file's tables. mappings: texts by file name. remarks: to be checked.
 
-    further_samples: the files after the first, by name.
+    further_samples: the files after the first, by name. source: how they become tables.
     """
 
     settings: dict[str, Any]
@@ -25,6 +26,7 @@ class NewClient:
     remarks: tuple[str, ...] = ()
     sample: bytes = b""
     further_samples: dict[str, bytes] = field(default_factory=dict[str, bytes])
+    source: TableSource | None = None
 
 
 class ClientFiles:

@@ -27,6 +27,7 @@ from node.pipeline.tables.column_guess import (
     is_security_code,
 )
 from node.pipeline.tables.contract import RowKey
+from node.pipeline.tables.documents.flatten import RECORD_COLUMN
 from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.meanings import (
     ACCOUNT,
@@ -74,7 +75,8 @@ def list_contract_questions(file: LinkFile, given: Mapping[str, str]) -> Iterato
     """Yield the questions about columns that the reader has taken or skipped without asking."""
     layout = file.layout
     free = [one for one in layout.table.columns if COLUMN_PREFIX + file.headings[one.index] not in given]
-    unread = [one for one in free if layout.meanings[one.index] == IGNORED]
+    free = [one for one in free if file.headings[one.index] != RECORD_COLUMN]
+    unread = [one for one in free if layout.assigned[one.index] == IGNORED]
     parties = [
         one
         for one in unread

@@ -9,6 +9,7 @@ from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
 from node.pipeline.tables.declarations import STRIP
+from node.pipeline.tables.documents.flatten import RECORD_COLUMN
 from node.pipeline.tables.meanings import IGNORED, REFERENCE, SETTLEMENT_DATE, SIDE
 from node.pipeline.tables.questions import Option, Question
 from node.pipeline.tables.standing_answers import AS_PROPOSED
@@ -27,6 +28,7 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
     """Yield the contract's terms, each with a label."""
     rule, layout = survey.rule, survey.file.layout
     headings = {field: heading for heading, field in rule.columns.items()}
+    yield from _describe_shape(survey)
     if layout.contract.is_blotter:
         yield "Files", "Each lists all trades of its trade dates. It is compared, and never books or cancels."
     else:
@@ -47,8 +49,9 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
         "Columns",
         ", ".join(f"{field}={heading}" for heading, field in rule.columns.items() if field != IGNORED),
     )
-    skipped = (survey.file.headings[at] for at, one in layout.meanings.items() if one == IGNORED)
-    if unread := dict.fromkeys((*skipped, *(one for one, field in rule.columns.items() if field == IGNORED))):
+    skipped = (survey.file.headings[at] for at, one in layout.assigned.items() if one == IGNORED)
+    ignored = dict.fromkeys((*skipped, *(one for one, field in rule.columns.items() if field == IGNORED)))
+    if unread := [one for one in ignored if one != RECORD_COLUMN]:
         yield (
             "Not read",
             (
@@ -59,6 +62,33 @@ def describe_contract(survey: TableSurvey) -> Iterator[tuple[str, str]]:
     if layout.notes:
         yield "Titles", "They are read in every file, for dates, units, the counterparty and the fund."
     yield from _describe_answers(survey)
+
+
+def _describe_shape(survey: TableSurvey) -> Iterator[tuple[str, str]]:
+    """Say how a document becomes rows."""
+    source, rule, table = survey.source, survey.rule, survey.file.layout.table
+    if "messages" in source.layout:
+        record = f"“{source.layout['messages']}”" if source.record_path else "object at the top"
+        yield (
+            "Records",
+            (
+                f"Each {record} is a trade, or else give `--answer records=PATH`. Any other kind of record is"
+                " rejected until it has an answer."
+            ),
+        )
+    if source.is_document:
+        row = f"“{rule.funds}” is a fund's row" if rule.funds else "record is one row"
+        yield "Rows", f"Each {row}, or else give `--answer funds=PATH`."
+    if rule.lists:
+        yield (
+            "Lists",
+            (
+                "Each code has its own column:"
+                f" {', '.join(f'{path}/{code}' for path, code in rule.lists.items())}."
+            ),
+        )
+    if totals := [table.paths[at] for at in table.block_totals]:
+        yield "Totals", f"Only checked against the sum of the funds: {', '.join(totals)}."
 
 
 def _describe_codes(survey: TableSurvey, headings: dict[str, str]) -> Iterator[tuple[str, str]]:

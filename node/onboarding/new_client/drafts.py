@@ -4,13 +4,10 @@ import re
 import tomllib
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from adapters.catalog import FORMATS, LAYOUTS
-from adapters.errors import YakujoError
 from canonical.message import Role
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.package_data import shared_folder
@@ -21,18 +18,23 @@ from node.onboarding.fix_tools.recorded_log import read_fix_log, reframe
 from node.onboarding.fix_tools.secrets import mask_passwords
 from node.onboarding.mapping_tools.client_file import read_client_file
 from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
-from node.onboarding.mapping_tools.new_mapping import NewMapping, draft_new_mapping
-from node.onboarding.mapping_tools.selection import LoadedMapping, load_client_mappings, select_mapping
+from node.onboarding.mapping_tools.selection import (
+    LoadedMapping,
+    count_problems,
+    find_fitting_mappings,
+    load_client_mappings,
+)
 from node.onboarding.mapping_tools.trial import MappingTrialMessage, try_mappings
-from node.onboarding.new_client.answer_mappings import draft_answer_mappings
+from node.onboarding.new_client.answer_mappings import draft_answer_mappings, name_answer_mappings
 from node.onboarding.new_client.client_files import NewClient
 from node.onboarding.new_client.sample_dialect import draft_fix_dialect, draft_mapped_dialect
+from node.onboarding.new_client.sample_source import detect_source
 from node.onboarding.new_client.wanted_copies import choose_fix_copies, choose_swift_copies
+from node.pipeline.tables.source import TableSource
 
 _INBOUND = "trades"
 INBOUND_FILE = f"{_INBOUND}.toml"
 """The inbound mapping. A table's is empty at first: reading its sample needs the firm's master data."""
-_TABLES = ("delimited",)
 _WAIT_SECONDS = 86_400
 _EXAMPLES = {"swift_mt": "mt", "iso20022": "iso20022"}  # as in the names of conf/clients
 _EXTENSIONS = {"delimited": "csv", "fixed_width": "txt"}
@@ -123,22 +125,18 @@ def draft_file_client(
     """Draft a client that exchanges files in folders. fields: its field list. Raises SampleError."""
     raw = read_client_file(samples[0])
     further = {str(one): read_client_file(one) for one in samples[1:]}
-    draft = partial(draft_new_mapping, raw, _INBOUND, firm.role, fields.read_bytes() if fields else None)
-    found = draft(replace(options, columns=()))
-    if found.format in _TABLES:
-        found = found.model_copy(update={"fitting": ()}) if options.columns or options.answers else found
-    elif options.answers:
-        raise SampleError("--answer needs a CSV file or a workbook as the sample: leave it out")
-    elif options.columns:
-        found = draft(options)
-    if options.columns and found.format not in LAYOUTS:
-        raise SampleError("--column needs a table as the sample: leave it out")
-    if found.format in LAYOUTS:
-        client = _draft_layout(found, raw, firm.role)
-    elif found.format in _EXAMPLES:
-        client = _draft_swift(found.format, [raw, *further.values()], firm.role)
+    every, known = [raw, *further.values()], [] if fields else [*find_fitting_mappings(raw).values()]
+    if not known or (form := known[0].mapping.format) in LAYOUTS:
+        source = detect_source(every, fields.read_bytes() if fields else None, options.answers)
+        is_declared = options.columns or options.answers or options.is_blotter
+        shipped = None if is_declared else _find_shipped(known, source.format, every)
+        client = _draft_layout(source, shipped, raw, firm.role)
+    elif options.columns or options.answers:
+        raise SampleError("--column and --answer need a table as the sample: leave them out")
+    elif form in _EXAMPLES:
+        client = _draft_swift(form, every, firm.role)
     else:
-        raise SampleError(f"no client can be drafted for the format {found.format}: copy an example's file")
+        raise SampleError(f"no client can be drafted for the format {form}: copy an example's file")
     client.settings.update(name=name, institution=firm.lei, affirmations="automatic")
     suffix, *others = {one.suffix for one in samples}
     client.settings["link"].update(_name_folders(name), pattern="*" if others else f"*{suffix}")
@@ -168,61 +166,40 @@ def _draft_swift(form: str, samples: Sequence[bytes], role: Role) -> NewClient:
     return NewClient(settings, remarks=(*remarks, *unwanted), sample=samples[0])
 
 
-def _draft_layout(found: NewMapping, raw: bytes, role: Role) -> NewClient:
-    remarks: list[str] = []
-    read: Sequence[MappingTrialMessage] = ()  # a table is read later, with the master data
-    if shipped := _find_shipped(found, raw):
+def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes, role: Role) -> NewClient:
+    """Draft a client with its own layout. Its table is read later, with the master data."""
+    read: Sequence[MappingTrialMessage] = ()
+    form, message, text, layout = source.format, _INBOUND, "", source.layout
+    if shipped:
         message, text = shipped.mapping.message, f'extends = "{shipped.name}"\n'
         layout, read = shipped.mapping.layout, try_mappings(raw, {message: shipped}).messages
-    elif found.format in _TABLES:
-        message, text, layout = _INBOUND, "", tomllib.loads(found.file)["layout"]
-    else:
-        message, text, tables = found.message, found.file, tomllib.loads(found.file)
-        layout, read = tables["layout"], _try_draft(found, raw)
-        remarks += [f"{one.at} is read as {one.to}: {one.why}" for one in found.unsure]
-        if found.unused:
-            remarks.append(f"no rule reads these fields: {', '.join(found.unused)}")
-        remarks += (
-            f"no field names the counterparty, so all trades go to {rule['default']}"
-            for rule in tables["field"]
-            if rule["at"] == "@none" and rule["to"].endswith("/lei")
-        )
-        if (currency := tables.get("currency")) and "at" not in currency:
-            remarks.append(
-                f"no field has a currency, so it is the listing's, or else {currency.get('default')}"
-            )
-    copies = _COPIES.get((found.format, role), {})
-    outbound = [*(one.removesuffix(".toml") for one in found.beside), *copies.values()]
-    mappings = draft_answer_mappings(found.format, outbound, layout, raw, role)
+    copies = _COPIES.get((form, role), {})
+    outbound = [*(one for names in name_answer_mappings(form).values() for one in names), *copies.values()]
+    mappings = draft_answer_mappings(form, outbound, layout, raw, role)
     settings = {
-        "format": found.format,
+        "format": form,
         "unknown_code_wait_seconds": _WAIT_SECONDS,
         "reads": {message: _INBOUND},
         "copies": copies,
         "dialect": {"counterparty_codes": True, **draft_mapped_dialect(read)},
-        "link": {"kind": "folder", "extension": _EXTENSIONS.get(found.format, found.format)},
+        "link": {"kind": "folder", "extension": _EXTENSIONS.get(form, form)},
     }
-    return NewClient(settings, {INBOUND_FILE: text, **mappings}, tuple(remarks), raw)
+    return NewClient(settings, {INBOUND_FILE: text, **mappings}, (), raw, source=source)
 
 
-def _try_draft(found: NewMapping, raw: bytes) -> Sequence[MappingTrialMessage]:
-    with TemporaryDirectory() as folder:
-        (path := Path(folder, INBOUND_FILE)).write_text(found.file, encoding="utf-8")
-        try:
-            return try_mappings(raw, {found.message: select_mapping(str(path), raw)}).messages
-        except YakujoError:
-            return ()  # the check of the saved draft reports this, with file and line
+def _find_shipped(
+    known: Sequence[LoadedMapping], form: str, samples: Sequence[bytes]
+) -> LoadedMapping | None:
+    """Return a shipped mapping that accepts all samples and uses all their fields."""
+    fitting = (one for one in known if one.mapping.format == form)
+    return next((one for one in fitting if all(_reads_wholly(one, raw) for raw in samples)), None)
 
 
-def _find_shipped(found: NewMapping, raw: bytes) -> LoadedMapping | None:
-    """Return a shipped mapping that accepts the sample and uses all its fields."""
-    for one in (select_mapping(name, raw) for name in found.fitting):
-        trial = try_mappings(raw, {one.mapping.message: one})
-        unused = (field.native for message in trial.messages for field in message.fields if field.unused)
-        has_unused = any(not name.startswith("trailer/") for name in unused)  # the layout checks its totals
-        if one.mapping.format == found.format and not trial.rejected and not has_unused:
-            return one
-    return None
+def _reads_wholly(shipped: LoadedMapping, raw: bytes) -> bool:
+    trial = try_mappings(raw, {shipped.mapping.message: shipped})
+    unused = (field.native for message in trial.messages for field in message.fields if field.unused)
+    has_unused = any(not name.startswith("trailer/") for name in unused)  # the layout checks its totals
+    return not trial.rejected and not has_unused and not count_problems(shipped.decode(raw))
 
 
 def _read_example(name: str) -> dict[str, Any]:

@@ -4,6 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
+import tomli_w
+
 from adapters.format import NativeMessage
 from canonical.problems import Problem
 from node.onboarding.mapping_tools.draft_text import format_toml, render_layout
@@ -14,6 +16,7 @@ from node.onboarding.mapping_tools.trial import (
     build_problem_field,
     format_value,
 )
+from node.onboarding.new_client.answer_mappings import name_answer_mappings
 from node.onboarding.new_client.contract_questions import COLUMN_OF
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.clients.message_parser import MessageParser
@@ -32,9 +35,6 @@ UNFINISHED: Final = (
     "# Questions are open: answer them with `yakujo client add --replace`, or here and delete this line."
 )
 """The first line of a mapping that cannot be activated yet."""
-_HEAD: Final = (
-    'format = "delimited"\nmessage = "trades"\nanswer = ["result", "result_fund"]\nrefusal = ["refusal"]\n'
-)
 _Reading = tuple[NativeMessage, Iterable[MappingTrialField]]
 
 
@@ -49,8 +49,15 @@ class MappingAnswer(NamedTuple):
 def render_table_mapping(survey: TableSurvey) -> str:
     """Return the text of the mapping that keeps a sample's reading."""
     rule, answers = survey.rule, list(list_saved_answers(survey))
-    lines = [_HEAD, *render_layout({"columns": survey.file.headings}, {})]
+    source = survey.source
+    head = {"format": source.format, "message": "trades", **name_answer_mappings(source.format)}
+    layout = source.layout if source.is_document else {"columns": survey.file.headings}
+    lines = [*(f"{name} = {format_toml(one)}" for name, one in head.items()), "", *render_layout(layout, {})]
     lines += ["", "[table]", f'key = "{rule.key}"', f'files = "{rule.files}"']
+    lines += tomli_w.dumps(
+        rule.model_dump(include={"paths", "funds", "envelope"}, exclude_defaults=True)
+    ).splitlines()
+    lines += ["", "[table.lists]", *_render(rule.lists)] if rule.lists else []
     lines += ["", "[table.columns]", *_render(rule.columns)]
     lines += ["", "[table.constants]", *_render(rule.constants or {}), "", "[table.answers]"]
     for name, answer, question in answers:
@@ -144,14 +151,17 @@ def _iter_left_out(lines: Iterable[int]) -> Iterator[_Reading]:
 
 def _iter_cells(file: LinkFile, rows: Iterable[Row]) -> Iterator[MappingTrialField]:
     for row in rows:
-        for at, meaning in file.layout.meanings.items():
+        for at, meaning in file.layout.assigned.items():
+            if row.source.record and not (at and row.source.cells[at].text):
+                continue  # the document has no such value
             heading, line = locate_line(file.headings[at], row.line)
+            is_total = at in file.layout.table.block_totals
             yield MappingTrialField(
                 line=line,
                 native=heading,
                 text=row.source.cells[at].written or row.source.cells[at].text,
-                canonical="" if meaning == IGNORED else meaning,
-                value=format_value(row.values.get(meaning)),
+                canonical="" if meaning == IGNORED else f"{meaning} (sum)" if is_total else meaning,
+                value="" if is_total else format_value(row.values.get(meaning)),
                 problem="",
                 unused=meaning == IGNORED,
             )

@@ -29,18 +29,19 @@ from node.onboarding.new_client.contract_questions import (
     list_possible_figures,
     suggest_fields,
 )
+from node.onboarding.new_client.document_shape import FUNDS, RECORDS
+from node.onboarding.new_client.sample_source import read_samples
 from node.pipeline.tables import declarations
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.layout import list_headings
-from node.pipeline.tables.limits import LINK_ROWS_MAX
-from node.pipeline.tables.link_file import LinkFile, build_finding_problem
+from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, REPEATABLE, name_field
+from node.pipeline.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, REFERENCE, REPEATABLE, name_field
 from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.proposals import has_no_effect, is_copy
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
-from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
 from node.pipeline.tables.units import UnitFinder
 from node.pipeline.tables.unread import SEND, UNREAD_MEANINGS
@@ -74,6 +75,7 @@ class TableSurvey(NamedTuple):
     questions: dict[str, Question]
     dependent: dict[str, Question]
     optional: dict[str, Question]
+    source: TableSource
 
 
 class _Reading(NamedTuple):
@@ -95,19 +97,13 @@ class TableSample:
         today: date,
         *,
         is_blotter: bool = False,
+        source: TableSource | None = None,
     ) -> None:
         self._is_blotter, self._known, self._today = is_blotter, known, today
-        self._samples = list[tuple[Table, bytes]]()
-        for name, raw in samples.items():
-            table = read_table(raw, known, LINK_ROWS_MAX)
-            if not isinstance(table, Table):
-                texts = " ".join(build_finding_problem(one).text for one in table)
-                raise SampleError(f"{name}: {texts}" if name else texts)
-            if self._samples and table.names != self._samples[0][0].names:
-                raise SampleError(f"{name} has other columns than the first sample: give files of one layout")
-            self._samples.append((table, raw))
+        self._source = source or TableSource()
+        self._samples = read_samples(samples, known, self._source)
         self._table = _join_rows([table for table, _ in self._samples])
-        self._defaults = {COUNTERPARTY: counterparty} if counterparty else {}
+        self._defaults = self._source.rule.answers | ({COUNTERPARTY: counterparty} if counterparty else {})
 
     def name_answers(self, options: DraftOptions) -> dict[str, str]:
         """Return --column and --answer as answers by name. Raises SampleError, ColumnChoiceError."""
@@ -126,7 +122,7 @@ class TableSample:
                 is_date_pattern(answer) or answer == declarations.ERROR.value
             ):
                 raise SampleError(f"--answer {name}={answer}: use DD, MM or MMM, and YY or YYYY, each once")
-            elif not is_general or name.startswith(COLUMN_PREFIX):
+            elif (not is_general and name not in (RECORDS, FUNDS)) or name.startswith(COLUMN_PREFIX):
                 raise SampleError(
                     f"--answer {name}: no such question holds for all files: copy a printed name"
                 )
@@ -153,7 +149,7 @@ class TableSample:
             questions = {name: one for name, one in questions.items() if one.topic != "action_code"}
         dependent = {name: one for name, one in further.items() if name not in questions}
         return TableSurvey(
-            *reading, given, questions, dependent, list_optional_questions(reading.file, given)
+            *reading, given, questions, dependent, list_optional_questions(reading.file, given), self._source
         )
 
     def _explore(
@@ -188,21 +184,29 @@ class TableSample:
 
     def _assign(self, field: str, heading: str) -> dict[str, str]:
         headings = [SampleColumn(one, one, ()) for one in list_headings(self._table)]
+        heading = _complete_path(heading, self._table.paths)
         fields = [field] if field.startswith(QUANTITY_OF) else [*FIELDS][1:]
         located = locate_choices([(_SYNONYMS.get(field, field), heading)], headings, fields)
         return {COLUMN_PREFIX + name: one for name, one in located.items()}
 
     def _read(self, given: Mapping[str, str]) -> _Reading:
         """Find the columns, and read the sample under the contract that they allow."""
-        answers = {name: one for name, one in given.items() if name not in CONTRACT_CHOICES}
-        stated = add_answers(TableRule(constants={}), self._defaults | answers)
+        answers = {
+            name: one for name, one in given.items() if name not in (*CONTRACT_CHOICES, RECORDS, FUNDS)
+        }
+        shape = self._source.rule.model_dump(include={"paths", "funds", "envelope", "lists"})
+        stated = add_answers(TableRule(constants={}, **shape), self._defaults | answers)
         file = self._open(stated, self._table, self._samples[0][1])
         stated = add_answers(stated, dict(_list_ignored_constants(file, stated)))
         columns = dict(_list_columns(file)) | stated.columns
         chosen = {name: given[name] for name in CONTRACT_CHOICES if name in given}
         contract = {
             "constants": dict(_list_constants(file)),
-            "key": file.layout.finest_key.value,
+            # A record with a list of funds states its whole trade, so a fund that it omits must not stay.
+            "key": REFERENCE
+            if stated.funds and REFERENCE in file.layout.columns
+            else file.layout.finest_key.value,
+            **shape,
             **(chosen if all(file.layout.meanings.values()) else {}),
         }
         try:
@@ -235,6 +239,12 @@ class TableSample:
         )
 
 
+def _complete_path(name: str, paths: Sequence[str]) -> str:
+    """Return the only path that ends with a name; else the name."""
+    ending = [one for one in paths if f"/{one}".replace("@", "").endswith("/" + re.sub(r"\.?@", "", name))]
+    return ending[0] if len(ending) == 1 else name
+
+
 def _join_rows(tables: Sequence[Table]) -> Table:
     """Return the first table with the trade rows of all."""
     first, rows = tables[0], (row for one in tables for row in one.trade_rows)
@@ -250,7 +260,7 @@ def _list_constants(file: LinkFile) -> Iterator[tuple[str, str]]:
     values = {one.index: set(one.values) for one in file.layout.table.columns}
     for index, heading in enumerate(file.headings):
         own = values.get(index, {""})
-        if (file.layout.meanings.get(index) or IGNORED) in UNREAD_MEANINGS and len(own - {""}) <= 1:
+        if (file.layout.assigned.get(index) or IGNORED) in UNREAD_MEANINGS and len(own - {""}) <= 1:
             text = min(own)
             yield heading, text if len(text) <= _CODE_CHARACTERS_MAX else "…"
 
@@ -259,7 +269,7 @@ def _list_columns(file: LinkFile) -> Iterator[tuple[str, str]]:
     """Yield heading and field of the decided columns. Zeros and copies are judged in each file."""
     columns = file.layout.table.columns
     for one in columns:
-        meaning = file.layout.meanings[one.index]
+        meaning = file.layout.assigned[one.index]
         if meaning and not (
             meaning == IGNORED and (has_no_effect(one.name, one.values) or is_copy(one, columns))
         ):

@@ -39,7 +39,7 @@ def build_client(settings: ClientSettings, network: Network, provider_bic: str |
     client = _build_for_format(settings, network, provider_bic)
     if settings.blotter is not None and (settings.drop_copy or not isinstance(client, TableClient)):
         raise SettingsError(
-            f"client {settings.name}: [blotter] needs the firm's own CSV or Excel files:"
+            f"client {settings.name}: [blotter] needs a mapping with [table]:"
             " draft the client with `yakujo client add --sample`, or remove [blotter]"
         )
     return client

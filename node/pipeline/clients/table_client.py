@@ -37,6 +37,7 @@ from node.pipeline.tables.master_data import build_lookup
 from node.pipeline.tables.meanings import REFERENCE
 from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.sheets import locate_line
+from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.terms import OFF_NETWORK
 from node.pipeline.tables.units import PERCENT
 from node.pipeline.terms.security_kind import KIND
@@ -53,11 +54,12 @@ class TableClient(Client):
         super().__init__(settings, network, provider_bic)
         self._network = network
         self._native, self._name = next(iter(settings.reads.items()))
+        self.source = TableSource.of(self.mapping(self._name))
 
     @property
     def layout_id(self) -> str:
         """A digest of its name and its sample's headings: answers never apply to another layout."""
-        names = [self.name, *self.mapping(self._name).layout["columns"]]
+        names = [self.name, *self.source.headings]
         return sha256(json.dumps(names).encode()).hexdigest()[:16]
 
     def open_file(
@@ -69,17 +71,21 @@ class TableClient(Client):
         """
         head, raw = split_answers(stored)
         known = build_lookup(state, self.institution.lei, contract, codes=self.settings.counterparties)
-        table, mapping = read_table(raw, known, LINK_ROWS_MAX), self.mapping(self._name)
+        rule, today = add_answers(self.source.rule, head.answers), day or current_time(self._zone).date()
+        table = read_table(raw, known, LINK_ROWS_MAX, replace(self.source, rule=rule))
         if not isinstance(table, Table):
             return [build_finding_problem(one) for one in table]
-        assert mapping.table is not None
-        rule, today = add_answers(mapping.table, head.answers), day or current_time(self._zone).date()
         if (blotter := self.settings.blotter) is not None:
             others = {f"party:{shortened(one)}": OFF_NETWORK for one in blotter.other_counterparties}
             rule = rule.model_copy(update={"answers": rule.answers | others})
-        headings = mapping.layout["columns"]
         return LinkFile(
-            table, raw, known, rule, headings=headings, today=today, is_blotter=blotter is not None
+            table,
+            raw,
+            known,
+            rule,
+            headings=self.source.headings,
+            today=today,
+            is_blotter=blotter is not None,
         )
 
     @override

@@ -88,9 +88,9 @@ def sends_amounts(layout: Layout, funds: Sequence[tuple[Row, RowBasis]], *, is_b
         return True
     meanings = [name for name in (*AMOUNTS, SETTLEMENT_AMOUNT) if name != GROSS]
     meanings += [ACCOUNT] if layout.known.own.role is Role.BROKER else []
-    unsent = [layout.table.names[index] for name in meanings for index in layout.columns.get(name, ())]
+    unsent = [layout.table.get_heading(index) for name in meanings for index in layout.columns.get(name, ())]
     if unsent:
-        names = ", ".join(" / ".join(one) for one in unsent)
+        names = ", ".join(unsent)
         layout.form.ask(Question("unsent_amounts", names, options_of("unsent_amounts", "confirm")))
     return False
 
@@ -178,7 +178,7 @@ def _fill_blank_charges(layout: Layout, row: Row, figures: RowBasis) -> None:
         if NET in row.values:
             is_zero = _is_net_explained(row, figures)
         else:
-            heading = " / ".join(layout.table.names[layout.columns[name][0]])
+            heading = layout.table.get_heading(layout.columns[name][0])
             question = Question("blank_charge", heading, options_of("blank_charge", "zero", "missing"))
             is_zero = layout.form.ask(question) == "zero"
         if is_zero:

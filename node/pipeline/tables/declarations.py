@@ -167,4 +167,4 @@ def declare_columns(
 
 def name_column(table: Table, index: int) -> str:
     """Return the name that a column has in questions."""
-    return " / ".join(table.names[index]) or column_letter(index)
+    return table.get_heading(index) or column_letter(index)

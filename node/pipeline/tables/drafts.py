@@ -21,6 +21,7 @@ from node.pipeline.tables.bonds import bond_terms, price_evidence
 from node.pipeline.tables.charges import RowBasis, check_amounts, check_derivable, sends_amounts
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
 from node.pipeline.tables.conversions import other_currency, read_conversion
+from node.pipeline.tables.documents.checks import FundAmounts, check_block_totals
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
@@ -366,11 +367,22 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules)
         elif other_currency(row) and layout.known.own.role is Role.BROKER:
             draft.warnings.append(Finding("currency_unsent", row.line))
         amounts.append(found)
+    if layout.table.block_totals and not draft.errors:
+        draft.errors += check_block_totals(
+            layout, [_list_fund_amounts(*one, own) for one, own in zip(funds, amounts, strict=True)]
+        )
     if is_sent:
         price = document["block"]["price"]
         document["funds"] = [
             {**one, "price": price, **more} for one, more in zip(shares, amounts, strict=True)
         ]
+
+
+def _list_fund_amounts(row: Row, figures: RowBasis, found: Tree) -> FundAmounts:
+    """Return a fund's stated amounts, with the gross and net amounts that follow from them."""
+    derived = {GROSS: figures.current_quantity * figures.terms[PRICE]}
+    derived |= {NET: found["net"]["amount"]} if figures.is_sent else {}
+    return row.source, derived | row.values, Decimal(1).scaleb(-figures.decimals)
 
 
 def _validate(layout: Layout, draft: Draft, document: Tree) -> tuple[Message, ...]:

@@ -13,6 +13,7 @@ from pydantic import BaseModel
 from adapters.formats.delimited.cell_values import is_date
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
 from node.pipeline.tables.contract import RowKey
+from node.pipeline.tables.declarations import name_column
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -155,7 +156,12 @@ def _note_siblings(draft: Draft, rows: RowIdentity, alike: Sequence[tuple[Draft,
 
 
 def _identify(layout: Layout, draft: Draft) -> RowIdentity:
-    skipped = (row.source.cells[at].text for row in draft.sources for at in layout.columns.get(IGNORED, ()))
+    skipped = (
+        row.source.cells[at].text
+        for row in draft.sources
+        for at in layout.columns.get(IGNORED, ())
+        if at or not row.source.record
+    )
     action = AMEND if draft.target != draft.reference and not draft.cancels else draft.terms[ACTION]
     return RowIdentity(
         line=draft.line,
@@ -257,7 +263,8 @@ def _join(old: Draft, new: Draft, found: dict[int, RowIdentity]) -> None:
 def _iter_mentions(layout: Layout, draft: Draft) -> Iterator[tuple[str, str]]:
     for row in draft.sources:
         own = (draft.reference, draft.target, *map(row.values.get, (ORDER, ALLOCATION_ID, ACCOUNT)))
-        for _, heading, text in iter_unread_cells(layout, row.source):
+        for index, _, text in iter_unread_cells(layout, row.source):
+            heading = name_column(layout.table, index)
             if layout.form.known_answer(question := _build_question(heading)) == "irrelevant":
                 layout.form.ask(question)  # so that the answer is saved with the layout
                 continue

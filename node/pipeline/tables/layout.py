@@ -139,6 +139,11 @@ class Layout:
         return list_headings(self.table)
 
     @cached_property
+    def assigned(self) -> dict[int, str]:
+        """Each column's meaning, also where it is a block's total, which no row has as its own amount."""
+        return {at: self.table.block_totals.get(at, one) for at, one in self.meanings.items()}
+
+    @cached_property
     def declared_statuses(self) -> tuple[int, ...]:
         """The columns in which a mapping says of some value what its rows do."""
         starts = {at: f"status:{name_column(self.table, at)}: " for at in self.meanings}
@@ -186,7 +191,7 @@ class Layout:
 
     def faults(self) -> Iterator[Finding]:
         """Yield what keeps the columns from describing trades: a missing one, or two with one meaning."""
-        has = self.columns.keys()
+        has, name = self.columns.keys(), self.table.get_heading if self.table.paths else column_letter
         if not has & {SECURITY, SECURITY_NAME}:
             yield Finding("column_missing", values={"meaning": label_of(SECURITY)})
         if PRICE not in has:
@@ -199,9 +204,9 @@ class Layout:
         for meaning, columns in self.columns.items():
             is_by_side = meaning == QUANTITY and self.quantity_sides
             if len(columns) > 1 and meaning not in REPEATABLE and not is_by_side:
-                yield Finding("column_twice", values={"columns": ", ".join(map(column_letter, columns))})
+                yield Finding("column_twice", values={"columns": ", ".join(map(name, columns))})
         for index in (index for index, unit in self.units.items() if unit.basis == OTHER):
-            yield Finding("other_unit", values={"column": column_letter(index)})
+            yield Finding("other_unit", values={"column": name(index)})
 
     def check_notes(self) -> Iterator[Finding]:
         """Yield an error for text outside the table that changes the trades, and cannot be applied."""
@@ -251,7 +256,9 @@ class Layout:
             side = next((one for one in map(find_meaning, column.names) if one in SIDED_QUANTITIES), "")
             proposed = side if self.known.own.role is Role.INVESTOR else ""
             options = options_of("side", "buy", "sell")
-            question = Question("column_side", column.name or column.letter, options, proposed=proposed)
+            question = Question(
+                "column_side", name_column(self.table, column.index), options, proposed=proposed
+            )
             if side or take_turns or self.form.known_answer(question):
                 found[column.index] = self.form.ask(question)
         return found if len(found) == len(columns) else {}
@@ -259,7 +266,12 @@ class Layout:
     def _ask_meanings(self) -> dict[int, str]:
         def question(column: TableColumn, proposed: str = "") -> Question:
             asked = Question(
-                "column", column.name, options, Scope.COLUMN, proposed, evidence=str(column.index)
+                "column",
+                self.table.get_heading(column.index),
+                options,
+                Scope.COLUMN,
+                proposed,
+                evidence=str(column.index),
             )
             unused = replace(asked, evidence=f"{column.index} unused")  # asked again once it has figures
             is_idle = has_no_effect(column.name, column.values) or (
@@ -273,7 +285,10 @@ class Layout:
         columns = self.table.columns
         chosen = {one.index: self.form.known_answer(question(one)) for one in columns}
         is_settled = all(chosen.values()) and not self.form.outdated
-        proposed = chosen if is_settled else propose_meanings(columns, self.known)
+        # A record's name and a block's totals are no rivals of the funds' columns.
+        apart = {0, *self.table.block_totals} if self.table.paths else set[int]()
+        rivals = [one for one in columns if one.index not in apart]
+        proposed = chosen if is_settled else chosen | propose_meanings(rivals, self.known)
         found = {}
         for column in columns:
             likely = {chosen[column.index], proposed[column.index]}
@@ -490,6 +505,8 @@ class Layout:
 
 def list_headings(table: Table) -> list[str]:
     """Name each column by its heading, or else by its position."""
+    if table.paths:
+        return list(table.paths)
     names = [" / ".join(one) for one in table.names]
     return [
         one if names.count(one) == 1 and re.fullmatch(r"(?!@|rows$).{1,128}", one) else f"column {at}"

@@ -22,6 +22,7 @@ from node.pipeline.tables import declarations
 from node.pipeline.tables.blotter import read_blotter_table
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
 from node.pipeline.tables.contract import TableContract, load_contract
+from node.pipeline.tables.documents.columns import apply_mapping
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.faulty_rows import FaultyRows, identifies_deal, is_cash_row, list_sure_terms
 from node.pipeline.tables.findings import Finding
@@ -58,6 +59,7 @@ _RULES: Final = {
     "_differ": Rule.SUM,
     "too_": Rule.TOO_LARGE,
     "no_table": Rule.EMPTY,
+    "no_records": Rule.EMPTY,
     "nothing_to": Rule.UNKNOWN_REFERENCE,
     **dict.fromkeys(
         (
@@ -225,6 +227,8 @@ class LinkFile:
                 sorted(zip(self.headings, (one.written or one.text for one in row.source.cells), strict=True))
                 for row in (sorted(rows, key=lambda one: one.line) if draft.group else rows)
             ]
+            if self.layout.table.paths:  # its empty columns depend on the file's other trades
+                cells = [[one for one in row if one[1]] for row in cells]
             digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
             if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
                 earlier[later.line] = digest
@@ -280,6 +284,8 @@ def _open_layout(
     headings = list_headings(table)
     fields = {at: rule.columns[one] for at, one in enumerate(headings) if one in rule.columns}
     meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
+    if table.paths:
+        table, meanings = apply_mapping(table, rule, meanings)
     table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
     order = {one: at for at, one in enumerate(dict.fromkeys((*(sampled or ()), *headings)))}
     form = StandingAnswers(
@@ -291,6 +297,8 @@ def _open_layout(
 
 def _check_header(table: Table, rule: TableRule, sampled: Sequence[str]) -> Iterator[Finding]:
     """Find missing columns. Without a header, the positions count too."""
+    if table.paths:  # a document omits an empty value together with its name
+        return
     headings = list_headings(table)
     for heading, field in rule.columns.items():
         if heading not in (*headings, SHEET_COLUMN) and field != IGNORED:
@@ -310,6 +318,8 @@ def describe_cell(layout: Layout, headings: Sequence[str], finding: Finding) -> 
 
 def _restore_case(table: Table, saved: Sequence[str]) -> Table:
     """Spell the headings as the mapping does, so that its columns and answers apply in any letter case."""
+    if table.paths:
+        return table
     stated = {cell.text for row in table.header for cell in row.cells}
     parts = {part for one in saved for part in (one, *one.split(" / "))}
     missing = {one.casefold(): one for one in sorted(parts - stated)}

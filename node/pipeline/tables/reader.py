@@ -4,11 +4,13 @@ from io import BytesIO
 from typing import NamedTuple
 from zipfile import BadZipFile, ZipFile
 
+from adapters.document_tree import DocumentError
 from adapters.formats.delimited.grid import read_grids
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.table import Table, find_table
 from adapters.formats.delimited.workbook import upgrade_xls
 from canonical.problems import Problem, shortened
+from node.pipeline.tables.documents.flatten import flatten_documents
 from node.pipeline.tables.drafts import Draft, build_drafts
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import RowIdentity, identify_drafts
@@ -25,6 +27,7 @@ from node.pipeline.tables.row_groups import join_block_rows
 from node.pipeline.tables.rows import RowReader
 from node.pipeline.tables.selection import select_rows
 from node.pipeline.tables.sheets import join_sheets
+from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.totals import check_totals
 from node.pipeline.tables.unread import ask_about_comments
 
@@ -46,14 +49,19 @@ def read_trades(layout: Layout, file: bytes) -> TableTrades:
     rows = [reader.read(row, selection.actions.get(row.line, "")) for row in selection.trades]
     drafts = build_drafts(layout, join_block_rows(layout, rows, selection.skipped))
     identities = identify_drafts(layout, drafts)
-    ask_about_comments(layout, upgrade_xls(file))
+    if not layout.table.paths:
+        ask_about_comments(layout, upgrade_xls(file))
     totals = () if layout.form.open else check_totals(layout, selection, drafts)
     errors = (*layout.check_notes(), *selection.findings, *totals)
     return TableTrades(drafts, errors, tuple(row.line for row in selection.skipped), identities)
 
 
-def read_table(file: bytes, known: MasterDataLookup, rows_max: int = ROWS_MAX) -> Table | tuple[Finding, ...]:
-    """Return the table in a file's sheets, or the reasons why it has none."""
+def read_table(
+    file: bytes, known: MasterDataLookup, rows_max: int = ROWS_MAX, source: TableSource | None = None
+) -> Table | tuple[Finding, ...]:
+    """Return the table in a file's sheets or documents, or the reasons why it has none."""
+    if source is not None and source.is_document:
+        return _read_documents(file, source, rows_max)
     is_link = rows_max > ROWS_MAX
     bytes_max = LINK_BYTES_MAX if is_link else BYTES_MAX
     unpacked_max = LINK_UNPACKED_BYTES_MAX if is_link else UNPACKED_BYTES_MAX
@@ -75,6 +83,16 @@ def read_table(file: bytes, known: MasterDataLookup, rows_max: int = ROWS_MAX) -
         )
     return (
         (Finding("too_many_rows", values={"limit": rows_max}),) if len(table.trade_rows) > rows_max else table
+    )
+
+
+def _read_documents(file: bytes, source: TableSource, rows_max: int) -> Table | tuple[Finding]:
+    try:
+        table = flatten_documents(source.read_elements(file), source, rows_max)
+    except DocumentError as error:
+        return (Finding(line=error.problem.line, problem=error.problem),)
+    return (
+        table if table.body else (Finding("no_records", values={"path": "/" + "/".join(source.record_path)}),)
     )
 
 

@@ -51,6 +51,7 @@ from node.pipeline.tables.currencies import (
     is_price_in_minor_unit,
     settlement_currency_of,
 )
+from node.pipeline.tables.documents.checks import check_cells
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.master_data import NameCheck
@@ -157,7 +158,7 @@ class RowReader:
 
     def read(self, source: GridRow, action: str = "") -> Row:
         """Read one row. action: AMEND or CANCEL, where the person has said so of it."""
-        row, self._form.line = Row(source), source.line
+        row, self._form.line = Row(source, errors=[*check_cells(self._layout, source)]), source.line
         for index, stated in self._layout.meanings.items():
             meaning = ORDER if stated == UNOWNED_ORDER and ORDER not in self._layout.columns else stated
             if (value := self._read_cell(row, index, meaning)) is not None:

@@ -82,9 +82,9 @@ def select_rows(layout: Layout) -> Selection:
         elif kind is RowKind.TOTAL or (kind is RowKind.TRADE and _is_unlabelled_total(layout, row)):
             found.totals += [] if any(map(is_average, texts_of(row))) else [row]
         elif kind is RowKind.TRADE:
-            above = _fill_in(
-                layout, row, above if above and sheet_of(above.line) == sheet_of(row.line) else None
-            )
+            # A record stands by itself, and never continues the one above it.
+            may_continue = above and sheet_of(above.line) == sheet_of(row.line) and not row.record
+            above = _fill_in(layout, row, above if may_continue else None)
             decision = _ask_about_sheet(layout, row) or _decide_row(layout, above, row)
             decision = for_all if decision == SEND else decision
             (found.skipped if decision == SKIP else found.trades).append(above)
@@ -108,6 +108,9 @@ def _decide_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
 def _iter_declared(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
     """Yield each column whose value says what the row does. A side such as "Cancel Buy" must be declared."""
     form, side = layout.form, layout.column(SIDE)
+    is_other_record = bool(row.record) and row.cells[0].text != layout.table.usual_record
+    if is_other_record:  # only its name may show that it cancels a trade, or is none
+        yield 0, form.ask(build_status_question(name_column(layout.table, 0), row.cells[0].text))
     for index in sorted({*layout.declared_statuses, *layout.columns.get(SIDE, ())}):
         text = row.cells[index].written or row.cells[index].text
         question = build_status_question(name_column(layout.table, index), text)
@@ -157,7 +160,7 @@ def _ask_about_cash_event(layout: Layout, row: GridRow) -> str:
     has_price = re.search("[1-9]", row.cells[layout.columns[PRICE][0]].text)
     if not is_known and (has_price or len(text) == 1 or ACTION in layout.columns):
         return ""
-    subject = f"{' / '.join(layout.table.names[index])}: {shortened(text)}"
+    subject = f"{layout.table.get_heading(index)}: {shortened(text)}"
     question = Question(
         "status", subject, options_of("status", SKIP, SEND), proposed=SKIP if is_known else ""
     )
@@ -192,7 +195,7 @@ def _pattern(text: str) -> str:
 def _is_unlabelled_total(layout: Layout, row: GridRow) -> bool:
     cells = ((meaning, row.cells[index]) for index, meaning in layout.meanings.items())
     filled = {meaning for meaning, cell in cells if cell.text and not cell.merged_from} - {IGNORED}
-    if not filled or PRICE in filled or not all(map(is_numeric, filled)):
+    if row.record or not filled or PRICE in filled or not all(map(is_numeric, filled)):
         return False
     question = Question("bare_total", "", options_of("bare_total", "total", "trade"), example=_show(row))
     return layout.form.ask(question) != "trade"
@@ -259,7 +262,7 @@ def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow, declared: Mapp
         topic, options = "row_struck", options_of("row", SKIP, CANCEL, SEND)
     elif row.is_hidden:
         topic, options = "row_hidden", options_of("row", SKIP, SEND)
-    elif is_sparse and has_total_label(row):
+    elif is_sparse and not row.record and has_total_label(row):
         topic, options = "row_total", options_of("row", SKIP, SEND)
     else:
         return ""

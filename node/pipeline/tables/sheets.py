@@ -33,6 +33,22 @@ class SheetLine(int):
         return f"{self % _SHEET_ROWS} ({self.sheet})"
 
 
+class DocumentLine(int):
+    """A row number that is unique and ascending, although one line of a document may hold many rows."""
+
+    shown: int
+
+    def __new__(cls, number: int, shown: int = 0) -> Self:
+        """Create the number of a row that begins in the line `shown`."""
+        line = super().__new__(cls, number)
+        line.shown = shown
+        return line
+
+    @override
+    def __str__(self) -> str:
+        return str(self.shown)
+
+
 def join_sheets(tables: Sequence[Table], known: MasterDataLookup) -> Table | None:
     """Return one table; None if the sheets differ in their columns, or in the terms of their titles."""
     if len(tables) == 1:
@@ -61,6 +77,8 @@ def sheet_of(line: int) -> str:
 
 def locate_line(field: str, line: int | None) -> tuple[str, int | None]:
     """Return a field's name with its sheet, if there are several, and the row's number in that sheet."""
+    if isinstance(line, DocumentLine):
+        return field, line.shown
     return (
         (f"{line.sheet}!{field}", line % _SHEET_ROWS)
         if isinstance(line, SheetLine)

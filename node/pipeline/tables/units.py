@@ -122,9 +122,13 @@ class UnitFinder:
     def ask(self, form: Questionnaire, index: int) -> Unit:
         """Return a column's unit; while that is open, the proposed one or else the plain one."""
         meaning, found = self.meanings[index], self._collect(index)
+        label = " / ".join(self.table.names[index])
+        # A charge beside a list of funds may be the block's or a rate, even if each sample has one fund.
+        if index in self.table.of_block and meaning in (*CHARGES, ACCRUED) and self._find_largest(index):
+            found.add(label, "")
         repeating = [] if found.units else self._list_doubtful_rows(form, index)
         if repeating:
-            found.add(" / ".join(self.table.names[index]), "")
+            found.add(label, "")
         is_rate = meaning == COMMISSION and self._looks_like_rate(index)
         if is_rate and not found.units:
             found.add("< 1", "")
@@ -134,8 +138,8 @@ class UnitFinder:
         proposed = found.proposal if any(one.value == found.proposal for one in options) else ""
         if others := form.known_for_column(topic, index) - {AS_WRITTEN, proposed}:
             proposed = ""  # the column had another unit, under other text or in another market
-        name = " / ".join(self.table.names[index]) or column_letter(index)
-        example = " · ".join(shortened(text) for text in found.units if text != name)
+        name = self.table.get_heading(index) or column_letter(index)
+        example = " · ".join(shortened(text) for text in found.units if text not in (name, label))
         evidence = f"{meaning} {sorted(map(without_dates, found.units))}"
         question = Question(topic, name, options, Scope.UNIT, proposed, example, f"{evidence} []", index)
         if not (found.units and self._holds_in_all_markets(form, question, is_rate=is_rate)):
@@ -177,7 +181,7 @@ class UnitFinder:
 
     @cached_property
     def _side_notes(self) -> tuple[Note, ...]:
-        return tuple(read_side_notes(self.table))
+        return () if self.table.paths else tuple(read_side_notes(self.table))
 
     @cached_property
     def _markets(self) -> set[tuple[str, str]]:
@@ -291,7 +295,7 @@ class UnitFinder:
         ):
             groups[tuple(row.cells[at].text for at in (*key, index))].append(row)
         is_proved = REFERENCE in has and len({one[:-1] for one in groups}) < len(groups)
-        name = " / ".join(self.table.names[index]) or column_letter(index)
+        name = self.table.get_heading(index) or column_letter(index)
         question = Question("per_row", name, options_of("unit", "per_fund"), proposed="per_fund")
         if not form.is_attended and (is_proved or form.known_answer(question)) and form.ask(question):
             return []

@@ -134,7 +134,9 @@ def ask_about_status(layout: Layout, row: GridRow) -> set[str]:
         is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
         is_label = is_named(name, _ACCOUNT_KINDS) and _ORDINARY_ACCOUNT.fullmatch(text)
         question = build_status_question(
-            name, text, SEND if is_ordinary_status(text) or is_denied or is_label else ""
+            name_column(layout.table, index),
+            text,
+            SEND if is_ordinary_status(text) or is_denied or is_label else "",
         )
         action = read_action_word(text) if _OWN_STATUS.fullmatch(name) else ""
         if action in (AMEND, CANCEL) and layout.takes_plain_word(question):
@@ -146,9 +148,10 @@ def ask_about_status(layout: Layout, row: GridRow) -> set[str]:
 
 def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question) -> bool:
     """Tell whether a code on a link needs no answer, although it may look like a status."""
-    contract, name, text = layout.contract, name_column(layout.table, index), row.cells[index].text
+    contract, name, text = layout.contract, _get_label(layout, index), row.cells[index].text
     is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
-    answers = (one for key, one in layout.form.saved.items() if key.startswith(f"status:{name}:"))
+    start = f"status:{name_column(layout.table, index)}:"
+    answers = (one for key, one in layout.form.saved.items() if key.startswith(start))
     # If one code of a column acts, the others may too.
     if not layout.takes_plain_word(question) or any(one != SEND for one in answers):
         return False
@@ -237,7 +240,7 @@ def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) 
             or (_UNIT_NAME.search(name) and not looks_numeric(text))
         ):
             options = options_of("unread", "irrelevant", "matters")
-            question = Question("unread", f"{name}: {shortened(text)}", options)
+            question = Question("unread", f"{name_column(layout.table, index)}: {shortened(text)}", options)
             if not is_own_code(layout, row, index) and layout.form.ask(question) == "matters":
                 yield Finding("unread", row.line, index)
 
@@ -250,12 +253,18 @@ def _names_other_fund(layout: Layout, text: str, account: str | None) -> bool:
 
 
 def iter_unread_cells(layout: Layout, row: GridRow) -> Iterator[tuple[int, str, str]]:
-    """Yield the column, heading and text of each cell that nothing reads."""
+    """Yield the column, label and text of each cell that nothing reads."""
     for meaning, is_unread in _UNREAD.items():
         for index in layout.columns.get(meaning, ()):
             text = row.cells[index].text
-            if not is_blank(text) and is_unread(text):
-                yield index, name_column(layout.table, index), text
+            is_read_apart = row.record and (index == 0 or index in layout.table.block_totals)
+            if not is_blank(text) and is_unread(text) and not is_read_apart:
+                yield index, _get_label(layout, index), text
+
+
+def _get_label(layout: Layout, index: int) -> str:
+    """Return the name that says what a column holds: its heading, or the label of its path."""
+    return " / ".join(layout.table.names[index]) or name_column(layout.table, index)
 
 
 def ask_about_comments(layout: Layout, file: bytes) -> None:

@@ -1,0 +1,109 @@
+"""Applies a mapping to the columns of a document's table, before any cell is read."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from adapters.bounded_problem import build_problem
+from adapters.formats.delimited.cell_values import POINT, read_number
+from adapters.formats.delimited.column_names import find_meaning, split_words
+from adapters.formats.delimited.grid_cells import EMPTY, GridCell, GridRow
+from adapters.formats.delimited.table import RowKind, Table
+from adapters.mapping.table_rule import TableRule
+from adapters.messages import CodedText
+from canonical.problems import Rule, shortened
+from node.pipeline.tables.documents.flatten import RECORD_COLUMN
+from node.pipeline.tables.meanings import AMOUNTS, CHARGES, FEES, GROSS, IGNORED, NET, REPEATABLE, is_numeric
+
+_OF_BLOCK: Final = re.compile(r"^(?:total|block) | total$")
+
+
+def apply_mapping(table: Table, rule: TableRule, assigned: Mapping[int, str]) -> tuple[Table, dict[int, str]]:
+    """Return the table as it is to be read, and the meanings of its assigned columns."""
+    of_block = frozenset(
+        at
+        for at, path in enumerate(table.paths)
+        if path.startswith("/") or (rule.funds and not f"{path}/".startswith(f"{rule.funds}/"))
+    )
+    totals = dict(_iter_block_totals(table, rule, assigned, of_block)) if rule.funds else {}
+    meanings, alike = (
+        {0: IGNORED, **assigned} | dict.fromkeys(totals, IGNORED),
+        defaultdict[str, list[int]](list),
+    )
+    for at, meaning in sorted(meanings.items()):
+        alike[meaning] += [] if meaning in REPEATABLE else [at]
+    merged = {meaning: columns for meaning, columns in alike.items() if len(columns) > 1}
+    rows = tuple(
+        _merge_cells(_hide_other_record(row, table, rule, meanings), merged, table.paths)
+        for row in table.trade_rows
+    )
+    emptied = {at for columns in merged.values() for at in columns[1:]}
+    body = tuple((RowKind.TRADE, row) for row in rows)
+    table = replace(
+        table, grid=replace(table.grid, rows=rows), body=body, of_block=of_block, block_totals=totals
+    )
+    return table, {at: one for at, one in meanings.items() if at not in emptied}
+
+
+def _iter_block_totals(
+    table: Table, rule: TableRule, assigned: Mapping[int, str], of_block: frozenset[int]
+) -> Iterator[tuple[int, str]]:
+    """Yield the amounts beside a list of funds that only check the funds' sum, each with its meaning."""
+    labels = (_OF_BLOCK.sub("", " ".join(split_words(cell.text))) for cell in table.header[0].cells)
+    meanings = {at: assigned.get(at) or find_meaning(label) for at, label in enumerate(labels)}
+    of_funds = {meaning for at, meaning in meanings.items() if at not in of_block}
+    for at in sorted(of_block):
+        meaning, path = meanings[at], table.paths[at]
+        if meaning not in AMOUNTS or path.startswith("/"):
+            continue
+        # Each fund's gross and net amounts follow from its own figures, so the block's are never split.
+        if meaning in (GROSS, NET):
+            yield at, meaning
+        # Fees may add to those of the funds. If so, the firm has declared how they are shared out.
+        elif meaning in FEES:
+            if not of_funds.isdisjoint(FEES) and f"amount_unit:{path}" not in rule.answers:
+                yield at, meaning
+        elif meaning in of_funds:
+            yield at, meaning
+
+
+def _hide_other_record(row: GridRow, table: Table, rule: TableRule, meanings: Mapping[int, str]) -> GridRow:
+    """Keep a record that may be no trade, such as a position, from raising questions about its own paths."""
+    name = row.cells[0].text
+    answer = rule.answers.get(f"status:{RECORD_COLUMN}: {shortened(name)}")
+    if answer == "skip":
+        return replace(row, cells=(row.cells[0], *[EMPTY] * (len(row.cells) - 1)))
+    if answer or table.usual_record in (name, ""):
+        return row
+    # Until it has an answer, it is rejected under the number and terms that it shares with the trades.
+    return replace(row, cells=tuple(cell if at in meanings else EMPTY for at, cell in enumerate(row.cells)))
+
+
+def _merge_cells(row: GridRow, merged: Mapping[str, Sequence[int]], paths: Sequence[str]) -> GridRow:
+    """Move a field with several paths into the first of them. Two values that differ reject the trade."""
+    if not merged:
+        return row
+    cells, problems = list(row.cells), list(row.problems)
+    for meaning, columns in merged.items():
+        filled = [at for at in columns if cells[at].text]
+        if meaning in CHARGES:
+            filled = [at for at in filled if cells[at].text.strip("0.,")] or filled[:1]
+        first, *others = filled or columns[:1]
+        for at in others:
+            # Two equal charges may be one that is stated twice, or two that add up.
+            if meaning in CHARGES or not _are_equal(cells[first], cells[at], meaning):
+                text = CodedText("upload_paths_differ", path=paths[first], value=shortened(cells[first].text))
+                problems.append(
+                    build_problem(field=paths[at], value=cells[at].text, rule=Rule.STRUCTURE, text=text)
+                )
+        for at in columns:
+            cells[at] = row.cells[first] if at == columns[0] else EMPTY
+    return replace(row, cells=tuple(cells), problems=tuple(problems))
+
+
+def _are_equal(cell: GridCell, other: GridCell, meaning: str) -> bool:
+    number = read_number(cell, POINT) if is_numeric(meaning) else None
+    is_same = cell.text == other.text or (number is not None and number == read_number(other, POINT))
+    return is_same and len(other.repeated) <= 1
