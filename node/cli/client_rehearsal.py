@@ -63,6 +63,8 @@ def _print_result(readiness: Readiness) -> None:
         _print(f"Style: with {style.name}: {'agreed' if style.passes else 'stays pending'}")
     if report.cases:
         _print(f"Go-live cases: {sum(one.passes for one in report.cases)} of {len(report.cases)} pass.")
+    if ruled_out := [one for one in report.cases if one.is_ruled_out]:
+        _print(f"Not possible by file: {len(ruled_out)} cases, as {ruled_out[0].outcome}.")
     for first in readiness.instructions[:1]:
         _print(f"The first instruction, for {first.client}:")
         for line in first.text.splitlines():

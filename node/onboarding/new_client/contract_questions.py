@@ -48,6 +48,7 @@ from node.pipeline.tables.meanings import (
 )
 from node.pipeline.tables.proposals import guess_meanings
 from node.pipeline.tables.questions import Option, Question, Scope, options_of
+from node.pipeline.tables.unread import CANCELLED_SIDES, is_cancel_heading
 
 COLUMN_OF: Final = "column_of"
 """The topic of the question which column has a field. Its answer is a heading."""
@@ -56,7 +57,9 @@ PARTY_QUESTION: Final = f"{COLUMN_OF}:{COUNTERPARTY}"
 ACTION_QUESTION: Final = f"{COLUMN_OF}:{ACTION}"
 _NEEDED: Final[Mapping[str, Callable[[str], object]]] = {
     TRADE_DATE: is_date,
-    SIDE: lambda text: FITS[SIDE](text) or (text.isalpha() and not FITS[CURRENCY](text)),
+    SIDE: lambda text: (
+        FITS[SIDE](text) or (text.isalpha() and not FITS[CURRENCY](text) and not read_action_word(text))
+    ),
     QUANTITY: re.compile(r"-?[\d,]+(?:\.0*)?").fullmatch,
     PRICE: looks_numeric,
     SECURITY: is_security_code,
@@ -116,6 +119,12 @@ def list_optional_questions(file: LinkFile, given: Mapping[str, str]) -> dict[st
     for column in layout.table.columns if ALLOCATION_ID not in layout.columns else ():
         if layout.meanings[column.index] == REFERENCE and splits_blocks(file, column.index):
             found.append(_ask_for_field(file, column, "reference", "allocation_id"))
+        elif layout.meanings[column.index] in (ORDER, UNOWNED_ORDER) and REFERENCE not in layout.columns:
+            found.append(
+                _ask_for_field(
+                    file, column, name_field(layout.meanings[column.index]), "reference", "allocation_id"
+                )
+            )
     if layout.contract.key is not RowKey.NONE and ACTION not in layout.columns:
         found.append(Question("files", "", options_of("files", "changes", "state")))
     found += (one for one in file.form.questions.values() if one.topic == "whose_side")
@@ -160,7 +169,7 @@ def _list_rival_fields(file: LinkFile, column: TableColumn) -> tuple[str, ...]:
     layout = file.layout
     has, meaning = layout.columns.keys(), layout.meanings[column.index]
     if meaning in (ORDER, UNOWNED_ORDER) and has.isdisjoint((REFERENCE, ALLOCATION_ID)):
-        if ACTION in has or splits_blocks(file, column.index):
+        if marks_cancellations(file) or splits_blocks(file, column.index):
             return name_field(meaning), "reference", "allocation_id"
     if meaning == IGNORED and ACTION not in has and column.index not in file.layout.status_columns:
         codes = {one.upper() for one in column.values}
@@ -173,6 +182,14 @@ def _list_rival_fields(file: LinkFile, column: TableColumn) -> tuple[str, ...]:
         if is_rejected and any(_all(one, layout.known.is_security) for one in others):
             return IGNORED, "security"
     return ()
+
+
+def marks_cancellations(file: LinkFile) -> bool:
+    """Tell whether a column, even an empty one, or a declared value can say that a row is cancelled."""
+    layout, saved = file.layout, file.form.saved
+    has_flag = any(is_cancel_heading(" ".join(names)) for names in layout.table.names)
+    is_declared = any(one in CANCELLED_SIDES for one in saved.values())
+    return ACTION in layout.columns or has_flag or is_declared
 
 
 def _may_be_row_key(file: LinkFile, column: TableColumn) -> bool:

@@ -4,13 +4,15 @@ from collections.abc import Iterator
 from typing import Final
 
 from adapters.messages import TEXTS, render
+from node.onboarding.new_client.contract_questions import marks_cancellations
 from node.onboarding.new_client.table_mapping import list_saved_answers
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
 from node.pipeline.tables.declarations import STRIP
 from node.pipeline.tables.documents.flatten import RECORD_COLUMN
-from node.pipeline.tables.meanings import IGNORED, REFERENCE, SETTLEMENT_DATE, SIDE
+from node.pipeline.tables.layout import BLOCK_ACCOUNT
+from node.pipeline.tables.meanings import IGNORED, ORDER, REFERENCE, SETTLEMENT_DATE, SIDE
 from node.pipeline.tables.questions import Option, Question
 from node.pipeline.tables.standing_answers import AS_PROPOSED
 
@@ -20,7 +22,8 @@ _NO_SETTLEMENT_DATE: Final = (
 )
 _SIDES: Final = (
     "Plain words, such as Buy, Sell, Short and Cover, need no answer. Any other code is rejected until it "
-    "has one, so give those that the sample lacks: `--answer side_code:CODE=buy` or `=sell`."
+    "has one, so give those that the sample lacks: `--answer side_code:CODE=buy` or `=sell`. A code that "
+    "cancels needs `=cancel_buy`, `=cancel_sell` or `=cancel`, or it would book a further trade."
 )
 
 
@@ -130,6 +133,7 @@ def list_remarks(survey: TableSurvey) -> Iterator[str]:
             f"“{file.headings[at]}” differs between funds with the same terms, so each row is a trade of "
             f"its own. If such rows are one block, give `--column 'allocation_id={file.headings[at]}'`"
         )
+    yield from _check_cancelling(survey) if not survey.questions else ()
     for name, one in survey.optional.items() if not survey.questions else ():
         if one.topic == STRIP:
             yield f"an unknown code may be a known one: {one.example}. If so, give `--answer '{name}=yes'`"
@@ -137,6 +141,22 @@ def list_remarks(survey: TableSurvey) -> Iterator[str]:
             yield "Buy means that the fund buys. If the broker does, give `--answer whose_side=broker`"
     if SETTLEMENT_DATE not in layout.columns and not layout.known.finds_settlement and not survey.questions:
         yield _NO_SETTLEMENT_DATE
+
+
+def _check_cancelling(survey: TableSurvey) -> Iterator[str]:
+    """Say so if the firm cannot cancel a trade with its files as they are."""
+    file = survey.file
+    if survey.rule.key == "none":
+        order = file.layout.column(ORDER)
+        remedy = "A trade number would allow it: `--column reference=HEADING`"
+        if order is not None:
+            remedy = f"If each order is one trade, give `--column 'reference={file.headings[order]}'`"
+        yield f"without a key, the firm cannot cancel or correct by file, only on the page. {remedy}"
+    elif not marks_cancellations(file):
+        yield (
+            "nothing in the sample can mark a cancellation. The firm cannot cancel by file until it adds a"
+            " Status with Cancelled, or you declare its own mark: `--answer 'status:HEADING: CELL=cancel'`"
+        )
 
 
 def iter_other_causes(survey: TableSurvey) -> Iterator[str]:
@@ -153,7 +173,11 @@ def iter_other_causes(survey: TableSurvey) -> Iterator[str]:
                 and error.code in ("bad_number", "bad_date")
                 and not file.form.unanswered[error.line]
             )
-            if is_unreadable or error.code in ("unknown_fund", "unknown_security", "unknown_counterparty"):
+            may_be_block = any(
+                one.topic == BLOCK_ACCOUNT for one in file.form.unanswered[error.line].values()
+            )
+            is_unknown = error.code in ("unknown_fund", "unknown_security", "unknown_counterparty")
+            if is_unreadable or (is_unknown and not may_be_block):
                 one = file.describe(error)
                 if (one.field, one.value) not in seen:
                     seen.add((one.field, one.value))

@@ -34,7 +34,7 @@ from node.onboarding.new_client.sample_source import read_samples
 from node.pipeline.tables import declarations
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.layout import list_headings
+from node.pipeline.tables.layout import BLOCK_ACCOUNT, list_headings
 from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.meanings import FIELDS, IGNORED, QUANTITY_OF, REFERENCE, REPEATABLE, name_field
@@ -51,7 +51,7 @@ UNANSWERED: Final = "?"
 CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}
 _ROUNDS_MAX: Final = 8
 _CODE_CHARACTERS_MAX: Final = 40  # a longer text is no code, and is not kept in the mapping
-_OF_ANY_SECURITY: Final = ("action_code", "side_code", "status", *declarations.TOPICS)
+_OF_ANY_SECURITY: Final = ("action_code", "side_code", "status", BLOCK_ACCOUNT, *declarations.TOPICS)
 _NOTATIONS: Final = ("decimal_mark", "date_order", "minus")
 _RECORD_TYPE: Final = re.compile(r"[A-Z]{2}\d{2,}")
 _SYNONYMS: Final = {
@@ -148,9 +148,9 @@ class TableSample:
         if ACTION_QUESTION in questions:  # the codes matter only if their column is chosen
             questions = {name: one for name, one in questions.items() if one.topic != "action_code"}
         dependent = {name: one for name, one in further.items() if name not in questions}
-        return TableSurvey(
-            *reading, given, questions, dependent, list_optional_questions(reading.file, given), self._source
-        )
+        optional = list_optional_questions(reading.file, given)
+        optional = {name: one for name, one in optional.items() if name not in questions}
+        return TableSurvey(*reading, given, questions, dependent, optional, self._source)
 
     def _explore(
         self, reading: _Reading, given: Mapping[str, str], *, reads_all: bool

@@ -25,6 +25,7 @@ from canonical.security import SecurityKind
 from canonical.trade import Side
 from node.consortium.network.network_file import FundEntry, Security, copy_network
 from node.core.rules.rule_cures import RoundingTolerance
+from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import MADE_UP_BIC, Assumptions, make_up_firm, relate
 from node.operations.rehearsal.case_trades import CaseMarket, CaseTrade
 from node.operations.rehearsal.readiness import CaseResult, Specimen
@@ -32,6 +33,8 @@ from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.samples import Samples
 from node.operations.rehearsal.stage import RehearsalStage, SampleOrigin
 from node.operations.rehearsal.stand_in import add_details
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.table_client import TableClient
 from node.reporting.breaks.cures import describe_cure
 from node.reporting.breaks.rounding import find_rounding
 from node.reporting.breaks.touch_causes import TouchCause
@@ -76,12 +79,19 @@ def play_cases(
             RehearsalStage(plan, run), other.lei, markets[0], "XOFF" if has_venue else None, shown.origins
         )
         player.play_markets(markets)
-        player.play_changes()
+        player.play_changes(has_key=_has_key(plan))
         if kinds:
             player.play_styles(kinds)
         for one in (each for each in plan.senders if each.institution == plan.firm.lei):
             player.collect_rejection(one.name, samples.statements[one.name][-1:])
     return player.played
+
+
+def _has_key(plan: PlannedNode) -> bool:
+    """Tell whether each of the firm's drafts can name a trade that it has sent."""
+    own = (one for one in plan.senders if one.institution == plan.firm.lei)
+    clients = (build_client(one, plan.network, plan.settings.provider_bic) for one in own)
+    return not any(isinstance(one, TableClient) and one.source.rule.key == "none" for one in clients)
 
 
 class _Player:
@@ -111,12 +121,14 @@ class _Player:
             name = f"a {'purchase' if side is Side.BUY else 'sale'} in {market.name}"
             self._record(name, TradeStatus.MATCH_AGREED, is_distinct=True)
 
-    def play_changes(self) -> None:
+    def play_changes(self, *, has_key: bool) -> None:
         """Cancel the last trade, and take new ones through a break, corrections and cancellations."""
         own, other = self._own, self._other
+        # The cases are sent as the firm's staff would, so they pass whatever its files can say.
+        record_change = self._record if has_key else self._rule_out
         self._cancel(other, 1)
         self._consent(own, other, 2)
-        self._record(
+        record_change(
             "the counterparty cancels an agreed trade, and the firm consents", TradeStatus.CANCEL_AGREED
         )
         self._begin(self._market)
@@ -126,22 +138,22 @@ class _Player:
         self.played.rounding = find_rounding(result) if (result := self._find_result()) else ()
         self._record("a commission is one cent or yen off, without a tolerance", TradeStatus.MISMATCHED)
         self._state(own, version=2)
-        self._record("the firm replaces its wrong message", TradeStatus.MATCH_AGREED)
+        record_change("the firm replaces its wrong message", TradeStatus.MATCH_AGREED)
         self._state(own, version=2)
-        self._record("the firm sends that message again", TradeStatus.MATCH_AGREED)
+        record_change("the firm sends that message again", TradeStatus.MATCH_AGREED)
         self._state(own, version=3, units=5)
         self._state(other, version=2, units=5)
-        self._record("both sides correct an agreed trade", TradeStatus.MATCH_AGREED)
+        record_change("both sides correct an agreed trade", TradeStatus.MATCH_AGREED)
         self._cancel(own, 3)
         self._consent(other, own, 4, agreed=False)
-        self._record("the firm cancels an agreed trade, without consent", TradeStatus.MATCH_AGREED)
+        record_change("the firm cancels an agreed trade, without consent", TradeStatus.MATCH_AGREED)
         self._cancel(own, 3, attempt=2)
         self._consent(other, own, 5)
-        self._record("the firm cancels an agreed trade, with consent", TradeStatus.CANCEL_AGREED)
+        record_change("the firm cancels an agreed trade, with consent", TradeStatus.CANCEL_AGREED)
         self._begin(self._market)
         self._state(own)
         self._cancel(own, 1)
-        self._record("the firm cancels before the trade is agreed", TradeStatus.CANCELLED)
+        record_change("the firm cancels before the trade is agreed", TradeStatus.CANCELLED)
 
     def play_styles(self, kinds: Collection[Kind]) -> None:
         """Let the firm take only the steps that its samples show, against each style of counterparty."""
@@ -235,6 +247,13 @@ class _Player:
             problems = (each.text for one in sent if one.reference.startswith(names) for each in one.problems)
             outcome = "; ".join(dict.fromkeys((outcome, *problems)))
         self.played.cases.append(CaseResult(name, status is expected and not reasons, outcome, answers))
+
+    def _rule_out(self, name: str, expected: TradeStatus) -> None:
+        """Record a case that needs a change by file. A failure on the page too is still a failure."""
+        self._record(name, expected)
+        if (case := self.played.cases[-1]).passes:
+            outcome = "the files have no key, so the firm has to use the page"
+            self.played.cases[-1] = case._replace(passes=False, outcome=outcome, is_ruled_out=True)
 
     def _collect(self, case: str = "") -> tuple[str, ...]:
         """Keep the first message of each kind for each client, and return the kinds that have just come."""

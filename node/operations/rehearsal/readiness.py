@@ -58,12 +58,16 @@ class RelationshipResult(NamedTuple):
 
 
 class CaseResult(NamedTuple):
-    """A made-up case. outcome: what happened, with the remedy. answers: the statuses that the firm gets."""
+    """A made-up case. outcome: what happened, with the remedy. answers: the statuses that the firm gets.
+
+    is_ruled_out: the contract of the firm's files does not allow it. That is a limit, and no obstacle.
+    """
 
     name: str
     passes: bool
     outcome: str
     answers: tuple[str, ...] = ()
+    is_ruled_out: bool = False
 
 
 class Specimen(NamedTuple):

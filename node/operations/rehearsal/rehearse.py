@@ -122,7 +122,11 @@ def _apply(assumed: Assumptions, lei: str, cure: RuleCure) -> Rules | None:
 def _list_obstacles(plan: PlannedNode, run: SampleRun, played: PlayedCases) -> Iterator[str]:
     yield from (f"the draft {name} has errors, and takes no part" for name in plan.unusable)
     yield from run.obstacles
-    yield from (f"made-up case, {one.name}: {one.outcome}" for one in played.cases if not one.passes)
+    yield from (
+        f"made-up case, {one.name}: {one.outcome}"
+        for one in played.cases
+        if not one.passes and not one.is_ruled_out
+    )
 
 
 def _list_made_up(assumed: Assumptions, run: SampleRun) -> Iterator[str]:

@@ -79,6 +79,8 @@ from node.pipeline.tables.sheets import sheet_of
 from node.pipeline.tables.units import FACE_WORDS, OF_BLOCK, OTHER, PER_TRADE, Unit, UnitFinder, parse_unit
 
 TAX_ADDED, TAX_INCLUDED, NO_TAX = "added", "included", "none"
+BLOCK_ACCOUNT: Final = "block_rows_of"
+"""The topic of the question whether an account's rows are blocks."""
 
 _STATES_UNIT, _MATTERS = "unit", "matters"
 _THREE_DECIMALS: Final = re.compile(r"-?[1-9]\d{0,2}([.,])\d{3}")  # as a quantity, more likely thousands
@@ -159,14 +161,21 @@ class Layout:
     def finest_key(self) -> RowKey:
         """The best key that the columns allow. A row cannot change alone if it shares a block's figures."""
         answers = (self.form.known_answer(Question(topic, "", ())) for topic in ("ratios", "block_rows"))
-        is_shared = any(one in ("ratios", "yes") for one in answers) or any(
-            unit.basis in (OF_BLOCK, PER_TRADE) for unit in self.units.values()
+        is_shared = (
+            self.has_block_accounts
+            or any(one in ("ratios", "yes") for one in answers)
+            or any(unit.basis in (OF_BLOCK, PER_TRADE) for unit in self.units.values())
         )
         # A broker's message names funds only together with their amounts.
         sends_funds = self.known.own.role is Role.INVESTOR or self.columns.keys() >= {ACCOUNT, COMMISSION}
         if self.columns.keys() >= {ALLOCATION_ID, QUANTITY} and sends_funds and not is_shared:
             return RowKey.ALLOCATION_ID
         return RowKey.REFERENCE if REFERENCE in self.columns else RowKey.NONE
+
+    @cached_property
+    def has_block_accounts(self) -> bool:
+        """Whether an account, such as an omnibus account, is declared to mark the rows of blocks."""
+        return any(name.startswith(BLOCK_ACCOUNT) and one == "yes" for name, one in self.form.saved.items())
 
     @cached_property
     def has_empty_commission(self) -> bool:
@@ -289,6 +298,10 @@ class Layout:
         apart = {0, *self.table.block_totals} if self.table.paths else set[int]()
         rivals = [one for one in columns if one.index not in apart]
         proposed = chosen if is_settled else chosen | propose_meanings(rivals, self.known)
+        # Zeros that the sample left unread stay so. A day's few rows could make them fit any sum.
+        proposed |= {
+            one.index: IGNORED for one in columns if not chosen[one.index] and self._is_still_idle(one)
+        }
         found = {}
         for column in columns:
             likely = {chosen[column.index], proposed[column.index]}
@@ -304,6 +317,11 @@ class Layout:
             asked = replace(asked, proposed="") if is_doubtful else asked
             found[column.index] = self.form.ask(asked, is_contradicted=is_doubtful)
         return found
+
+    def _is_still_idle(self, column: TableColumn) -> bool:
+        """Tell whether a column has no effect, as it had none in the sample."""
+        usual = (self.contract.constants or {}).get(self.headings[column.index])
+        return bool(usual) and has_no_effect(column.name, (usual or "", *column.values))
 
     @cached_property
     def decimal_mark(self) -> str:

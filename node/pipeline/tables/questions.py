@@ -125,6 +125,11 @@ class Questionnaire:
         return {answer for key, answer in known if answer and key.startswith(f"{topic}-{column}x")}
 
     @property
+    def is_reviewed(self) -> bool:
+        """Whether a person checks this reading before anything is sent."""
+        return self.is_attended
+
+    @property
     def open(self) -> tuple[Question, ...]:
         """The questions that have no answer yet."""
         return tuple(question for key, question in self.questions.items() if key not in self.answers)

@@ -12,6 +12,7 @@ from adapters.formats.delimited.grid import GridRow
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
 from node.pipeline.tables import meanings
+from node.pipeline.tables.block_accounts import clear_block_accounts
 from node.pipeline.tables.column_guess import ACTION, CURRENCY, EARLIER
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -156,8 +157,9 @@ def join_block_rows(layout: Layout, rows: Sequence[Row], skipped: Sequence[GridR
     """Return the rows other than blocks. A forgotten fund can look like a block, so the user is asked."""
     if (index := layout.column(ACCOUNT)) is None:
         return list(rows)
-    starts = [at for at, row in enumerate(rows) if is_blank(row.source.cells[index].text)]
     has_blocks, joined = layout.form.known_answer(_BLOCK_QUESTION) == "yes", set[int]()
+    declared = clear_block_accounts(layout, rows, index, has_blocks=has_blocks)
+    starts = [at for at, row in enumerate(rows) if is_blank(row.source.cells[index].text)]
     for start, end in pairwise((*starts, len(rows))):
         block, layout.form.line = rows[start], rows[start].line
         quantity = block.values.get(BLOCK_QUANTITY, block.values.get(QUANTITY, Decimal(0)))
@@ -165,8 +167,8 @@ def join_block_rows(layout: Layout, rows: Sequence[Row], skipped: Sequence[GridR
         fits = _add_up(funds, QUANTITY) == quantity and not any(
             _list_conflicts(layout, block, one) for one in funds
         )
-        is_likely = funds and PRICE in block.values and (fits or has_blocks)
-        if is_likely and layout.form.ask(_BLOCK_QUESTION) == "yes":
+        is_likely = funds and PRICE in block.values and (fits or has_blocks or block.line in declared)
+        if is_likely and (block.line in declared or layout.form.ask(_BLOCK_QUESTION) == "yes"):
             block.values[BLOCK_QUANTITY] = quantity
             _join(layout, block, funds)
             joined.add(start)

@@ -88,6 +88,7 @@ from node.pipeline.tables.units import OF_BLOCK, PERCENT
 from node.pipeline.tables.unread import (
     AMEND,
     CANCEL,
+    CANCELLED_SIDES,
     CODE_OPTIONS,
     SKIP,
     check_unread_cells,
@@ -296,7 +297,7 @@ class RowReader:
         )
         if not value:
             row.errors.append(Finding("unreliable" if cell.error else code, row.line, index))
-        return value or None
+        return None if not value or (meaning, value) == (SIDE, CANCEL) else value
 
     @cached_property
     def _readers(self) -> dict[str, tuple[str, Any]]:
@@ -350,7 +351,7 @@ class RowReader:
         if (side := read_short_side(text, is_side_column=True)) and self._layout.takes_plain_word(question):
             return OPPOSITE[side] if self._layout.reverses_side else side
         answer = self._form.ask(question)
-        return "" if answer == SKIP else answer
+        return "" if answer == SKIP else CANCELLED_SIDES.get(answer) or answer
 
     def _read_action(self, text: str) -> str:
         if states_side(text) and SIDE not in self._layout.columns:

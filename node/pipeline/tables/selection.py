@@ -34,6 +34,7 @@ from node.pipeline.tables.sheets import sheet_of
 from node.pipeline.tables.unread import (
     AMEND,
     CANCEL,
+    CANCELLED_SIDES,
     CODE_OPTIONS,
     LEAVE_OUT,
     SEND,
@@ -111,20 +112,31 @@ def _iter_declared(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
     is_other_record = bool(row.record) and row.cells[0].text != layout.table.usual_record
     if is_other_record:  # only its name may show that it cancels a trade, or is none
         yield 0, form.ask(build_status_question(name_column(layout.table, 0), row.cells[0].text))
+    coded = dict(_iter_coded(layout, row))
     for index in sorted({*layout.declared_statuses, *layout.columns.get(SIDE, ())}):
         text = row.cells[index].written or row.cells[index].text
         question = build_status_question(name_column(layout.table, index), text)
-        is_marked = index == side and (
-            find_cancel_word(text) or (layout.contract.knows_sample and _AMENDING.search(text))
+        is_marked = (
+            index == side
+            and index not in coded
+            and (find_cancel_word(text) or (layout.contract.knows_sample and _AMENDING.search(text)))
         )
         if is_marked or (index in layout.declared_statuses and form.known_answer(question)):
             yield index, form.ask(question)
+    yield from coded.items()
+
+
+def _iter_coded(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
+    """Yield the side or action column, if its code leaves the row out or is a side that cancels."""
+    form, side = layout.form, layout.column(SIDE)
     for topic, at in (("side_code", side), ("action_code", layout.column(ACTION))):
         if at is not None and (text := row.cells[at].text) and text.upper() not in SIDES:
             question = Question(topic, shortened(text), CODE_OPTIONS[topic], evidence=text)
             if form.known_answer(question) == LEAVE_OUT.value:
                 form.ask(question)
                 yield at, SKIP
+            elif at == side and form.known_answer(question) in CANCELLED_SIDES:
+                yield at, CANCEL
 
 
 def _ask_about_file(layout: Layout) -> str:

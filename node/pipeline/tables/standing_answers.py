@@ -9,6 +9,7 @@ from typing_extensions import override
 
 from adapters.formats.delimited.hints import is_ordinary_status
 from node.pipeline.tables.action_codes import is_action_word
+from node.pipeline.tables.layout import BLOCK_ACCOUNT
 from node.pipeline.tables.meanings import IGNORED, REPEATABLE
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
 from node.pipeline.tables.unread import SEND
@@ -21,12 +22,12 @@ _MARKED_ROWS: Final = ("row_void", "row_struck", "row_hidden", "row_total")
 OF_ONE_FILE: Final = (*_MARKED_ROWS, "comment", "side", "trade_date", "settlement_date")
 """The topics for which no fixed answer can hold."""
 _LOOKED_UP: Final = ("party", "fund_name")  # without an answer, the row has an unknown code
-_GUESSED: Final = ("trade_date", "minus")  # only a sample's proposal is reviewed
+_GUESSED: Final = ("trade_date", "minus", BLOCK_ACCOUNT)  # only a sample's proposal is reviewed
 _OF_ROW: Final = (
     *(*_MARKED_ROWS, "status", "unread", "security_name", "side_code", "action_code", "price_unit"),
     *("currency", "currency_of_code", "currency_of_country", "tax"),
     *("mentions", "thousands", "blank_charge", "amount_unit", "minus", "block_rows", "cancelled_rows"),
-    *("strip", "date_pattern", "value", "rounding", "unrounded_parts"),
+    *("strip", "date_pattern", "value", "rounding", "unrounded_parts", BLOCK_ACCOUNT),
 )  # asked anew in each row that they concern
 
 
@@ -49,6 +50,12 @@ class StandingAnswers(Questionnaire):
         super().__init__({}, saved, is_attended=False)
         self._meanings, self._places, self._is_sample = meanings, places, is_sample
         self.unanswered = defaultdict[int | None, dict[str, Question]](dict)
+
+    @property
+    @override
+    def is_reviewed(self) -> bool:
+        """Whether the file is a sample."""
+        return self._is_sample
 
     @override
     def known_answer(self, question: Question) -> str:

@@ -61,8 +61,14 @@ from node.pipeline.tables.questions import Option, Question, Scope, options_of
 SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
 LEAVE_OUT: Final = Option("leave_out", "answer_status_skip")
 """The answer for a side or action code whose rows are no trades."""
+CANCELLED_SIDES: Final = {"cancel_buy": "buy", "cancel_sell": "sell", CANCEL: ""}
+"""The answers for a side code that cancels its trade, each with that trade's side."""
 CODE_OPTIONS: Final = {
-    "side_code": (*options_of("side", "buy", "sell"), *options_of("minus", SKIP), LEAVE_OUT),
+    "side_code": (
+        *options_of("side", "buy", "sell", *CANCELLED_SIDES),
+        *options_of("minus", SKIP),
+        LEAVE_OUT,
+    ),
     "action_code": (*options_of("action", "new", AMEND, CANCEL), LEAVE_OUT),
 }
 _PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
@@ -179,6 +185,11 @@ def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question
     if is_status and lacks_terms(layout, row):
         return False
     return not contract.is_new_value(layout.headings[index], text)
+
+
+def is_cancel_heading(name: str) -> bool:
+    """Tell whether a heading is that of a trade's own status, or a flag such as Cancelled."""
+    return bool(_OWN_STATUS.fullmatch(name) or find_cancel_word(" ".join(split_words(name))))
 
 
 def lacks_terms(layout: Layout, row: GridRow) -> bool:
