@@ -97,11 +97,10 @@ class Setup:
 
     async def add_clients(self) -> None:
         """Add, sign and activate every member firm and its custodian."""
-        draft = log_command if self.edit_drafts else type_command  # the activation checks a corrected draft
         for firm in self.members:
             home, options = self.get_home(firm), (*self._describe(firm), *self.options.get(firm.code, ()))
             self._receive_terms(firm)
-            await draft("client", "add", firm.code, home, *options)
+            await self._draft_client("client", "add", firm.code, home, *options)
             name, agents = name_custodian(firm.code), sorted({ssi.agent for ssi in self._list_ssis(firm)})
             banks = (f"--custodian={agent}" for agent in agents)
             await type_command("client", "add", name, home, *banks, "--institution", firm.lei)
@@ -115,6 +114,13 @@ class Setup:
                 "client", "sign", f"{firm.code}-identity", request, "--approved-by", "Yui Mori", *self.signing
             )
         await self.activate_clients()
+
+    async def _draft_client(self, *command: str | Path) -> None:
+        """Draft a client. If it is asked whether its order number is the key, it says so."""
+        done = await log_command(*command)
+        if asked := re.search(r"column: \w*order\|reference\|allocation_id=(.+)", done.stderr):
+            done = await log_command(*command, "--replace", f"--column=reference={asked[1]}")
+        assert not done.returncode or self.edit_drafts, done.stdout + done.stderr  # activation checks an edit
 
     def _receive_terms(self, firm: Firm) -> None:
         """Give a firm's provider the terms that another provider has proposed to the firm."""

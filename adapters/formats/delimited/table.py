@@ -65,7 +65,8 @@ class Table:
 
     A document's table also has `paths`, which name its columns, while the header has only their labels.
     usual_record: the name of the records that are trades. of_block: the columns that several rows may share.
-    block_totals: the meaning of those among them that only check the sum of the funds.
+    block_totals: the meaning of those among them that only check the sum of the funds. of_fund: the columns
+    within a list of funds.
     """
 
     grid: Grid
@@ -76,6 +77,7 @@ class Table:
     paths: tuple[str, ...] = ()
     usual_record: str = ""
     of_block: frozenset[int] = frozenset()
+    of_fund: frozenset[int] = frozenset()
     block_totals: Mapping[int, str] = field(default_factory=dict[int, str])
 
     def get_heading(self, index: int) -> str:

@@ -294,14 +294,7 @@ class Layout:
         columns = self.table.columns
         chosen = {one.index: self.form.known_answer(question(one)) for one in columns}
         is_settled = all(chosen.values()) and not self.form.outdated
-        # A record's name and a block's totals are no rivals of the funds' columns.
-        apart = {0, *self.table.block_totals} if self.table.paths else set[int]()
-        rivals = [one for one in columns if one.index not in apart]
-        proposed = chosen if is_settled else chosen | propose_meanings(rivals, self.known)
-        # Zeros that the sample left unread stay so. A day's few rows could make them fit any sum.
-        proposed |= {
-            one.index: IGNORED for one in columns if not chosen[one.index] and self._is_still_idle(one)
-        }
+        proposed = chosen if is_settled else self._propose_meanings(chosen)
         found = {}
         for column in columns:
             likely = {chosen[column.index], proposed[column.index]}
@@ -316,6 +309,29 @@ class Layout:
                 is_doubtful |= chosen[column.index] == ACTION and any(map(states_side, column.values))
             asked = replace(asked, proposed="") if is_doubtful else asked
             found[column.index] = self.form.ask(asked, is_contradicted=is_doubtful)
+        return found
+
+    def _propose_meanings(self, chosen: Mapping[int, str]) -> dict[int, str]:
+        """Propose a meaning for each column. chosen: those that are answered."""
+        table, taken = self.table, {chosen[one.index]: one for one in self.table.columns}
+        # A record's name and a block's totals are no rivals of the funds' columns.
+        apart = {0, *table.block_totals} if table.paths else set[int]()
+        found = {
+            **chosen,
+            **propose_meanings([one for one in table.columns if one.index not in apart], self.known),
+        }
+        for column in (one for one in table.columns if not chosen[one.index]):
+            meaning = found[column.index]
+            # Zeros that the sample left unread stay so. A day's few rows could make them fit any sum.
+            if self._is_still_idle(column):
+                found[column.index] = IGNORED
+            # A document may state one field at two paths. In a sample, the operator has chosen the other,
+            # unless that leaves some rows without it.
+            elif table.paths and meaning in taken and meaning not in REPEATABLE:
+                fills_gap = any(
+                    own and not other for own, other in zip(column.values, taken[meaning].values, strict=True)
+                )
+                found[column.index] = meaning if self.form.is_reviewed and not fills_gap else ""
         return found
 
     def _is_still_idle(self, column: TableColumn) -> bool:

@@ -286,7 +286,7 @@ def _open_layout(
     meanings = {at: FIELDS.get(one, one) for at, one in fields.items()}
     if table.paths:
         table, meanings = apply_mapping(table, rule, meanings)
-    table = replace(table, kept=frozenset(at for at, one in meanings.items() if one in _NEEDED))
+    table = replace(table, kept=table.kept | {at for at, one in meanings.items() if one in _NEEDED})
     order = {one: at for at, one in enumerate(dict.fromkeys((*(sampled or ()), *headings)))}
     form = StandingAnswers(
         rule.answers, meanings, dict(enumerate(order[one] for one in headings)), is_sample=sampled is None

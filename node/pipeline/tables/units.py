@@ -126,7 +126,9 @@ class UnitFinder:
         # A charge beside a list of funds may be the block's or a rate, even if each sample has one fund.
         if index in self.table.of_block and meaning in (*CHARGES, ACCRUED) and self._find_largest(index):
             found.add(label, "")
-        repeating = [] if found.units else self._list_doubtful_rows(form, index)
+        repeating = (
+            [] if found.units or index in self.table.of_fund else self._list_doubtful_rows(form, index)
+        )
         if repeating:
             found.add(label, "")
         is_rate = meaning == COMMISSION and self._looks_like_rate(index)

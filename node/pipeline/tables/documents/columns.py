@@ -15,18 +15,28 @@ from adapters.mapping.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.problems import Rule, shortened
 from node.pipeline.tables.documents.flatten import RECORD_COLUMN
-from node.pipeline.tables.meanings import AMOUNTS, CHARGES, FEES, GROSS, IGNORED, NET, REPEATABLE, is_numeric
+from node.pipeline.tables.meanings import (
+    AMOUNTS,
+    CHARGES,
+    COMMISSION,
+    FEES,
+    GROSS,
+    IGNORED,
+    NET,
+    OTHER_TAX,
+    REPEATABLE,
+    TAX,
+    is_numeric,
+)
 
 _OF_BLOCK: Final = re.compile(r"^(?:total|block) | total$")
 
 
 def apply_mapping(table: Table, rule: TableRule, assigned: Mapping[int, str]) -> tuple[Table, dict[int, str]]:
     """Return the table as it is to be read, and the meanings of its assigned columns."""
-    of_block = frozenset(
-        at
-        for at, path in enumerate(table.paths)
-        if path.startswith("/") or (rule.funds and not f"{path}/".startswith(f"{rule.funds}/"))
-    )
+    paths = dict(enumerate(table.paths))
+    of_fund = frozenset(at for at in paths if rule.funds and f"{paths[at]}/".startswith(f"{rule.funds}/"))
+    of_block = frozenset(at for at in paths if rule.funds or paths[at].startswith("/")) - of_fund
     totals = dict(_iter_block_totals(table, rule, assigned, of_block)) if rule.funds else {}
     meanings, alike = (
         {0: IGNORED, **assigned} | dict.fromkeys(totals, IGNORED),
@@ -42,9 +52,22 @@ def apply_mapping(table: Table, rule: TableRule, assigned: Mapping[int, str]) ->
     emptied = {at for columns in merged.values() for at in columns[1:]}
     body = tuple((RowKind.TRADE, row) for row in rows)
     table = replace(
-        table, grid=replace(table.grid, rows=rows), body=body, of_block=of_block, block_totals=totals
+        table,
+        grid=replace(table.grid, rows=rows),
+        body=body,
+        of_block=of_block,
+        of_fund=of_fund,
+        block_totals=totals,
     )
-    return table, {at: one for at, one in meanings.items() if at not in emptied}
+    meanings = {at: one for at, one in meanings.items() if at not in emptied}
+    return replace(table, kept=_keep_omitted_charges(rows, meanings)), meanings
+
+
+def _keep_omitted_charges(rows: Sequence[GridRow], meanings: Mapping[int, str]) -> frozenset[int]:
+    """Return the commission and tax of a file with amounts. An omitted one is blank, and is never derived."""
+    amounts = [at for at, one in meanings.items() if one in (*CHARGES, NET)]
+    has_amounts = any(row.cells[at].text for row in rows for at in amounts)
+    return frozenset(at for at in amounts if has_amounts and meanings[at] in (COMMISSION, TAX, OTHER_TAX))
 
 
 def _iter_block_totals(

@@ -82,7 +82,7 @@ class _Flattener:
         self._name = self._path[-1] if self._path else "/"
         self.usual_record = "" if names_change("/".join(self._path)) else self._name
         self.headings = dict.fromkeys((RECORD_COLUMN, *self._rule.paths))
-        self._sampled = frozenset(self._rule.paths)
+        self._sampled = frozenset((*self._rule.paths, *self._rule.envelope))
         self._code_names = dict(self._rule.lists)
         self._cells = dict[tuple[str, bool], GridCell]()
         self._record_count = self._row_count = 0
@@ -96,12 +96,14 @@ class _Flattener:
         if depth == len(self._path):
             return self._read_record(element, self._name)
         prefix = "".join(f"/{one}" for one in self._path[:depth])
+        rows, values, children = list[_FlatRow](), _Values(list), element.children
         if self._is_bare_record(element, prefix, depth):
-            return self._read_record(element, self._name)
-        rows, values = list[_FlatRow](), _Values(list)
+            own = [one for one in children if f"{prefix}/{one.name}" not in self._sampled]
+            rows = self._read_record(Element("", "", own, element.line), self._name)
+            children = [one for one in children if f"{prefix}/{one.name}" in self._sampled]
         if element.text:
             values[prefix or "/"].append(element)
-        for child in element.children:
+        for child in children:
             path = f"{prefix}/{child.name}"
             if child.name == self._path[depth]:
                 rows += self.read_level(child, depth + 1)
@@ -154,11 +156,12 @@ class _Flattener:
         self._row_count += len(funds) or 1
         if self._row_count > self._rows_max:
             raise DocumentError(Rule.TOO_LARGE, CodedText("upload_too_many_rows", limit=self._rows_max))
+        cells = self._build_cells(values)
         rows = [
             _FlatRow(one.line or record.line, self._record_count, self._read_fund(one), record.problems)
             for one in funds
         ] or [_FlatRow(record.line, self._record_count, {}, record.problems)]
-        self._share(self._build_cells(values), rows)
+        self._share(cells, rows)
         return rows
 
     def _read_fund(self, fund: Element) -> dict[str, GridCell]:

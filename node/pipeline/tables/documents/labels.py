@@ -16,7 +16,13 @@ from adapters.formats.delimited.column_names import (
     is_named,
     split_words,
 )
-from adapters.formats.delimited.hints import FigureHints, find_cancel_word, find_hints, find_status_word
+from adapters.formats.delimited.hints import (
+    FigureHints,
+    find_cancel_word,
+    find_hints,
+    find_status_word,
+    is_status_name,
+)
 from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS
 from node.pipeline.tables.meanings import ACCOUNT, AMOUNTS, QUANTITY, REFERENCE
 
@@ -113,6 +119,8 @@ def _join(parent: str, name: str) -> str:
         and find_meaning(parent) not in ("", REFERENCE)
         and not _is_other_kind(parent, name)
     ):
+        return parent
+    if is_named(name, "code value") and is_status_name(parent):
         return parent
     is_of_figure = is_figure_name(parent) and find_meaning(parent) != ACCOUNT and not is_figure_name(name)
     return f"{parent} {name}" if is_named(name, _GENERIC) or is_of_figure else ""

@@ -8,6 +8,7 @@ from hashlib import sha256
 from urllib.parse import urlencode
 
 import pytest
+from scenes.messages.own_documents import Drafted, as_json, fund, trade
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import INVESTOR, SERVED, client, founded
 from scenes.nodes.scene import running, two_nodes
@@ -103,11 +104,19 @@ def key(request):
 @pytest.fixture
 async def firm(tmp_path, key):
     mapping = MAPPING.replace("reference", key).replace('Ref" = "none"', 'Ref" = "ignored"')
+    async with run_firm(tmp_path, mapping, "delimited") as running_firm:
+        yield running_firm
+
+
+@asynccontextmanager
+async def run_firm(tmp_path, mapping: str, form: str):
     (tmp_path / "trades.toml").write_text(mapping)
     for name in ("result", "refusal"):
-        (tmp_path / f"{name}.toml").write_text(f'extends = "delimited/{name}"\n')
+        (tmp_path / f"{name}.toml").write_text(f'extends = "{form}/{name}"\n')
     scene = two_nodes(tmp_path, MemoryLedger())
-    scene.sp2.clients = (client("investor", mappings=str(tmp_path), reads={"trades": "trades"}, copies={}),)
+    scene.sp2.clients = (
+        client("investor", mappings=str(tmp_path), reads={"trades": "trades"}, copies={}, format=form),
+    )
     for node in scene.nodes.values():
         node.network = founded(SERVED)
         node.desk, node.today = ActionDispatcher(node.settings, node.network), business_date(node.network)
@@ -294,3 +303,19 @@ async def test_a_rejected_change_of_broker_is_in_the_work_queue(firm):
     await firm.send(table("7762901,AMEND,2801").replace(b"19999", b"MSCO"))
     async with firm.open_page():
         assert "not one of your counterparties" in (await firm.clerk.get("/")).text
+
+
+async def test_a_documents_new_record_and_charge_are_answered_on_the_page(tmp_path):
+    funds = fund("F1", 600, Commission=60), fund("F2", 400, Commission=40)
+    charged = trade("T-102", funds[0] | {"Fees": [{"Code": "RSCH", "Value": 7}]}, Price="2900")
+    sample = as_json(trade("T-101", *funds), SettleDate="2026-11-25")
+    async with run_firm(tmp_path, Drafted(sample).text, "json") as firm:
+        await firm.send(sample)
+        await firm.send(as_json(charged, SettleDate="2026-11-25"))
+        await firm.send(as_json(Removed=[{"TradeId": "T-101"}]))
+        assert firm.list_prices() == [2800]
+        async with firm.open_page():
+            assert "Allocation/Fees[RSCH]/Value" in (await firm.clerk.get("/questions")).text
+            assert "Goes on as a cancellation" in await firm.propose("other_fee", "cancel", "1")
+            assert await firm.decide() == "done"
+        assert firm.list_prices() == [2800, 2900, "cancel"]

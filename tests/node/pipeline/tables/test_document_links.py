@@ -1,0 +1,104 @@
+"""The same trades give the same instructions in each of a firm's own formats, and answers in that format."""
+
+import json
+import re
+
+import pytest
+from lxml import etree
+from scenes.messages.own_documents import as_csv, as_fixed, as_json, as_xml, fund, list_fields, trade
+from scenes.messages.table_links import MANAGER, Link, agree_to_all
+from scenes.nodes.running_node import yakujo
+
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import load_settings
+from node.operations.enrolment.first_data import propose_first_data
+from node.operations.enrolment.planned_node import PlannedNode
+from node.operations.rehearsal.assumptions import Assumptions
+from node.operations.rehearsal.stage import RehearsalStage
+
+pytestmark = pytest.mark.heavy
+FIRST = shared_folder("conf") / "samples" / "first"
+
+
+def block(status: str, second: int = 400, number: str = "T-101") -> dict:
+    funds = (
+        fund(code, one, Commission=one, ConsumptionTax=one // 10)
+        for code, one in (("F1", 600), ("F2", second))
+    )
+    return trade(number, *funds, Status=status, Market="XTKS")
+
+
+def draft(folder, write, *options):
+    (sample := folder / "sample").write_bytes(write(block("Booked")))
+    (fields := folder / "fields.csv").write_bytes(list_fields(block("Booked")))
+    yakujo("init", node := folder / "sp1")
+    options += ("--fields", fields) if write is as_fixed else ()
+    done = yakujo("client", "add", "desk", node, "--sample", sample, "--institution", MANAGER, *options)
+    assert not done.returncode, done.stdout + done.stderr
+    return node
+
+
+def play_day(folder, write) -> tuple[list[list[str]], list[str]]:
+    """Return the custodian's messages after each file, and the client's answers."""
+    folder.mkdir()
+    node = draft(folder, write)
+    yakujo("client", "add", "trust", node, "--custodian", "CUSTJPJT", "--institution", MANAGER)
+    plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
+    files = [block("Booked"), block("Amended", 300), block("Cancelled", 300), block("Cancelled", 9, "T-102")]
+    instructions, answers = [], []
+    with plan.run(Assumptions(plan).clients) as run:
+        for firm, name in ((plan.firm, "manager"), (plan.counterparties[0], "broker")):
+            *_, ssis = propose_first_data(
+                firm.model_copy(update={"identity_key": ""}),
+                FIRST / "funds.csv" if firm is plan.firm else None,
+                FIRST / f"{name}-ssis.csv",
+                "Clerk",
+                print,
+                {"ssis": [], "funds": []},
+            )
+            run.change_standing_data(firm.lei, ssis.details)
+        link, stage = Link(plan, run), RehearsalStage(plan, run)
+        for one in files:
+            link.send(write(one))
+            agree_to_all(link)
+            stage.confirm_cancellations()
+            sent = stage.take_deliveries()
+            instructions.append([one.text for one in sent if one.client == "trust"])
+            answers += (one.text for one in sent if one.client == "desk")
+    return instructions, answers
+
+
+def summarise(text: str) -> tuple[str, ...]:
+    return re.search(r"(?s):23G:(\w+).*SETT//UNIT/(\d+),.*?SAFE//(\d+).*SETT//JPY(\d+),", text).groups()
+
+
+def test_all_formats_give_the_same_instructions_through_a_correction_and_a_cancellation(tmp_path):
+    def expect(function, quantity, account):
+        return function, str(quantity), account, str(quantity * 2800 + quantity + quantity // 10)
+
+    def without_references(days):
+        return [
+            sorted(re.sub(r"(?m)^(:20[CU]:|:98[CE]::PREP|\{1).*", "", one) for one in day) for day in days
+        ]
+
+    played = {one: play_day(tmp_path / one.__name__, one) for one in (as_csv, as_json, as_xml, as_fixed)}
+    for instructions, _ in played.values():
+        assert [sorted(map(summarise, one)) for one in instructions] == [
+            [expect("NEWM", 400, "7654321"), expect("NEWM", 600, "1234567")],
+            [expect("CANC", 400, "7654321"), expect("NEWM", 300, "7654321")],
+            [expect("CANC", 300, "7654321"), expect("CANC", 600, "1234567")],
+            [],
+        ]
+        assert without_references(instructions) == without_references(played[as_csv][0])
+    statuses = [json.loads(one)["results"][0]["status"] for one in played[as_json][1]]
+    assert {"matched", "cancelled"} <= set(statuses)
+    assert [etree.fromstring(one.encode()).findtext(".//Status") for one in played[as_xml][1]] == statuses
+    assert any(one[64:69] == "T-101" and one[124:128] == "CANC" for one in played[as_fixed][1])
+
+
+@pytest.mark.parametrize("write", [as_json, as_xml, as_fixed])
+def test_a_document_can_be_a_blotter(tmp_path, write):
+    node = draft(tmp_path, write, "--blotter")
+    done = yakujo("map", "try", tmp_path / "sample", "--client", node / "onboarding" / "desk.toml", "--json")
+    fields = (field for one in json.loads(done.stdout)["messages"] for field in one["fields"])
+    assert [one["value"] for one in fields if one["canonical"] == "fund/quantity"] == ["600", "400"]
