@@ -125,7 +125,7 @@ def _list_unseen_actions(survey: TableSurvey) -> list[str]:
         for code in one.values
     )
     has_letters = any(code.isascii() and 0 < len(code) <= _CODE_LETTERS_MAX for code in codes)
-    return [one for one in ("amend", "cancel") if has_letters and one not in survey.given.values()]
+    return [one for one in ("amend", "cancel") if has_letters and one not in survey.rule.answers.values()]
 
 
 def _prompt(question: Question) -> str:

@@ -301,7 +301,7 @@ INFORMATIVE_FIGURES = """
 
 INFORMATIVE_WORDS = """
     gain gains loss profit pnl pl gl realized realised unrealized realizedgains cashbalance bid ask yield
-    costbasis 売買損益 実現損益
+    costbasis resultat 売買損益 実現損益
 """
 """Words in the names of such numbers."""
 

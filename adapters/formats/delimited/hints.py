@@ -151,7 +151,7 @@ _CANCEL: Final = re.compile(
     "取り?消し?|キャンセル|ｷｬﾝｾﾙ|無効|削除|抹消|赤伝|"
     + _words(
         "void(?:ed)?|cxl(?:e?d)?|cncl|canc|cancel(?:l?ed|l?ation)?|bust(?:ed)?|deleted?|reversed|reversal"
-        "|storno|storniert|stornierung|annul[ée]e?|annulation"
+        "|storno|storniert|stornierung|annul[ée]e?|annulation|makuler(?:ad|ing(?:sdatum)?)"
     )
 )
 _STATUS: Final = re.compile(

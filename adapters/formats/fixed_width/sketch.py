@@ -212,6 +212,8 @@ def _described(rows: FieldSpecification) -> list[_Record]:
     records: dict[Role, _Record] = {}
     role: Role = "detail"
     has_lengths = any(_cell(row, _ASKED["bytes"]) for row in rows)  # then X is a type, not PIC X(1)
+    if len({_cell(row, _ASKED["record"]) for row in rows} - {""}) > len(_ROLES):
+        raise ValueError("it has more kinds of records than a header, a block, a detail and a trailer")
     for row in rows:
         cells = _placed({asked: _cell(row, names) for asked, names in _ASKED.items()})
         role = _ROLE_WORDS.get(cells["record"].casefold(), role)

@@ -82,6 +82,14 @@ def _describe_shape(survey: TableSurvey) -> Iterator[tuple[str, str]]:
     if source.is_document:
         row = f"“{rule.funds}” is a fund's row" if rule.funds else "record is one row"
         yield "Rows", f"Each {row}, or else give `--answer funds=PATH`."
+    if "messages" in source.layout:
+        yield (
+            "New paths",
+            (
+                "One that may change a trade stops it until it has an answer, so give samples with a sale,"
+                " a correction and a cancellation."
+            ),
+        )
     if rule.lists:
         yield (
             "Lists",

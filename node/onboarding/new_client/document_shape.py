@@ -15,7 +15,7 @@ from adapters.formats.delimited.column_names import expand_words, find_meaning
 from node.onboarding.mapping_tools.draft_options import SampleError
 from node.pipeline.tables.column_guess import SECURITY, is_isin
 from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS, find_code_name
-from node.pipeline.tables.documents.flatten import names_change
+from node.pipeline.tables.documents.labels import names_change
 from node.pipeline.tables.limits import DOCUMENT_PATHS_MAX
 from node.pipeline.tables.meanings import (
     ACCOUNT,

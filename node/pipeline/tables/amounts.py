@@ -119,13 +119,18 @@ def _is_balanced(read: Sequence[tuple[str, SampleColumn]], meaning: str) -> bool
     return True
 
 
-def is_row_balanced(row: GridRow, meanings: Mapping[int, str], mark: str, unit: int = 1) -> bool:
-    """Tell whether a row adds up with a decimal mark: exactly, or to the cent if `unit` divides its price."""
+def is_row_balanced(
+    row: GridRow, meanings: Mapping[int, str], mark: str, unit: int = 1, *, is_rounded: bool = False
+) -> bool:
+    """Tell whether a row adds up with a decimal mark: exactly, or to the cent if `unit` divides its price.
+
+    is_rounded: to the cent in any case.
+    """
     numbers = ((to, read_number(row.cells[index], mark)) for index, to in meanings.items())
     pairs = [(to, abs(one.value)) for to, one in numbers if one and one.value]
     results = (to for to in (GROSS, NET) if dict(pairs).keys() >= {QUANTITY, PRICE, to})
     gaps = (_compute_gap(pairs, to, unit) for to in results)
-    return any(gap < _CENT if unit > 1 else not gap for gap in gaps)
+    return any(gap < _CENT if unit > 1 or is_rounded else not gap for gap in gaps)
 
 
 def _compute_gap(pairs: Sequence[tuple[str, Decimal]], result: str, unit: int) -> Decimal:

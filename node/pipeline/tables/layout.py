@@ -73,7 +73,8 @@ from node.pipeline.tables.meanings import (
     label_of,
 )
 from node.pipeline.tables.notes import Note, mask_numbers, read_notes
-from node.pipeline.tables.proposals import has_no_effect, is_copy, propose_meanings
+from node.pipeline.tables.open_columns import propose_open_columns
+from node.pipeline.tables.proposals import has_no_effect, is_copy
 from node.pipeline.tables.questions import Option, Question, Questionnaire, Scope, options_of
 from node.pipeline.tables.sheets import sheet_of
 from node.pipeline.tables.units import FACE_WORDS, OF_BLOCK, OTHER, PER_TRADE, Unit, UnitFinder, parse_unit
@@ -294,7 +295,13 @@ class Layout:
         columns = self.table.columns
         chosen = {one.index: self.form.known_answer(question(one)) for one in columns}
         is_settled = all(chosen.values()) and not self.form.outdated
-        proposed = chosen if is_settled else self._propose_meanings(chosen)
+        proposed = (
+            chosen
+            if is_settled
+            else propose_open_columns(
+                self.table, self.known, self.contract, chosen, is_sample=self.form.is_reviewed
+            )
+        )
         found = {}
         for column in columns:
             likely = {chosen[column.index], proposed[column.index]}
@@ -308,36 +315,17 @@ class Layout:
             if self.form.is_attended or SIDE not in chosen.values():
                 is_doubtful |= chosen[column.index] == ACTION and any(map(states_side, column.values))
             asked = replace(asked, proposed="") if is_doubtful else asked
-            found[column.index] = self.form.ask(asked, is_contradicted=is_doubtful)
+            found[column.index] = self._ask_meaning(column, asked, is_doubtful=is_doubtful)
         return found
 
-    def _propose_meanings(self, chosen: Mapping[int, str]) -> dict[int, str]:
-        """Propose a meaning for each column. chosen: those that are answered."""
-        table, taken = self.table, {chosen[one.index]: one for one in self.table.columns}
-        # A record's name and a block's totals are no rivals of the funds' columns.
-        apart = {0, *table.block_totals} if table.paths else set[int]()
-        found = {
-            **chosen,
-            **propose_meanings([one for one in table.columns if one.index not in apart], self.known),
-        }
-        for column in (one for one in table.columns if not chosen[one.index]):
-            meaning = found[column.index]
-            # Zeros that the sample left unread stay so. A day's few rows could make them fit any sum.
-            if self._is_still_idle(column):
-                found[column.index] = IGNORED
-            # A document may state one field at two paths. In a sample, the operator has chosen the other,
-            # unless that leaves some rows without it.
-            elif table.paths and meaning in taken and meaning not in REPEATABLE:
-                fills_gap = any(
-                    own and not other for own, other in zip(column.values, taken[meaning].values, strict=True)
-                )
-                found[column.index] = meaning if self.form.is_reviewed and not fills_gap else ""
-        return found
-
-    def _is_still_idle(self, column: TableColumn) -> bool:
-        """Tell whether a column has no effect, as it had none in the sample."""
-        usual = (self.contract.constants or {}).get(self.headings[column.index])
-        return bool(usual) and has_no_effect(column.name, (usual or "", *column.values))
+    def _ask_meaning(self, column: TableColumn, question: Question, *, is_doubtful: bool) -> str:
+        """Ask for a column's meaning. On a link, a document's unknown path stops only its own records."""
+        if self.table.paths and not (
+            self.form.is_reviewed or question.proposed or self.form.known_answer(question)
+        ):
+            lines = (row.line for row, text in zip(self.table.trade_rows, column.values, strict=True) if text)
+            return self.form.ask_for_rows(question, lines) or IGNORED
+        return self.form.ask(question, is_contradicted=is_doubtful)
 
     @cached_property
     def decimal_mark(self) -> str:

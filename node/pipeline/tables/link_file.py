@@ -86,6 +86,7 @@ MAY_REVERSE: Final = (
     "row_void",
     "row_struck",
     "mentions",
+    "column",
 )
 _OPTIONS_SHOWN: Final = 8
 

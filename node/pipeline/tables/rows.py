@@ -62,6 +62,7 @@ from node.pipeline.tables.meanings import (
     BLOCK_QUANTITY,
     CHARGES,
     DAYS_ACCRUED,
+    FACTOR,
     FEES,
     NET,
     OPPOSITE,
@@ -272,6 +273,8 @@ class RowReader:
         cell, kind = row.source.cells[index], self._known.kind_of(isin)
         row.price_unit = ask_price_unit(self._layout, row.values, cell)
         is_bond = row.price_unit == PERCENT or (kind is not None and kind.is_bond)
+        if not is_bond and row.values.get(FACTOR) == 0:  # a system's way to write none
+            del row.values[FACTOR]
         row.in_minor_unit = is_price_in_minor_unit(
             self._layout, row.source, row.values.get(CURRENCY, ""), is_bond=is_bond
         )

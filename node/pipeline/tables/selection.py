@@ -41,6 +41,7 @@ from node.pipeline.tables.unread import (
     SKIP,
     ask_about_status,
     build_status_question,
+    find_any_value_question,
     is_own_code,
     iter_unread_cells,
 )
@@ -116,6 +117,8 @@ def _iter_declared(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
     for index in sorted({*layout.declared_statuses, *layout.columns.get(SIDE, ())}):
         text = row.cells[index].written or row.cells[index].text
         question = build_status_question(name_column(layout.table, index), text)
+        if text and not form.known_answer(question):
+            question = find_any_value_question(layout, index) or question
         is_marked = (
             index == side
             and index not in coded

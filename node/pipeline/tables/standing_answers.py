@@ -27,7 +27,7 @@ _OF_ROW: Final = (
     *(*_MARKED_ROWS, "status", "unread", "security_name", "side_code", "action_code", "price_unit"),
     *("currency", "currency_of_code", "currency_of_country", "tax"),
     *("mentions", "thousands", "blank_charge", "amount_unit", "minus", "block_rows", "cancelled_rows"),
-    *("strip", "date_pattern", "value", "rounding", "unrounded_parts", BLOCK_ACCOUNT),
+    *("strip", "date_pattern", "value", "rounding", "unrounded_parts", BLOCK_ACCOUNT, "column"),
 )  # asked anew in each row that they concern
 
 

@@ -59,6 +59,7 @@ from node.pipeline.tables.meanings import (
 from node.pipeline.tables.questions import Option, Question, Scope, options_of
 
 SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
+ANY_VALUE: Final = "(any)"
 LEAVE_OUT: Final = Option("leave_out", "answer_status_skip")
 """The answer for a side or action code whose rows are no trades."""
 CANCELLED_SIDES: Final = {"cancel_buy": "buy", "cancel_sell": "sell", CANCEL: ""}
@@ -71,6 +72,10 @@ CODE_OPTIONS: Final = {
     ),
     "action_code": (*options_of("action", "new", AMEND, CANCEL), LEAVE_OUT),
 }
+_GENERATED_ID: Final = re.compile(
+    r"(?i)\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?=[a-z]*\d+[a-z]+\d)[0-9a-z]{16,})\b"
+)
+"""A UUID or the like, in which 01M is no million."""
 _PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
 _UNIT_NAME: Final = re.compile(r"単位|unit|uom|scale|multipl|basis|quot|einheit|notier", re.IGNORECASE)
 _COMMISSION_BASIS: Final = re.compile(
@@ -128,10 +133,21 @@ def build_status_question(heading: str, text: str, proposed: str = "") -> Questi
     return Question("status", f"{heading}: {shortened(text)}", options, proposed=proposed)
 
 
+def find_any_value_question(layout: Layout, index: int) -> Question | None:
+    """Return the declaration that any value in a column acts, as a date of cancellation does."""
+    if index not in layout.declared_statuses:
+        return None
+    question = build_status_question(name_column(layout.table, index), ANY_VALUE)
+    # "send" would let a later word that cancels pass unseen.
+    return question if layout.form.known_answer(question) in (SKIP, AMEND, CANCEL) else None
+
+
 def ask_about_status(layout: Layout, row: GridRow) -> set[str]:
     """Return what the statuses in unread cells make of a row: SEND, SKIP, AMEND or CANCEL."""
     answers = set[str]()
     for index, name, text in iter_unread_cells(layout, row):
+        if find_any_value_question(layout, index):
+            continue
         is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
         is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)
         is_word = find_status_word(text) or (layout.contract.knows_sample and find_cancel_word(text))
@@ -234,7 +250,7 @@ def _may_be_flag(heading: str, text: str) -> bool:
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
     """Ask about unread cells that state a unit, tax, a derivative, or another currency, side or fund."""
     for index, name, text in iter_unread_cells(layout, row):
-        hints = FigureHints() if looks_numeric(text) else find_hints(text)
+        hints = FigureHints() if looks_numeric(text) else find_hints(_GENERATED_ID.sub("", text))
         if hints.currency in (values.get(CURRENCY, hints.currency), values.get(SETTLEMENT_CURRENCY)):
             hints = replace(hints, currency="")
         is_phrase = layout.contract.is_declared and not _HARMLESS_CODE.fullmatch(text)  # SS may be initials

@@ -74,7 +74,11 @@ def test_other_formats_are_drafted(form: str):
 
 def test_fixed_width_records_are_drafted_from_their_field_list():
     orders = CONF / "samples" / "orders"
-    done = add(*KNOWN, "--fields", str(orders / "fields.csv"), sample=orders / "orders.txt")
+    options = (*KNOWN, "--fields", str(orders / "fields.csv"), "--replace")
+    unknown = re.findall(r"--column '\?=(\w+)'", add(*options, sample=orders / "orders.txt").stderr)
+    assert {"信託口座番号", "消費税率"} <= set(unknown)
+    done = add(*options, *(f"--column=ignored={one}" for one in unknown), sample=orders / "orders.txt")
+    assert "rejected messages: 0" in done.stdout, done.stderr
     assert "The draft reads the sample" in done.stdout, done.stderr
 
 

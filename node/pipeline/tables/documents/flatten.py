@@ -18,14 +18,13 @@ from typing import Final
 from adapters.document_tree import DocumentError, Element
 from adapters.formats.delimited.cell_values import looks_numeric
 from adapters.formats.delimited.cells import normalize_cell
-from adapters.formats.delimited.column_names import split_words
 from adapters.formats.delimited.grid_cells import EMPTY, Grid, GridCell, GridRow, Sharing
-from adapters.formats.delimited.hints import find_cancel_word, find_status_word
+from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.table import RowKind, Table
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule, shortened
 from node.pipeline.tables.documents.coded_lists import find_code_name
-from node.pipeline.tables.documents.labels import label_paths
+from node.pipeline.tables.documents.labels import label_paths, names_change
 from node.pipeline.tables.limits import (
     DOCUMENT_CELLS_MAX,
     DOCUMENT_PATHS_MAX,
@@ -38,6 +37,7 @@ from node.pipeline.tables.source import TableSource
 RECORD_COLUMN: Final = "(record)"
 """The heading of the first column, which has the name of each row's record."""
 _KEYS: Final = ("reference", "earlier", "allocation_id", "action")
+_DATE_PARTS: Final = ("year", "month", "day")
 _Values = defaultdict[str, list[Element]]
 
 
@@ -63,15 +63,6 @@ def flatten_documents(roots: Sequence[Element], source: TableSource, rows_max: i
     header = GridRow(0, tuple(map(GridCell, label_paths(paths, source.rule.paths, source.rule.funds))))
     body = tuple((RowKind.TRADE, row) for row in rows)
     return Table(Grid(tuple(rows)), (), (header,), body, paths=paths, usual_record=flattener.usual_record)
-
-
-def names_change(name: str) -> bool:
-    """Tell whether an element's name, such as TradeCancel or corrections, says that it is no new trade."""
-    return any(
-        find_cancel_word(one) or find_status_word(one)
-        for word in split_words(name)
-        for one in (word, word.removesuffix("s"))
-    )
 
 
 class _Flattener:
@@ -179,6 +170,7 @@ class _Flattener:
         if funds is not None and path == self._rule.funds:
             funds += [element] if element.text or element.children else []
             return
+        element = _join_date(element)
         code = self._find_code(element, path) if element.children else None
         heading = f"{heading}[{normalize_cell(code.text).replace('/', '%2F')}]" if code else heading
         if element.text or not element.children:
@@ -230,6 +222,15 @@ class _Flattener:
             cells = {path: _mark_shared(one, sharing) for path, one in cells.items()}
         for row in rows:
             row.cells |= cells
+
+
+def _join_date(element: Element) -> Element:
+    """Turn {"year": 2026, "month": 11, "day": 20} into one value, and leave any other element as it is."""
+    if len(element.children) != len(_DATE_PARTS) or element.text:
+        return element
+    parts = {one.name.lstrip("@").casefold(): one.text for one in element.children if one.text}
+    is_date = parts.keys() == set(_DATE_PARTS)
+    return Element(element.name, "-".join(parts[one].zfill(2) for one in _DATE_PARTS)) if is_date else element
 
 
 @lru_cache(maxsize=4096)

@@ -7,6 +7,8 @@ from typing import Final
 from urllib.parse import unquote
 
 from adapters.formats.delimited.column_names import (
+    INFORMATIVE_FIGURES,
+    OTHER_DATES,
     OTHER_FIGURES,
     PEOPLE,
     VAGUE_NAMES,
@@ -26,7 +28,8 @@ from adapters.formats.delimited.hints import (
 from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS
 from node.pipeline.tables.meanings import ACCOUNT, AMOUNTS, QUANTITY, REFERENCE
 
-_OWN_VALUE: Final = "value val amount code id identifier text date bic lei number no content"
+_AMOUNT: Final = "value val amount content chargevalue chargeamount feevalue feeamount"
+_OWN_VALUE: Final = f"{_AMOUNT} code id identifier text date bic lei number no"
 """Names that only mean the value of the element around them."""
 _GENERIC: Final = f"{_OWN_VALUE} ref reference name description type key"
 _QUALIFIERS: Final = frozenset(
@@ -70,9 +73,9 @@ def _label_path(path: str, funds: str) -> str:
         return (
             f"{entry} {steps[0]}"
             if len(steps) == 1 and is_named(steps[0], _GENERIC) and not is_named(steps[0], "amount value")
-            else label_steps(steps or [entry])
+            else _label_steps(steps or [entry])
         )
-    label = label_steps(steps or [path])
+    label = _label_steps(steps or [path])
     meaning = find_meaning(label)
     # The number or date of a file is not that of its trades.
     if path.startswith("/") and is_named(
@@ -89,12 +92,32 @@ def _label_path(path: str, funds: str) -> str:
     return label
 
 
-def label_steps(steps: Sequence[str]) -> str:
+def _label_steps(steps: Sequence[str]) -> str:
     """Return the label of a path's names: the last one, with those before it that change its meaning."""
     *outer, label = map(_label_entry, steps)
+    is_idle = is_named(label, INFORMATIVE_FIGURES, OTHER_DATES) or expand_words(label)[-1:] == ["by"]
+    if is_idle and not any(map(names_change, outer)):
+        return label
     while outer and (joined := _join(outer[-1], label)):
         outer, label = outer[:-1], joined
-    return " ".join([*filter(_is_qualifier, outer), label])
+    # A charge's own security or type is not the trade's, and an entry's code may be a unit.
+    is_amount = find_meaning(label) in AMOUNTS
+    kept = (
+        one
+        for one, step in zip(outer, steps, strict=False)
+        if _is_qualifier(one) or _CODED.fullmatch(step) or (_names_charge(one) and not is_amount)
+    )
+    return " ".join([*kept, label])
+
+
+def names_change(name: str) -> bool:
+    """Tell whether an element's name, such as TradeCancel or corrections, says that it is no new trade."""
+    words = " ".join(one.removesuffix("s") for one in split_words(name))
+    return bool(find_cancel_word(words) or find_status_word(words))
+
+
+def _names_charge(name: str) -> bool:
+    return not CHARGE_WORDS.isdisjoint(expand_words(name))
 
 
 def _label_entry(step: str) -> str:
@@ -102,7 +125,7 @@ def _label_entry(step: str) -> str:
     if (found := _CODED.fullmatch(step)) is None:
         return step
     code, kind = found["code"], _singular(found["list"])
-    is_charge = not CHARGE_WORDS.isdisjoint(expand_words(kind))
+    is_charge = _names_charge(kind)
     if find_meaning(code) in AMOUNTS or (find_meaning(code) and not is_charge):
         return code
     return f"{code} fee" if is_charge and find_meaning(f"{code} fee") in AMOUNTS else f"{code} {kind}"
@@ -110,6 +133,8 @@ def _label_entry(step: str) -> str:
 
 def _join(parent: str, name: str) -> str:
     """Return the label of a name within its parent; empty if the name speaks for itself."""
+    if is_named(name, _AMOUNT) and (is_named(parent, _AMOUNT) or _names_charge(parent)):
+        return parent
     for joined in (f"{_singular(parent)} {name}", f"{name} {_singular(parent)}"):
         if find_meaning(joined):  # such as Account/Id and Dates/Trade
             return joined
@@ -130,18 +155,13 @@ def _is_other_kind(parent: str, name: str) -> bool:
     """Tell whether a value cannot be what its parent names, as a commission's code or a broker's date."""
     meaning = find_meaning(parent)
     if is_figure_name(parent) and meaning != ACCOUNT:
-        return not is_named(name, "value val amount content")
+        return not is_named(name, _AMOUNT)
     return is_named(name, "amount") or (is_named(name, "date") and not meaning.endswith("date"))
 
 
 def _is_qualifier(step: str) -> bool:
-    words = " ".join(split_words(step))
-    is_status = find_cancel_word(words) or find_status_word(words)
-    return (
-        bool(is_status)
-        or not _QUALIFIERS.isdisjoint(expand_words(step))
-        or find_hints(words) != FigureHints()
-    )
+    has_unit = find_hints(" ".join(split_words(step))) != FigureHints()
+    return has_unit or names_change(step) or not _QUALIFIERS.isdisjoint(expand_words(step))
 
 
 def _singular(name: str) -> str:

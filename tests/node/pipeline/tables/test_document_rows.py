@@ -42,6 +42,9 @@ def test_lists_stay_lists_although_the_sample_has_one_trade_of_one_fund(write):
         ({"Status": {"Code": "CANC"}}, CANCELLED),
         ({"Trader": "Mori", "Tags": ["late", "manual"]}, BOOKED),
         ({"IsCancelled": "false"}, BOOKED),
+        ({"Link": "trades/01MXR4GTDT5K8B0000M7Q"}, BOOKED),
+        ({"Link": "in 1000s"}, "rejected"),
+        ({"RefID": "T-099"}, "rejected RefID"),
         ({"Status": "VOID"}, "rejected"),
         ({"IsCancelled": "true"}, "rejected"),
         ({"Cancellation": {"Reason": "typo"}}, "rejected"),
@@ -169,6 +172,47 @@ def test_a_list_that_the_sample_lacks_has_codes_too(write):
     client = Drafted(write(trade("T-101", *CHARGED)))
     later = trade("T-101", CHARGED[0] | {"Fees": [{"Code": "SEC", "Value": 2}]})
     assert client.read(write(later)) == ["T-101 F1=600 commission 60 other 2"]
+
+
+def test_an_unknown_path_stops_only_its_own_trades(write):
+    found = Drafted(write(trade())).read(write(trade(), trade("T-102", Markup=5)))
+    assert (found[0], found[1].partition(",")[0]) == (BOOKED, "rejected Markup")
+
+
+def test_a_new_fee_is_read_only_if_the_net_amount_proves_it(write):
+    def build(net, *fees):
+        own = [{"Type": "RSCH", "Amount": {"Value": one, "Currency": "JPY"}} for one in fees]
+        return write(trade("T-101", fund("F1", 600, Commission=60, NetAmount=net, Fees=own)))
+
+    client = Drafted(build(1_680_060))
+    assert client.read(build(1_680_067, 7)) == ["T-101 F1=600 commission 60 other 7"]
+    assert_rejected(client.read(build(1_680_060, 7)), "Fees[RSCH]", "not known")
+
+
+def test_a_commissions_type_is_never_dropped(write):
+    raw = write(FLAT | {"Commission": {"Type": "CPS", "Commission": 3}})
+    assert "column:Commission[CPS]/Commission" in Drafted(raw).questions
+
+
+def test_an_omitted_tax_is_not_derived(write):
+    client = Drafted(write(FLAT | {"Commission": 60, "ConsumptionTax": 6}))
+    assert_rejected(client.read(write(FLAT | {"Commission": 60})), "blank_charge:ConsumptionTax")
+
+
+def test_a_date_may_have_parts(write):
+    client = Drafted(write(trade(TradeDate={"day": 2, "month": 11, "year": 2026})))
+    assert str(client.survey.file.drafts[0].terms["terms/trade_date"]) == "2026-11-02"
+
+
+def test_any_date_of_cancellation_can_be_declared_to_cancel_but_not_to_pass(write):
+    sample, later = write(trade(VoidedOn="")), write(trade(VoidedOn="2026-11-21"))
+    client = Drafted(sample, "ignored=VoidedOn", "@status:VoidedOn: (any)=cancel")
+    assert (client.read(sample), client.read(later)) == ([BOOKED], [CANCELLED])
+    assert_rejected(Drafted(sample, "ignored=VoidedOn", "@status:VoidedOn: (any)=send").read(later))
+
+
+def test_a_share_may_have_the_factor_zero(write):
+    assert Drafted(write(trade(Factor=0))).read(write(trade(Factor=0))) == [BOOKED]
 
 
 def test_all_samples_count(write):
