@@ -10,7 +10,9 @@ from pydantic import ValidationError
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage, NetworkReceipt, ReportStatus
+from adapters.mapping.contradictions import find_contradictions
 from adapters.mapping.custodian_statuses import unknown_status
+from adapters.mapping.field_classes import field_classes
 from adapters.mapping.multipart import read_parts
 from adapters.mapping.read import ReadContext
 from adapters.mapping.rules import MappingFile
@@ -71,6 +73,7 @@ def read_custodian(mapping: MappingFile, decoded: NativeMessage, given: ReadCont
     """Read a custodian's status or confirmation. Unknown status or reason codes do not reject it."""
     doubts = tuple(one for one in decoded.doubts if not _CODE_OF_STATUS.search(one.field))
     reading = read_parts(mapping, (replace(decoded, doubts=doubts),), given, _WANTED, traced=True)
+    reading.problems += find_contradictions(mapping, field_classes(mapping.format).custodian.single, decoded)
     name = str(reading.document.get("reference", ""))
     unknown = [one for one in reading.problems if _is_unknown_status(one)]
     problems = tuple(one for one in reading.problems if one not in unknown)

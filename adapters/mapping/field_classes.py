@@ -12,15 +12,20 @@ the fourth. The first two lists record the decision for all other fields, so tha
 was overlooked.
 """
 
+import re
 import tomllib
-from functools import cache
-from typing import Annotated, Any, Literal
+from collections.abc import Callable
+from decimal import Decimal
+from functools import cache, cached_property
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import BeforeValidator, Field
 
-from adapters.mapping.paths import parse_path
+from adapters.mapping.paths import Tree, compile_all_getter, parse_path
 from adapters.mapping.rule_base import MappingModel
 from adapters.package_data import shared_folder
+
+_NUMBER: Final = re.compile(r"[+-]?(?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})")
 
 
 def _split(value: Any) -> Any:
@@ -97,12 +102,31 @@ def _normalize_code(value: str) -> str:
     return (value.lstrip("0") or "0") if value.isdecimal() else value.upper()
 
 
+class SingleValue(MappingModel):
+    """Fields that may occur several times, but must agree. `contradictions` checks them.
+
+    at: their places. component: the one that is compared. per: the components that make it another figure,
+    such as the currency. values: only these exclude one another.
+    """
+
+    at: Words
+    component: str
+    per: Words = ()
+    values: Words = ()
+
+    @cached_property
+    def getters(self) -> tuple[Callable[[Tree], list[Any]], ...]:
+        """For each place, a getter of all its occurrences."""
+        return tuple(compile_all_getter(parse_path(at)) for at in self.at)
+
+
 class CustodianFields(MappingModel):
     """The classes of the fields in custodians' answers. No answer is rejected for a material field."""
 
     read: Words = ()
     harmless: Words = ()
     material: Words = ()
+    single: tuple[SingleValue, ...] = ()
 
 
 class FieldClasses(MappingModel):
@@ -113,6 +137,7 @@ class FieldClasses(MappingModel):
     harmless: Words = ()
     material: tuple[MaterialFields, ...] = ()
     condition: tuple[ConditionFields, ...] = ()
+    single: tuple[SingleValue, ...] = ()
     custodian: CustodianFields = CustodianFields()
 
     def places(self, fields: MaterialFields) -> list[tuple[str, str]]:
@@ -141,6 +166,11 @@ def field_classes(format_name: str) -> FieldClasses:
     if not format_name.isidentifier() or not path.is_file():
         return FieldClasses()
     return FieldClasses.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+
+
+def to_comparable(text: str) -> str | Decimal:
+    """Return a number's value, and any other text unchanged."""
+    return Decimal(text) if _NUMBER.fullmatch(text) else text
 
 
 def overlaps(one: str, other: str) -> bool:

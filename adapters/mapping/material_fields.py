@@ -13,9 +13,16 @@ from typing import Any, Final
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
+from adapters.mapping.contradictions import find_contradictions
 from adapters.mapping.converters import flatten_text
 from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS, MINOR_PRICE_UNITS
-from adapters.mapping.field_classes import FieldClasses, MaterialFields, field_classes, overlaps
+from adapters.mapping.field_classes import (
+    FieldClasses,
+    MaterialFields,
+    field_classes,
+    overlaps,
+    to_comparable,
+)
 from adapters.mapping.field_readers import FieldReader, is_always_read, list_field_readers
 from adapters.mapping.paths import (
     FieldCondition,
@@ -39,7 +46,7 @@ _WITH_AMOUNTS: Final = frozenset((Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION))
 _WITH_TRADE: Final = _WITH_AMOUNTS | {Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION}
 _CURRENCY: Final = "@currency"
 _ANY: Final = "?"
-_NUMBER: Final = re.compile(r"[+-]?(?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})")
+_COMPONENT: Final = re.compile(r"/(#|@\w+|[a-z]+)$")  # of an MT field or an ISO 20022 amount
 _NUMBERING: Final = re.compile(r"^part [0-9]+: |\[[0-9]+\]")
 _FUND: Final = re.compile(r"(part [0-9]+: )?(78\[[0-9]+\]/)?")
 
@@ -55,19 +62,26 @@ def unread_material_fields(
 ) -> list[Problem]:
     """List a rejection for each field that affects the trade but that the mapping does not read.
 
+    The second of two different values is unread too.
     known: the problems that the mapping's own rules have found. Their topics are not reported again.
     """
-    if _WITH_TRADE.isdisjoint(kinds):
+    if not kinds or Kind.CANCELLATION in kinds:
         return []
+    single = field_classes(mapping.format).single
+    if _WITH_TRADE.isdisjoint(kinds):
+        return list(find_contradictions(mapping, single, parts[0]))
     scope = "trade" if _WITH_AMOUNTS.isdisjoint(kinds) else "amounts"
     holders: list[_Holder] | None = mapping.material_checks.get(scope)
     if holders is None:
         holders = mapping.material_checks[scope] = _prepare(mapping, scope)
     problems: list[Problem] = []
     for number, part in enumerate(parts, start=1):
+        prefix = f"part {number}: " if number > 1 else ""
+        if single or part.doubts:
+            twice = (*find_contradictions(mapping, single, part), *_find_dropped_values(mapping, scope, part))
+            problems += (one.model_copy(update={"field": prefix + one.field}) for one in twice)
         suspects = [check for holder in holders for check in holder.suspects(mapping, part.fields)]
         if suspects:
-            prefix = f"part {number}: " if number > 1 else ""
             found = _report(mapping, suspects, {**part.fields, **given}, _topics(mapping, known))
             problems += (
                 build_problem(
@@ -80,6 +94,28 @@ def unread_material_fields(
                 for place, value, cause in islice(found, PROBLEMS_PER_MESSAGE_MAX)
             )
     return problems[:PROBLEMS_PER_MESSAGE_MAX]
+
+
+def _find_dropped_values(mapping: MappingFile, scope: str, part: NativeMessage) -> Iterator[Problem]:
+    """Yield the format's doubts about repeated fields whose dropped value is material or a condition.
+
+    A format keeps the first value of a field that may occur once. If it does not quote the other, that counts
+    as material.
+    """
+    classes = field_classes(mapping.format)
+    for doubt in (one for one in part.doubts if one.rule is Rule.STRUCTURE):
+        place, value = _NUMBERING.sub("", doubt.field), doubt.value
+        verdicts = [
+            _check(0, fields, holder, at, ()).is_material(mapping, part.fields, value)
+            for fields in classes.material
+            if fields.scope in ("trade", scope) and not fields.unless
+            for holder, at in classes.places(fields)
+            if place == _COMPONENT.sub("", f"{holder}/{at}".lstrip("/"))
+        ]
+        verdicts += (one.binds(value) for one in classes.condition if place.removeprefix("78/") in one.places)
+        is_material = any(verdicts) if value else bool(verdicts)
+        if is_material and not _is_ignored(mapping, place, place.rpartition("/")[2]):
+            yield doubt
 
 
 def drop_follow_on_problems(problems: Sequence[Problem], unread: Sequence[Problem]) -> tuple[Problem, ...]:
@@ -155,7 +191,7 @@ class _Check:
             major = MINOR_PRICE_UNITS.get(own) or normalize_currency(own)
             # a wrong one is reported elsewhere
             return major in MINOR_UNITS and value != own and normalize_currency(value) != major
-        return not self.neutral or _comparable(text) not in self.neutral
+        return not self.neutral or to_comparable(text) not in self.neutral
 
 
 @dataclass(slots=True)
@@ -239,15 +275,11 @@ def _repeats(values: Sequence[Any], others: Sequence[Any]) -> bool:
     """Return whether two lists say the same: one value throughout, or numbers with the same total."""
     if not others:
         return False
-    own, other = ([_comparable(flatten_text(each)) for each in side] for side in (values, others))
+    own, other = ([to_comparable(flatten_text(each)) for each in side] for side in (values, others))
     numbers = [[each for each in side if isinstance(each, Decimal)] for side in (own, other)]
     if numbers == [own, other] and total(numbers[0]) == total(numbers[1]):
         return True
     return len({*own, *other}) == 1
-
-
-def _comparable(text: str) -> str | Decimal:
-    return Decimal(text) if _NUMBER.fullmatch(text) else text
 
 
 def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
@@ -294,7 +326,7 @@ def _check(
         holder,
         at,
         compile_all_getter(parse_path(at)),
-        frozenset(map(_comparable, fields.neutral)),
+        frozenset(map(to_comparable, fields.neutral)),
         tuple((place.startswith("/"), compile_all_getter(parse_path(place.lstrip("/")))) for place in others),
         _conditions(fields.when),
         _conditions(fields.unless),

@@ -185,15 +185,26 @@ def _differing(
         head, part = whole.places.get(path), other.places.get(path)
         if is_refused and (head is None or part is None):
             continue
-        if f"{path}/".startswith(f"{name}/") and (head.text if head else "") != (part.text if part else ""):
+        if not f"{path}/".startswith(f"{name}/"):
+            continue
+        first, own = (one.text if one else "" for one in (head, part))
+        if first == own:  # the same digits may be in another currency or unit
+            first, own = (_format_price(one, path) for one in (whole, other))
+        if first != own:
             place = part or head
             assert place is not None
-            first_value = shortened(head.text) if head else "nothing"
+            first_value = shortened(first) if head else "nothing"
             yield build_problem(
                 field=shown + place.field,
-                value=shortened(part.text) if part else "",
+                value=shortened(own),
                 rule=Rule.STRUCTURE,
                 text=f"the first part has {first_value}: all parts of a trade must have the same value",
                 path=path.replace("/", "."),
                 line=place.line,
             )
+
+
+def _format_price(reading: MessageReading, path: str) -> str:
+    """Format the price at a canonical path with its currency; empty if it is no price."""
+    price = get_first(reading.document, parse_path(path)) if path == _OWN_PRICE[0] else None
+    return f"{price.get('value')} {price.get('currency')}" if isinstance(price, dict) else ""

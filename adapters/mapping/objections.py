@@ -20,7 +20,9 @@ _OF_ONE_FIELD = frozenset(
 )
 _ENTRY = re.compile(r"\[[^\]]*\]")
 _LATER = re.compile(r"([^/\[]+)\[(?!1\])\d+\]")  # any entry after the first
-_OF_SETTLEMENT_PARTY = re.compile(r"(DlvrgSttlm|RcvgSttlm|Csh)Pties/\w+(/(Id|SfkpgAcct|CshAcct)(/\w+)?)?")
+_OF_SETTLEMENT_PARTY = re.compile(
+    r"(DlvrgSttlm|RcvgSttlm|Csh)Pties/\w+(/(Id|SfkpgAcct|CshAcct)(/\w+)?|/Id/PrtryId/(Id|Issr))?"
+)
 
 
 def find_relevant_doubts(mapping: MappingFile, decoded: NativeMessage) -> list[Problem]:
