@@ -45,7 +45,9 @@ def read_parts(
     rule = mapping.parts
     assert rule is not None, f"{mapping.message} comes in one part"
     adds_up = bool(rule.summed) and not (rule.head_lacks and is_head(rule, parts[0]))
-    for number, other in enumerate(others, start=2):
+    for number, (part, read) in enumerate(zip(parts[1:], others, strict=True), start=2):
+        # Only a traced problem has the whole path, by which a fund's is told from one that does not count.
+        other = read_one(mapping, part, given, wanted, traced=True) if read.problems and not traced else read
         share_common_terms(whole, other)
         _join(rule, whole, other, f"part {number}: ", adds_up=adds_up)
     if adds_up and rule.head_lacks:  # no block message: the shared key is the reference

@@ -21,6 +21,7 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 AE, AK, MT515 = "fix44/AE/trade", "fix44/AK/confirmation", "mt/MT515/confirmation"
+SETR = "iso20022/setr.027/block-and-two-funds"
 STATUS = ":16R:STAT\n:25D::{}\n:16S:STAT\n"
 # The sample, the text before which a field is inserted, that field, a sound and a contradicting value of it,
 # and the place of the problem.
@@ -38,8 +39,9 @@ CASES = [
     ("mt/MT509.manager/refusal", ":16S:GENL", STATUS, "AFFM//NAFI", "AFFM//AFFI", "GENL/STAT[2]/25AFFM"),
     ("mt/MT509.broker/refusal", ":16S:GENL", STATUS, "IPRC//PACK", "MTCH//MACH", "GENL/STAT[2]/25MTCH"),
     ("mt/MT517/affirmation", ":16R:LINK", ":25D::AFFM//{}\n", "FORC", "NAFI", "GENL/25AFFM/code"),
+    (SETR, "</SttlmAmt>", "<CdtDbtInd>{}</CdtDbtInd>", "DBIT", "CRDT", "part 3: SttlmAmt/CdtDbtInd"),
     (
-        "iso20022/setr.027/block-and-two-funds",
+        SETR,
         "</ExctgBrkrAmt>",
         '<Amt Ccy="JPY">{}</Amt>',
         "28455",
