@@ -11,7 +11,10 @@ from adapters.mapping.field_classes import field_classes
 
 
 def is_declared(sample: Sample, operation: str, variant: Variant) -> bool:
-    """Return whether a place is classed as harmless, or its value as neutral."""
+    """Return whether a place is classed as harmless or ignored, or its value as neutral."""
+    tables = [one.table for one in sample.client.reads.values() if one.table]
+    if any(one.columns.get(variant.path[-1]) == "ignored" for one in tables):
+        return True
     kind, is_custodian = sample.client.format.kind, sample.label.endswith(":custodian")
     path = tuple(name.replace("ZZZZ", "?") for name in variant.path)
     places = ["/".join(path[:end]) for end in range(1, len(path) + 1)]

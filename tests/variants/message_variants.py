@@ -6,7 +6,7 @@ A syntax turns bytes into a tree of `Node` and back, without the product's codec
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cache, partial
 from typing import NamedTuple
 
 # Values that stand for one another. The samples' network knows these firms, funds and securities.
@@ -62,7 +62,13 @@ class Variant(NamedTuple):
     path: tuple[str, ...]
     value: str
     position: tuple[int, ...]
-    root: Node
+    original: Node
+    nodes: tuple[Node, ...]
+
+    @property
+    def root(self) -> Node:
+        """The original message with `nodes` at the position."""
+        return _splice(self.original, self.position, *self.nodes)
 
     @property
     def holder(self) -> Node:
@@ -104,7 +110,7 @@ def change_values(document: Document) -> Iterator[Variant]:
     """Give each field each of its other values."""
     for path, position, node in _walk(document.root):
         for value in document.list_other_values(node) if node.value is not None else ():
-            yield Variant(path, value, position, _splice(document.root, position, replace(node, value=value)))
+            yield Variant(path, value, position, document.root, (replace(node, value=value),))
 
 
 def repeat_values(document: Document, *, in_groups: bool) -> Iterator[Variant]:
@@ -120,7 +126,7 @@ def repeat_values(document: Document, *, in_groups: bool) -> Iterator[Variant]:
             for value in document.list_other_values(leaf)[:1]:
                 copy = _splice(node, below, replace(leaf, value=value))
                 for pair in ((node, copy), (copy, node)):
-                    yield Variant(outer + inner, value, position, _splice(document.root, position, *pair))
+                    yield Variant(outer + inner, value, position, document.root, pair)
 
 
 def _is_too_deep(group: Node, below: tuple[int, ...]) -> bool:
@@ -140,10 +146,15 @@ def add_values(document: Document) -> Iterator[Variant]:
             earlier = set(allowed[: number + 1])
             at = max((index for index, one in enumerate(names, start=1) if one in earlier), default=0)
             at = at if own.choice or set(names) & set(allowed) else len(names)
-            for inner, value, new in _build_each(name, definition):
+            for inner, value, new in _list_additions(name, definition):
                 if name not in names or outer + inner not in present:
                     grown = replace(holder, children=(*holder.children[:at], new, *holder.children[at:]))
-                    yield Variant(outer + inner, value, position, _splice(document.root, position, grown))
+                    yield Variant(outer + inner, value, position, document.root, (grown,))
+
+
+@cache
+def _list_additions(name: str, definition: Definition) -> list[tuple[tuple[str, ...], str, Node]]:
+    return list(_build_each(name, definition))
 
 
 def _build_each(name: str, definition: Definition) -> Iterator[tuple[tuple[str, ...], str, Node]]:

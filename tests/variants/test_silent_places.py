@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from declared_places import is_declared
+from drafted_samples import DRAFTED, draft_samples
 from message_variants import OPERATIONS, Variant
 from variant_samples import Sample, list_shipped_samples
 
@@ -22,16 +23,29 @@ LISTED = tomllib.loads(Path(__file__).with_name("silent_places.toml").read_text(
     "operation", [pytest.param(one, marks=() if one == "change" else pytest.mark.heavy) for one in OPERATIONS]
 )
 @pytest.mark.parametrize("kind", FORMATS)
-def test_only_reviewed_places_pass_in_silence(kind: str, operation: str):
+def test_shipped_mappings_pass_only_listed_places(kind: str, operation: str):
+    assert_listed(kind, list_shipped_samples(kind), operation)
+
+
+@pytest.mark.heavy
+@pytest.mark.parametrize("kind", DRAFTED)
+def test_drafted_clients_pass_only_listed_places(kind: str, tmp_path: Path):
+    with draft_samples(kind, tmp_path) as samples:
+        for operation in OPERATIONS:
+            assert_listed(kind, samples, operation)
+
+
+def assert_listed(kind: str, samples: list[Sample], operation: str) -> None:
+    assert samples
     silent = {
         (label, place, variant.value)
-        for sample, label, place, variant in list_variants(list_shipped_samples(kind), operation)
+        for sample, label, place, variant in list_variants(samples, operation)
         if sample.read(sample.document.write(variant.root)) == sample.reading
     }
     listed = list(read_entries(kind, operation))
     covered = {entry: {one for one in silent if covers(entry, one)} for entry in listed}
-    assert sorted(silent.difference(*covered.values())) == [], "read or reject these, or list them"
-    assert [entry for entry in listed if not covered[entry]] == [], "these are no longer silent"
+    assert sorted(silent.difference(*covered.values())) == [], f"{operation}: read, reject or list these"
+    assert [entry for entry in listed if not covered[entry]] == [], f"{operation}: these are no longer silent"
 
 
 def list_variants(samples: list[Sample], operation: str) -> Iterator[tuple[Sample, str, str, Variant]]:
@@ -44,11 +58,13 @@ def list_variants(samples: list[Sample], operation: str) -> Iterator[tuple[Sampl
                 label = "setr.027:block"
             if operation == "add" and label.startswith(("setr", "sese")) and len(path) > ADDED_DEPTH_MAX:
                 path = path[:ADDED_DEPTH_MAX]
-            context = None if operation == "add" else variant.holder
+            context = (
+                None if operation == "add" else variant.holder if operation == "change" else variant.nodes
+            )
             key = label, path, context, variant.value if path == variant.path else None
             if key not in seen and not is_declared(sample, operation, variant):
                 seen.add(key)
-                yield sample, label, "/".join(path), variant
+                yield sample, label, "/".join(path).replace(" ", "_"), variant
 
 
 def read_entries(kind: str, operation: str) -> Iterator[tuple[str, str, str]]:
@@ -56,7 +72,7 @@ def read_entries(kind: str, operation: str) -> Iterator[tuple[str, str, str]]:
     for group in (*LISTED["reviewed"], *LISTED["open"]):
         for labels, words in group.get(kind, {}).get(operation, {}).items():
             for place, _, values in (word.partition("=") for word in words.split()):
-                yield from ((label, place, value) for label in labels.split() for value in values.split(","))
+                yield from ((label, place, value) for label in labels.split() for value in values.split("|"))
 
 
 def covers(entry: tuple[str, str, str], found: tuple[str, str, str]) -> bool:
