@@ -63,6 +63,7 @@ from node.pipeline.inbound.steps.counterparty import (
     find_counterparty,
 )
 from node.pipeline.inbound.steps.earlier_formats import record_open_order
+from node.pipeline.inbound.steps.link_changes import address_cancellation
 from node.pipeline.inbound.steps.reuploads import may_reuse_reference
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.inbound.stopped_rows import mention_stopped_rows
@@ -318,7 +319,7 @@ class MessageProcessor:
                 failed = build_failure(self._clients[raw.client], item, item.source, error)
                 self.process_item(connection, raw, number, failed)
 
-    def process_item(  # noqa: C901 - one case for each kind of item
+    def process_item(  # noqa: C901, PLR0912 - one case for each kind of item
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem
     ) -> str:
         """Store one parsed message, and return the resulting state of its raw message."""
@@ -339,7 +340,11 @@ class MessageProcessor:
                 reply = reject_valid_message(client, item, _NO_ROOM)
                 return self.process_item(connection, raw, number, reply)
             case ParsedSubmission():
-                return self._submit(connection, raw, client, item)
+                if isinstance(ready := address_cancellation(connection, item), Problem):
+                    return self.process_item(
+                        connection, raw, number, reject_valid_message(client, item, ready)
+                    )
+                return self._submit(connection, raw, client, ready)
             case DirectReply():
                 item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
                 record_item(connection, raw, item, item.fate, get_reference(item))

@@ -1,6 +1,6 @@
 """Groups an upload's rows into trades, and builds each trade's canonical messages."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import date
@@ -86,6 +86,7 @@ class Draft:
 
     shares: each fund's row, code and quantity. messages: empty where there is an error.
     removed: the rows of a correction that give a fund the quantity 0. successor: the file's next version.
+    is_unaddressed: it cancels by number alone. Its counterparty is provisional until that is looked up.
     """
 
     rows: list[Row]
@@ -99,6 +100,7 @@ class Draft:
     errors: list[Finding] = field(default_factory=list)
     warnings: list[Finding] = field(default_factory=list)
     removed: list[Row] = field(default_factory=list[Row])
+    is_unaddressed: bool = False
     successor: "Draft | None" = field(default=None, repr=False, compare=False)
 
     @property
@@ -154,6 +156,7 @@ def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
     if _are_ratios(layout, drafts):
         for draft in drafts:
             _apply_ratios(layout, draft)
+    _address_cancellations(layout, drafts if layout.table.paths else ())
     seen = Counter[str]()
     cancelled = {one.terms.get(EARLIER, one.terms.get(REFERENCE)) for one in drafts if one.cancels}
     for draft in drafts:
@@ -162,11 +165,32 @@ def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
         draft.reference, layout.form.line = draft.terms.get(REFERENCE, ""), draft.line
         if draft.group and draft.cancels:
             draft.reference = draft.reference or draft.rows[0].values[ALLOCATION_ID]
-        if not (draft.cancels and draft.reference and (draft.group or _states_no_trade(layout, draft))):
+        if not (
+            draft.cancels
+            and draft.reference
+            and (draft.group or draft.is_unaddressed or _states_no_trade(layout, draft))
+        ):
             _complete(layout, draft, seen)
         elif COUNTERPARTY not in draft.terms and not draft.errors:
             draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
     return drafts
+
+
+def _address_cancellations(layout: Layout, drafts: Sequence[Draft]) -> None:
+    """Give a counterparty to each record that cancels a trade by its number alone."""
+    stated, partners = defaultdict[str, set[str]](set), layout.known.partners
+    for draft in (one for one in drafts if COUNTERPARTY in one.terms):
+        stated[draft.terms.get(REFERENCE, "")].add(draft.terms[COUNTERPARTY])
+    for draft in (one for one in drafts if one.cancels and COUNTERPARTY not in one.terms):
+        number = draft.terms.get(EARLIER, draft.terms.get(REFERENCE))
+        # An unknown counterparty is an error, and a row's key is looked up only within its counterparty.
+        if not number or draft.errors or draft.group:
+            continue
+        # The file has the trade. If two counterparties have its number there, the record must name one.
+        if len(stated[number]) == 1:
+            [draft.terms[COUNTERPARTY]] = stated[number]
+        elif partners and not stated[number]:
+            draft.terms[COUNTERPARTY], draft.is_unaddressed = partners[0].lei, len(partners) > 1
 
 
 def _merge_terms(layout: Layout, draft: Draft) -> None:
@@ -177,6 +201,14 @@ def _merge_terms(layout: Layout, draft: Draft) -> None:
             if value is not None and draft.terms.setdefault(meaning, value) != value:
                 values = {"line": str(draft.line)}
                 draft.errors.append(Finding("differs_in_trade", row.line, layout.column(meaning), values))
+        # A record that cancels may only cite its trade, and have no number of its own.
+        if (
+            row.source.record
+            and row.values[ACTION] == CANCEL
+            and EARLIER in row.values
+            and REFERENCE in layout.columns
+        ):
+            draft.terms.setdefault(REFERENCE, row.values.setdefault(REFERENCE, row.values[EARLIER]))
         if REFERENCE in layout.columns and REFERENCE not in row.values:
             draft.errors += _missing(layout, row, REFERENCE)
 

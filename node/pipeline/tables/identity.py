@@ -54,6 +54,7 @@ class RowIdentity(BaseModel):
     needs_key: the link's contract allows no change by figures. is_rebuilt: the trade comes from keyed rows.
     row_keys: the keys of a new rebuilt block without a number. Only they link its rejection to its rows.
     file_marks: the `marks` of the file, if they have no number. is_beside_stopped: it is to be corrected.
+    is_unaddressed: as in `Draft`.
     """
 
     line: int | None = None
@@ -79,6 +80,7 @@ class RowIdentity(BaseModel):
     row_keys: tuple[str, ...] = ()
     file_marks: tuple[str, ...] = ()
     is_beside_stopped: bool = False
+    is_unaddressed: bool = False
 
     @property
     def expected(self) -> tuple[TradeFigures, ...]:
@@ -174,6 +176,7 @@ def _identify(layout: Layout, draft: Draft) -> RowIdentity:
         has_unread=any(one and not is_date(one) for one in skipped),
         holds_state=layout.contract.holds_state,
         is_restated=all(row.is_restated for row in draft.rows),
+        is_unaddressed=draft.is_unaddressed,
         needs_key=_lacks_key(layout, draft),
     )
 

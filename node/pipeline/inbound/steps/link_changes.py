@@ -25,7 +25,7 @@ from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.message_state import MessageState, find_state, is_processed, read_local_echoes
 from node.pipeline.history.pending_submissions import find_pending_cancellations, find_similar_unnumbered
 from node.pipeline.history.received_messages import MessageIdentity, find_accepted, find_queued
-from node.pipeline.history.references import ResolvedReference, State, resolve
+from node.pipeline.history.references import ResolvedReference, State, resolve, resolve_sent
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
 from node.pipeline.tables.earlier_trades import (
     Verdict,
@@ -48,6 +48,27 @@ _UNSUBMITTED: Final = (State.REJECTED, State.CANCELLED, State.REPLACED)
 def is_unnumbered(echo: Mapping[str, str]) -> bool:
     """Tell whether a message is a table's trade without a number, whose resend may be a further trade."""
     return IDENTITY in echo and not json.loads(echo[IDENTITY]).get("is_numbered", True)
+
+
+def address_cancellation(
+    connection: sqlite3.Connection, ready: ParsedSubmission
+) -> ParsedSubmission | Problem:
+    """Send a record that cancels by number alone to the one counterparty that has got this number."""
+    first = ready.submission.messages[0]
+    if not isinstance(first, Cancellation) or IDENTITY not in ready.echo:
+        return ready
+    rows = RowIdentity.model_validate_json(ready.echo[IDENTITY])
+    if not rows.is_unaddressed:
+        return ready
+    sent = resolve_sent(connection, ready.submission.sender, first.cancels).iter_submissions()
+    parties = {(one.broker.lei, one.investor.lei): one for one, *_ in sent}
+    if len(parties) != 1:
+        return build_finding_problem(
+            Finding("cancel_unaddressed", rows.line, values={"stated": first.cancels})
+        )
+    [like] = parties.values()
+    addressed = first.model_copy(update={"broker": like.broker, "investor": like.investor})
+    return ready.saying(replace(ready.submission, messages=(addressed,)))
 
 
 def apply_table_rows(

@@ -6,7 +6,7 @@ import re
 import pytest
 from lxml import etree
 from scenes.messages.own_documents import as_csv, as_fixed, as_json, as_xml, fund, list_fields, trade
-from scenes.messages.table_links import MANAGER, Link, agree_to_all
+from scenes.messages.table_links import MANAGER, Link, add, agree_to_all, list_sides
 from scenes.nodes.running_node import yakujo
 
 from node.consortium.setup.package_data import shared_folder
@@ -102,3 +102,36 @@ def test_a_document_can_be_a_blotter(tmp_path, write):
     done = yakujo("map", "try", tmp_path / "sample", "--client", node / "onboarding" / "desk.toml", "--json")
     fields = (field for one in json.loads(done.stdout)["messages"] for field in one["fields"])
     assert [one["value"] for one in fields if one["canonical"] == "fund/quantity"] == ["600", "400"]
+
+
+BROKERS = {"A": "YAKUJOTRIALBROKER023", "B": "YAKUJOTRIALRIVAL0083"}
+BARE = {"-": {"TradeId": "T-101", "Action": "CANCEL"}, "^": {"OriginalTradeId": "T-101", "Action": "CANCEL"}}
+
+
+@pytest.fixture(scope="module")
+def two_brokers(tmp_path_factory):
+    with add(tmp_path_factory.mktemp("brokers"), as_json(trade(Action="NEW", Broker=BROKERS["A"]))) as link:
+        link.add_broker(BROKERS["B"])
+        yield link
+
+
+@pytest.mark.parametrize(
+    ("files", "standing", "is_rejected"),
+    [
+        *((one, "", False) for one in ("A -", "B -", "B ^", "B - -", "B-", "B B-")),
+        ("A B -", "AB", True),
+        ("-", "", True),
+        ("B -A", "B", True),
+        ("A A-B", "A", True),
+        ("B - A", "A", False),
+    ],
+)
+def test_a_cancellation_by_number_alone_finds_its_one_counterparty(two_brokers, files, standing, is_rejected):
+    with two_brokers.restart() as link:
+        for file in files.split():
+            link.send(as_json(*(BARE.get(one) or trade(Action="NEW", Broker=BROKERS[one]) for one in file)))
+        rejections = link.take_rejections()
+        assert sorted(side.broker for side, _ in list_sides(link)) == [BROKERS[one] for one in standing], (
+            rejections
+        )
+        assert bool(rejections) is is_rejected, rejections
