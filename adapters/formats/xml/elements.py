@@ -47,7 +47,7 @@ def _build_element(element: etree._Element, depth: int) -> Element:
         children.append(_build_element(child, depth + 1))
         texts.append(child.tail or "")
     return Element(
-        _name_locally(element.tag), "".join(texts).strip(), children or (), element.sourceline or 0
+        _name_locally(str(element.tag)), "".join(texts).strip(), children or (), element.sourceline or 0
     )
 
 

@@ -73,7 +73,8 @@ class Selection:
 
 def select_rows(layout: Layout) -> Selection:
     """Sort the rows, and ask about each that is hidden, marked as void or no trade."""
-    found, above = Selection(), None
+    found = Selection()
+    above: GridRow | None = None
     for_all = _ask_about_file(layout)
     for kind, row in layout.table.body:
         layout.form.line = row.line
