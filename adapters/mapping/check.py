@@ -196,10 +196,10 @@ def _check_table(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
     if mapping.table is None:
         return
     has_rules = mapping.says or mapping.field or mapping.group
-    if mapping.format in ("json", "xml", "fixed_width"):
-        if has_rules or not mapping.table.paths or not isinstance(mapping.layout.get("messages", ""), str):
-            yield MappingDiagnostic(
-                "[table] needs `paths`, and takes one place of `messages` and no rules", key="table"
-            )
+    if mapping.table.paths:
+        if has_rules or not isinstance(mapping.layout.get("messages", ""), str):
+            yield MappingDiagnostic("[table] takes one place of `messages` and no rules", key="table")
     elif has_rules or "columns" not in mapping.layout:
-        yield MappingDiagnostic("[table] needs `columns` in [layout], and takes no rules", key="table")
+        yield MappingDiagnostic(
+            "[table] needs `columns` in [layout] or a document's `paths`, and takes no rules", key="table"
+        )

@@ -12,7 +12,7 @@ COLUMNS_MAX: Final = 200
 _LITERAL: Final = re.compile(r'"[^"]*"|[\\_*].')  # in a number format
 
 
-class Sharing(StrEnum):
+class ValueScope(StrEnum):
     """The rows in which one value of a document is repeated."""
 
     FUNDS = "funds"
@@ -41,7 +41,7 @@ class GridCell:
     written: str = ""
     unit: str = ""
     repeated: tuple[str, ...] = ()
-    shared_by: Sharing | None = None
+    shared_by: ValueScope | None = None
 
     @property
     def is_percentage(self) -> bool:

@@ -187,7 +187,7 @@ def _twice(name: str) -> Problem:
 
 def expand_exponent(number: str) -> str:
     """Expand an exponent exactly: Java writes 56972601.0 as 5.6972601E7."""
-    if "e" not in number.lower():
+    if not re.search(r"[eE][+-]?\d{1,9}$", number):
         return number
     exact = Decimal(number)
     return f"{exact:f}" if abs(exact.adjusted()) <= _EXPONENT_MAX else number

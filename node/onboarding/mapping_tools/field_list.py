@@ -4,6 +4,7 @@ from adapters.catalog import LAYOUTS
 from adapters.errors import YakujoError
 from adapters.layout import FieldSpecification
 from node.onboarding.mapping_tools.copybook import parse_copybook
+from node.pipeline.tables.source import DELIMITED
 
 
 class FieldListError(YakujoError):
@@ -17,7 +18,7 @@ def parse_field_list(raw: bytes) -> FieldSpecification:
             return rows
     except ValueError as error:
         raise FieldListError(f"the copybook: {error}: write out the fields that the file has") from error
-    table = LAYOUTS["delimited"].sketch(raw, ())
+    table = LAYOUTS[DELIMITED].sketch(raw, ())
     if table is None or not any(column.name for column in table.columns):
         raise FieldListError(
             "the list of fields is neither a table nor a copybook: save it as CSV or .xlsx, with a header"

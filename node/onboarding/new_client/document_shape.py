@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import Final
 
 from adapters.document_tree import Element
+from adapters.formats.delimited.cell_values import looks_numeric
 from adapters.formats.delimited.column_names import expand_words, find_meaning
 from node.onboarding.mapping_tools.draft_options import SampleError
 from node.pipeline.tables.column_guess import SECURITY, is_isin
@@ -218,6 +219,7 @@ def _find_funds(record: _Part, without: Sequence[_Part] = ()) -> _Part | None:
         one for child in record.children.values() if child not in without for one in child.iter_parts()
     ):
         terms = part.collect_terms(in_lists=False)
+        terms |= {QUANTITY} if part.children and looks_numeric(part.example) else set()  # <Fund id="F1">5
         is_named = not _FUND_WORDS.isdisjoint(expand_words(part.name))
         # A section with the security is the trade's body, and not a fund.
         is_body = SECURITY in terms and not (part.is_list or is_named)

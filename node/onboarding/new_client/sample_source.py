@@ -4,6 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from pydantic import ValidationError
+
 from adapters.catalog import LAYOUTS
 from adapters.document_tree import DocumentError
 from adapters.formats.delimited.column_names import find_meaning
@@ -44,6 +46,11 @@ def detect_source(
         roots = [root for raw in samples for root in source.read_elements(raw)]
         source = find_shape(roots, source, given)
         paths = flatten_documents(roots, source, LINK_ROWS_MAX).paths
+        LAYOUTS[source.format].model.model_validate({"name": "sample", **source.layout})
+    except ValidationError as error:
+        raise SampleError(
+            "no element of the sample is a trade: give another, or --answer records=PATH"
+        ) from error
     except DocumentError as error:
         line = f", line {error.problem.line}" if error.problem.line else ""
         raise SampleError(f"{'a' if samples[1:] else 'the'} sample{line}: {error}") from error

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
 from adapters.formats.delimited.cell_values import is_blank
@@ -52,12 +52,40 @@ def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
     """Yield the versions in the file's order. A change to some funds of a trade above keeps the others."""
     latest = dict[Hashable, Version]()
     is_split = any(one.basis == PER_TRADE for one in layout.units.values())
+    rows = _unify_record_actions(rows) if layout.table.of_fund else rows
     for run in sorted(_iter_runs(layout, rows), key=lambda one: one[0].line):
         key, version = run[0].values.get(REFERENCE) or get_terms(run[0]), Version(run, run[0].line)
-        if key in latest and ACCOUNT in layout.columns and not is_split:
+        is_whole = bool(layout.table.of_fund) and run[0].values[ACTION] == AMEND  # its record lists all funds
+        if key in latest and ACCOUNT in layout.columns and not is_split and not is_whole:
             version = _keep_other_funds(latest[key], run) or version
         latest[key] = version
         yield version
+
+
+def _unify_record_actions(rows: Sequence[Row]) -> list[Row]:
+    """Read a record whose funds have different actions as one amendment, without the cancelled funds."""
+    found = list[Row]()
+    for record in _group_by_record(rows):
+        is_mixed = len({one.values[ACTION] for one in record}) > 1
+        for row in record:
+            removed = {QUANTITY: Decimal(0)} if row.values[ACTION] == CANCEL else {}
+            found.append(_copy(row, {ACTION: AMEND, **removed}) if is_mixed else row)
+    return found
+
+
+def _split_records(rows: Sequence[Row]) -> list[list[Row]]:
+    """Split a trade's records into versions. Two amendments as one would allocate to the funds of both."""
+    found = list[list[Row]]()
+    for action, own in groupby(rows, key=lambda one: one.values[ACTION]):
+        run = list(own)
+        # Amendments are the parts of one version only if together they make up the block that they state.
+        are_parts = action != AMEND or run[0].values.get(BLOCK_QUANTITY) == _add_up(run, QUANTITY)
+        found += [run] if are_parts else _group_by_record(run)
+    return found
+
+
+def _group_by_record(rows: Sequence[Row]) -> list[list[Row]]:
+    return [list(own) for _, own in groupby(rows, key=lambda one: one.source.record)]
 
 
 def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
@@ -76,7 +104,7 @@ def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
         if REFERENCE not in group[0].values:
             yield from _split_versions(group, is_numbered=False)
             continue
-        runs = _split_versions(_order_by_version(group))
+        runs = _split_records(group) if layout.table.of_fund else _split_versions(_order_by_version(group))
         is_valid = (AMEND, NEW) not in pairwise(one[0].values[ACTION] for one in runs)
         yield from runs if is_valid else [group]  # as one trade, its rows contradict each other
 

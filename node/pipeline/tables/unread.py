@@ -76,6 +76,7 @@ _GENERATED_ID: Final = re.compile(
     r"(?i)\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?=[a-z]*\d+[a-z]+\d)[0-9a-z]{16,})\b"
 )
 """A UUID or the like, in which 01M is no million."""
+_EVENT_NAME: Final = re.compile(r"[A-Za-z._:-]{6,80}(?:[vV]\d)?")
 _PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
 _UNIT_NAME: Final = re.compile(r"単位|unit|uom|scale|multipl|basis|quot|einheit|notier", re.IGNORECASE)
 _COMMISSION_BASIS: Final = re.compile(
@@ -150,7 +151,7 @@ def ask_about_status(layout: Layout, row: GridRow) -> set[str]:
             continue
         is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
         is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)
-        is_word = find_status_word(text) or (layout.contract.knows_sample and find_cancel_word(text))
+        is_word = find_status_word(text) or (layout.contract.knows_sample and _has_change_word(text))
         if not (is_word or (is_code and not _COMMISSION_BASIS.search(name))):
             continue
         is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
@@ -166,6 +167,16 @@ def ask_about_status(layout: Layout, row: GridRow) -> set[str]:
         elif not _is_descriptive(layout, row, index, question) and not is_own_code(layout, row, index):
             answers.add(layout.form.ask(question, is_implied=bool(question.proposed)))
     return answers
+
+
+def _has_change_word(text: str) -> bool:
+    """Tell whether a cell has a word that cancels, or is an event such as TradeAmended or DEAL_REMOVED."""
+    if find_cancel_word(text):
+        return True
+    words = split_words(text) if _EVENT_NAME.fullmatch(text) else []
+    is_flag = len(words) > 1 and any(_FLAG.fullmatch(one) for one in words if len(one) > len("true"))
+    spaced = " ".join(words)
+    return bool(is_flag or "cancel" in spaced or find_cancel_word(spaced) or find_status_word(spaced))
 
 
 def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question) -> bool:
@@ -184,7 +195,7 @@ def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question
     is_flag = _FLAG.fullmatch(text) and not _HARMLESS_CODE.fullmatch(text)
     if (
         find_status_word(text)
-        or find_cancel_word(text)
+        or _has_change_word(text)
         or (is_flag and (is_status or text[_CODE_LETTERS_MAX:]))
     ):
         return False

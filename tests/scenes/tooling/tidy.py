@@ -72,6 +72,8 @@ SPEAKERS = (
         "node/operations/monitoring/metrics_endpoint.py",  # with the API's server
         "node/consortium/setup/settings.py",
     ),
+    "node/onboarding/new_client/document_shape.py",  # uses the vocabulary of tables
+    "node/onboarding/new_client/sample_source.py",  # the same
     "node/trials/*",  # plays clients
     "node/onboarding/fix_tools/*",  # what people need of FIX
     "node/web/uploads/*",  # reads uploaded spreadsheets

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 
 from adapters.formats.delimited.cell_values import is_blank, read_number
-from adapters.formats.delimited.grid_cells import GridRow, Sharing
+from adapters.formats.delimited.grid_cells import GridRow, ValueScope
 from canonical.amounts import total
 from canonical.problems import shortened
 from node.pipeline.tables.findings import Finding
@@ -43,7 +43,7 @@ def check_cells(layout: Layout, row: GridRow) -> Iterator[Finding]:
         elif counts and index in layout.units:
             basis = layout.find_unit(index, cell).basis
             # A rate holds for any number of rows. An amount can be split only among the funds of one trade.
-            if basis in ("", OF_BLOCK) or (basis == PER_TRADE and cell.shared_by is Sharing.TRADES):
+            if basis in ("", OF_BLOCK) or (basis == PER_TRADE and cell.shared_by is ValueScope.TRADES):
                 yield Finding(f"shared_by_{cell.shared_by}", row.line, index)
 
 

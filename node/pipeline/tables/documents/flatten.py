@@ -18,7 +18,7 @@ from typing import Final
 from adapters.document_tree import DocumentError, Element
 from adapters.formats.delimited.cell_values import looks_numeric
 from adapters.formats.delimited.cells import normalize_cell
-from adapters.formats.delimited.grid_cells import EMPTY, Grid, GridCell, GridRow, Sharing
+from adapters.formats.delimited.grid_cells import EMPTY, Grid, GridCell, GridRow, ValueScope
 from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.table import RowKind, Table
 from adapters.messages import CodedText
@@ -95,6 +95,7 @@ class _Flattener:
         if element.text:
             values[prefix or "/"].append(element)
         for child in children:
+            child.line = child.line or (element.line if child.is_listed else 0)  # JSON's values have none
             path = f"{prefix}/{child.name}"
             if child.name == self._path[depth]:
                 rows += self.read_level(child, depth + 1)
@@ -218,8 +219,8 @@ class _Flattener:
     def _share(self, cells: dict[str, GridCell], rows: Sequence[_FlatRow]) -> None:
         """Repeat enclosing values in their rows, marked so that no amount is counted in each."""
         if len(rows) > 1:
-            sharing = Sharing.FUNDS if rows[0].record == rows[-1].record else Sharing.TRADES
-            cells = {path: _mark_shared(one, sharing) for path, one in cells.items()}
+            scope = ValueScope.FUNDS if rows[0].record == rows[-1].record else ValueScope.TRADES
+            cells = {path: _mark_shared(one, scope) for path, one in cells.items()}
         for row in rows:
             row.cells |= cells
 
@@ -234,8 +235,8 @@ def _join_date(element: Element) -> Element:
 
 
 @lru_cache(maxsize=4096)
-def _mark_shared(cell: GridCell, sharing: Sharing) -> GridCell:
-    return replace(cell, shared_by=sharing)
+def _mark_shared(cell: GridCell, scope: ValueScope) -> GridCell:
+    return replace(cell, shared_by=scope)
 
 
 def _join_cells(cells: Iterable[GridCell]) -> GridCell:

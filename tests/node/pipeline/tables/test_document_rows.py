@@ -45,6 +45,11 @@ def test_lists_stay_lists_although_the_sample_has_one_trade_of_one_fund(write):
         ({"Link": "trades/01MXR4GTDT5K8B0000M7Q"}, BOOKED),
         ({"Link": "in 1000s"}, "rejected"),
         ({"RefID": "T-099"}, "rejected RefID"),
+        *(
+            ({"Kind": one}, "rejected")
+            for one in ("TradeVoided", "TRADECANCEL", "tradeAmended", "DEAL_REMOVED")
+        ),
+        ({"Kind": "TradeBooked"}, BOOKED),
         ({"Status": "VOID"}, "rejected"),
         ({"IsCancelled": "true"}, "rejected"),
         ({"Cancellation": {"Reason": "typo"}}, "rejected"),
@@ -264,6 +269,30 @@ def test_a_record_with_funds_is_changed_as_a_whole(write):
     funds = fund("F1", 600, Id="A-1001"), fund("F2", 400, Id="A-1002")
     rule = Drafted(write(trade("T-101", *funds))).source.rule
     assert (rule.key, rule.columns["Allocation/Id"]) == ("reference", "allocation_id")
+
+
+def test_each_amending_record_is_a_version_unless_it_is_a_part_of_its_block(write):
+    def amend(*funds, **more):
+        return trade("T-101", *funds, Action="AMEND", **more)
+
+    client, first, second = Drafted(write(trade(Action="NEW"))), fund("F1", 600), fund("F2", 600)
+    assert client.read(write(amend(first), amend(second))) == ["amend T-101 F2=600"]
+    assert client.read(write(amend(), amend(Price=2900))) == [f"amend {BOOKED}"]
+    assert client.read(write(amend(first, Quantity=1200), amend(second, Quantity=1200))) == [
+        "amend T-101 F1=600 F2=600"
+    ]
+    first["Id"], second["Id"] = "A-1001", "A-1002"
+    assert_rejected(client.read(write(trade("T-101", first, second, Action="NEW"), amend(first))), "F2")
+
+
+def test_a_fund_that_is_marked_as_cancelled_leaves_its_block(write):
+    client = Drafted(write(trade("T-101", fund("F1", 600, Status="Booked"))))
+    funds = fund("F1", 600, Status="Cancelled"), fund("F2", 400, Status="Booked")
+    assert client.read(write(trade("T-101", *funds))) == ["amend T-101 F2=400"]
+
+
+def test_a_number_that_no_decimal_can_hold_is_rejected():
+    assert_rejected(Drafted(dump(FLAT)).read(dump(FLAT).replace(b"600", b"1e" + b"9" * 25)), "Quantity")
 
 
 def test_attributes_and_nested_values_are_recognised():
