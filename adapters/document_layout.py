@@ -8,7 +8,7 @@ entries of a group: "../number", "../../sent".
 
 from collections.abc import Mapping
 from functools import cached_property
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, NamedTuple, Protocol, runtime_checkable
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -26,6 +26,38 @@ DEPTH_MAX: Final = 32
 
 Name = Annotated[str, Field(min_length=1, max_length=128)]
 Place = tuple[str, ...]
+
+
+class Envelope(NamedTuple):
+    """An object or element on the path to the messages, with all its other content.
+
+    messages: the positions in the file of the messages that it encloses.
+    """
+
+    place: Place
+    fields: Fields
+    messages: range
+
+
+class DecodedDocument(NamedTuple):
+    """The messages of a file, and everything around them."""
+
+    messages: tuple[NativeMessage, ...]
+    envelopes: tuple[Envelope, ...] = ()
+
+
+@runtime_checkable
+class DocumentFormat(Protocol):
+    """A codec whose files can hold other records beside the messages."""
+
+    @property
+    def places(self) -> Mapping[Place, str]:
+        """The message names, keyed by their path in the document."""
+        ...
+
+    def decode_document(self, raw: bytes) -> DecodedDocument:
+        """Decode a file's messages and their envelopes."""
+        ...
 
 
 class DocumentLayout(BaseModel):

@@ -43,7 +43,7 @@ from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
 # Cancellations, affirmations and responses refer to a trade by its reference, and change none of its figures.
 _WITH_AMOUNTS: Final = frozenset((Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION))
-_WITH_TRADE: Final = _WITH_AMOUNTS | {Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION}
+WITH_TRADE: Final = _WITH_AMOUNTS | {Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION}
 _CURRENCY: Final = "@currency"
 _ANY: Final = "?"
 _COMPONENT: Final = re.compile(r"/(#|@\w+|[a-z]+)$")  # of an MT field or an ISO 20022 amount
@@ -68,7 +68,7 @@ def unread_material_fields(
     if not kinds or Kind.CANCELLATION in kinds:
         return []
     single = field_classes(mapping.format).single
-    if _WITH_TRADE.isdisjoint(kinds):
+    if WITH_TRADE.isdisjoint(kinds):
         return list(find_contradictions(mapping, single, parts[0]))
     scope = "trade" if _WITH_AMOUNTS.isdisjoint(kinds) else "amounts"
     holders: list[_Holder] | None = mapping.material_checks.get(scope)

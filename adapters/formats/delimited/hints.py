@@ -1,13 +1,17 @@
 """Find what a title, header, cell or number format states about figures: currency, unit, tax, percent."""
 
 import re
-import unicodedata
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from math import prod
 from typing import Final, NamedTuple
 
+from adapters.status_words import TEXT_MAX, normalize, whole
+from adapters.status_words import find_cancel_word as find_cancel_word  # noqa: PLC0414 - also imported from here
+from adapters.status_words import find_status_word as find_status_word  # noqa: PLC0414 - also imported from here
+from adapters.status_words import is_ordinary_status as is_ordinary_status  # noqa: PLC0414 - also imported from here
+from adapters.status_words import is_status_name as is_status_name  # noqa: PLC0414 - also imported from here
 from canonical.currencies import MINOR_UNITS
 
 SEVERAL: Final = "?"
@@ -38,17 +42,12 @@ class FigureHints:
         return {self.scale, self.quantity_scale, self.money_scale} - {1}
 
 
-def _words(pattern: str) -> str:
-    """Return a pattern that matches only as words of their own, in any letter case."""
-    return rf"(?<![A-Za-zÀ-ÿ])(?i:{pattern})(?![A-Za-zÀ-ÿ])"
-
-
 def _katakana(pattern: str) -> str:
     return rf"(?<![ァ-ヺー])(?:{pattern})(?![ァ-ヺー])"
 
 
 def _dollar(sign: str, english: str, japanese: str) -> str:
-    return rf"(?<![A-Za-z])(?:{sign}) ?\$|{_words(f'(?:{english}) dollars?')}|(?:{japanese})・?ドル"
+    return rf"(?<![A-Za-z])(?:{sign}) ?\$|{whole(f'(?:{english}) dollars?')}|(?:{japanese})・?ドル"
 
 
 _CURRENCY_WORDS: Final = {  # if two match at the same position, the first wins
@@ -60,17 +59,17 @@ _CURRENCY_WORDS: Final = {  # if two match at the same position, the first wins
     "NZD": _dollar("NZ", "nz|new zealand", "NZ|ニュージーランド"),
     "TWD": _dollar("NT", "taiwan", "台湾"),
     "BRL": rf"(?<![A-Za-z])R\$|{_katakana('レアル')}",
-    "CNY": rf"CN¥|人民[元币幣]|{_words('rmb|renminbi|yuan|cnh')}",
+    "CNY": rf"CN¥|人民[元币幣]|{whole('rmb|renminbi|yuan|cnh')}",
     "JPY": rf"(?:JP)?¥|\\(?=[0-9])|(?<![楕高])(?:日本)?円(?:建て?|貨|(?=単位)|(?![一-鿿]))"
-    rf"|{_words('(?:japanese )?yen')}",
-    "EUR": rf"€|{_katakana('ユーロ')}|{_words('euros?(?! ?stoxx)')}|(?<=\b[Tk])EUR\b",
-    PENCE: rf"(?<![A-Za-z])GBp(?![A-Za-z])|{_words('gbx|pence')}|{_katakana('ペンス')}"
+    rf"|{whole('(?:japanese )?yen')}",
+    "EUR": rf"€|{_katakana('ユーロ')}|{whole('euros?(?! ?stoxx)')}|(?<=\b[Tk])EUR\b",
+    PENCE: rf"(?<![A-Za-z])GBp(?![A-Za-z])|{whole('gbx|pence')}|{_katakana('ペンス')}"
     r"|(?<=[(\[])p(?=[)\]])",
-    "GBP": rf"£|英?{_katakana('ポンド')}|{_words('(?:british )?pounds?(?: sterling)?|sterling')}",
-    "CHF": rf"スイス・?フラン|{_words('swiss francs?|sfr')}",
-    "KRW": rf"₩|(?:韓国)?{_katakana('ウォン')}|{_words('korean won')}",
+    "GBP": rf"£|英?{_katakana('ポンド')}|{whole('(?:british )?pounds?(?: sterling)?|sterling')}",
+    "CHF": rf"スイス・?フラン|{whole('swiss francs?|sfr')}",
+    "KRW": rf"₩|(?:韓国)?{_katakana('ウォン')}|{whole('korean won')}",
     "INR": "₹",
-    DOLLAR: rf"\$|{_katakana('ドル')}|{_words('dollars?')}",
+    DOLLAR: rf"\$|{_katakana('ドル')}|{whole('dollars?')}",
 }
 DOLLARS: Final = frozenset(("USD", "HKD", "AUD", "CAD", "SGD", "NZD", "TWD"))
 _ALSO_WORDS: Final = frozenset(
@@ -84,7 +83,7 @@ _ALSO_WORDS: Final = frozenset(
 _CODE: Final = "|".join(
     (
         rf"(?<![A-Z])(?:{'|'.join(sorted(MINOR_UNITS.keys() - _ALSO_WORDS))})(?![A-Za-z]|0[0-9])",
-        _words("usd|eur|jpy|gbp|chf|hkd|aud|sgd|cny") + "(?!0[0-9])",
+        whole("usd|eur|jpy|gbp|chf|hkd|aud|sgd|cny") + "(?!0[0-9])",
         rf"(?<=[(\[])(?:{'|'.join(sorted(_ALSO_WORDS - {'ALL', 'TOP'}))})(?=[)\]])",
     )
 )
@@ -104,82 +103,52 @@ _SHORT: Final = frozenset(("k", "t", "m", "mm", "mil", "000"))
 _MULTIPLE: Final = re.compile(
     r"(?P<kanji>[十百千万億]{1,4})"
     r"|(?P<digits>(?<![0-9.,])10{0,2}(?:,?000){1,3}|(?<![0-9.,])100)(?![0-9]|[.,][0-9])(?:['’]?s\b)?"
-    rf"|(?<![0-9][.,'’])(?<![0-9])(?P<word>{_words('|'.join(words for _, words in _MULTIPLES))})(?![0-9])"
+    rf"|(?<![0-9][.,'’])(?<![0-9])(?P<word>{whole('|'.join(words for _, words in _MULTIPLES))})(?![0-9])"
     r"|\b(?P<prefix>[Tk])(?=EUR\b)"
 )
-_SHARES: Final = re.compile(rf"株(?!式)|口(?!座)|{_words('shares?|shs|units|stück|stk|titres')}")
+_SHARES: Final = re.compile(rf"株(?!式)|口(?!座)|{whole('shares?|shs|units|stück|stk|titres')}")
 _BETWEEN: Final = re.compile(r"\.? ?(?:of |de |d['’])?")
 _BEFORE: Final = re.compile(r"[ ,]*(?:in )?$", re.IGNORECASE)
 _UNIT_LABEL: Final = re.compile(r"(?:単位|\bunits?|\bin|\bx|×)[ :=]*$", re.IGNORECASE)
 _PER: Final = re.compile(r" ?(?:当た?り|あたり)")
-_LOTS: Final = re.compile(rf"単元(?!未満)|{_words('(?:board |round )?lots')}|(?<=[(\[])(?i:lot)(?=[)\]])")
+_LOTS: Final = re.compile(rf"単元(?!未満)|{whole('(?:board |round )?lots')}|(?<=[(\[])(?i:lot)(?=[)\]])")
 _NEAR: Final = 24  # characters around a multiplier that are searched for its subject
 
 _TAX: Final = r"(?:(?:consumption|sales) )?(?:tax(?:es)?|vat|gst|jct|mwst|ust|tva)"
 _WITH_TAX: Final = re.compile(
     r"(?:消費)?税等?(?:込み?|[をがも]?含(?:む|み|んで|まれ(?!て?[いお]?[なり]?(?:ない|ません)|ず)))|(?<![国])内税|(?:うち|(?<![一-鿿])内)(?=消費税)|"
-    + _words(
+    + whole(
         rf"(?:in[ck]l?|includ(?:ing|es)|inclusive(?: of)?|with)[. ]*(?:[0-9.]+ ?% )?{_TAX}\.?"
         rf"|{_TAX}[ -](?:incl\.?|included|inclusive)|in[ck]l\.?(?= ?(?:[)\]]|$))|ttc"
     )
 )
 _WITHOUT_TAX: Final = re.compile(
     r"(?:消費)?税等?(?:抜き?|別|を?除く|を?含まず|を?含まない)|(?<![国海])外税|"
-    + _words(
+    + whole(
         rf"(?:ex[ck]l?|ex|exclud(?:ing|es)|exclusive(?: of)?|without|before|pre|plus|zzgl|ohne)"
         rf"[. -]*{_TAX}\.?"
         rf"|{_TAX}[ -](?:excl\.?|excluded|exclusive|not included)|ex[ck]l\.?(?= ?(?:[)\]]|$))|hors taxes?"
     )
     + r"|\bHT\b"
 )
-_PERCENT_UNIT: Final = re.compile(rf"[%‰]|{_words('bps?|pct|percent|per cent|basis points?|prozent')}")
+_PERCENT_UNIT: Final = re.compile(rf"[%‰]|{whole('bps?|pct|percent|per cent|basis points?|prozent')}")
 _RATIO: Final = re.compile(
-    rf"比?率|割合|構成比|ウ[エェ][イー]ト|{_words('ratios?|weights?|weighting|percentage')}"
+    rf"比?率|割合|構成比|ウ[エェ][イー]ト|{whole('ratios?|weights?|weighting|percentage')}"
 )
 
 _BRACKETS: Final = re.compile(r"[(\[【〔<]([^()\[\]【】〔〕<>]*)[)\]】〕>]")
 _GAP: Final = "\0"
-_FILLER: Final = re.compile(rf"単位|{_words('in|of|en|units?|x')}|{_SHARES.pattern}|{_RATIO.pattern}|[\W_]")
+_FILLER: Final = re.compile(rf"単位|{whole('in|of|en|units?|x')}|{_SHARES.pattern}|{_RATIO.pattern}|[\W_]")
 _AROUND_GAP: Final = re.compile(
     r"(?:\b(?:in|en) |単位|[ :,、/_-])*\0(?:[\0 :,、/_.]|of\b|単位)*", re.IGNORECASE
 )
 _FORMAT_PIECE: Final = re.compile(r'"([^"]*)"|\\(.)|\[\$([^\]-]*)[^\]]*\]|\[[^\]]*\]|[_*].|(?i:general)|(.)')
 _DIVIDED: Final = re.compile(r"[0#?](,+)(?![0#?,])")
-_TEXT_MAX: Final = 1_000  # characters that are searched
-
-_CANCEL: Final = re.compile(
-    "取り?消し?|キャンセル|ｷｬﾝｾﾙ|無効|削除|抹消|赤伝|"
-    + _words(
-        "void(?:ed)?|cxl(?:e?d)?|cncl|canc|cancel(?:l?ed|l?ation)?|bust(?:ed)?|deleted?|reversed|reversal"
-        "|storno|storniert|stornierung|annul[ée]e?|annulation|makuler(?:ad|ing(?:sdatum)?)"
-    )
-)
-_STATUS: Final = re.compile(
-    "訂正|修正|失効|不成立|未約定|未確定|却下|保留|仮約定|"
-    + _words(
-        "reject(?:ed)?|expired|pending|amend(?:ed|ment)?|correct(?:ed|ion)|replaced|draft|unfilled|failed"
-    )
-    + "|^(?i:working|part(?:ial(?:ly)?)?[ _-]?(?:fill(?:ed)?)?|unexecuted|not (?:filled|executed|done)"
-    "|on hold|indicative|proposed|correct|replace|modify|modified"
-    "|dividend|transfer(?: in| out)?|(?:reverse )?repo|(?:stock )?(?:loan|borrow))$"
-)
-_STATUS_NAME: Final = re.compile(
-    "区分|状態|状況|種別|ステータス|フラグ|"
-    + _words("status|stage|state|stat|type|flag|action|event|active|valid|art")
-)
-_SCHEME_NAME: Final = re.compile(_words("(?:id|identifier|symbol) type"))
-_ORDINARY_STATUS: Final = re.compile(
-    "(?i:filled|done|executed|allocated|booked|confirmed|new|ok|live|active|cash|regular|normal|equity|limit"
-    "|market|dvp|rvp|agency|lmt|mkt|trades?|exchtrade|newm|newt|matched|affirmed|completed?|equities|eq|stk|cs"
-    "|(?:common )?stock|shares?|etf|isin|cusip|sedol|ticker|ric|fully (?:filled|executed)"
-    "|trad|actu|ausgeführt|exécutée?|eseguito|ejecutada|uitgevoerd)"
-    "|全?約定済?|全出来|出来|確定|済|完了|新規|通常|普通|現物|委託|指値|成行|株式"
-)
 
 
 def find_hints(text: str) -> FigureHints:
     """Return what a title, header or cell states about figures."""
-    text = _normalize(text)
+    text = normalize(text)
     scales = list(_find_scales(text))
     has_tax, lacks_tax = _WITH_TAX.search(text), _WITHOUT_TAX.search(text)
     return FigureHints(
@@ -222,10 +191,10 @@ class FormatDisplay(NamedTuple):
 def read_format(number_format: str) -> FormatDisplay:
     """Return how a number format shows a value, apart from its digits and sign."""
     shown = digits = ""
-    for quoted, escaped, symbol, bare in _FORMAT_PIECE.findall(number_format[:_TEXT_MAX]):
+    for quoted, escaped, symbol, bare in _FORMAT_PIECE.findall(number_format[:TEXT_MAX]):
         digits += bare
         shown += quoted or escaped or (f" {symbol} " if symbol else "") or re.sub(r"[0#?.,;@]", " ", bare)
-    words = re.sub(r"[-+()▲△]", " ", _normalize(shown).replace("\\", "¥")).split()
+    words = re.sub(r"[-+()▲△]", " ", normalize(shown).replace("\\", "¥")).split()
     divisor = max((1000 ** len(commas) for commas in _DIVIDED.findall(digits)), default=1)
     return FormatDisplay(" ".join(dict.fromkeys(words)), divisor)
 
@@ -240,7 +209,7 @@ def strip_hints(name: str) -> str:
 
     A word such as 率 or "ratio" stays unless it is in brackets: it is the name.
     """
-    text = _normalize(name)
+    text = normalize(name)
     spans = [(one.start, one.end) for one in _find_scales(text)]
     for pattern in (_CURRENCY, _WITH_TAX, _WITHOUT_TAX, _PERCENT_UNIT):
         spans += [found.span() for found in pattern.finditer(text)]
@@ -248,34 +217,6 @@ def strip_hints(name: str) -> str:
         text = text[:start] + _GAP * (end - start) + text[end:]
     text = _BRACKETS.sub(lambda found: found[0] if _FILLER.sub("", found[1]) else _GAP, text)
     return " ".join(_AROUND_GAP.sub(" ", text).split())
-
-
-def find_cancel_word(text: str) -> str:
-    """Return the word in a cell that may cancel a trade, such as 取消 or VOID; empty if there is none."""
-    found = _CANCEL.search(unicodedata.normalize("NFKC", text))
-    return found[0] if found else ""
-
-
-def find_status_word(text: str) -> str:
-    """Return the word in a cell that says a row is no ordinary trade, such as 失効 or Rejected; else ""."""
-    found = _STATUS.search(_normalize(text))
-    return found[0] if found else ""
-
-
-def is_status_name(name: str) -> bool:
-    """Tell whether a column's name suggests a status or a flag, such as 取消区分 or Trans Type."""
-    words = re.sub(r"(?<=[a-z])(?=[A-Z])|_", " ", _normalize(name))
-    words = _SCHEME_NAME.sub("", words)
-    return bool(_STATUS_NAME.search(words) or find_cancel_word(words) or find_status_word(words))
-
-
-def is_ordinary_status(text: str) -> bool:
-    """Tell whether a status says that a row is an ordinary, executed trade."""
-    return _ORDINARY_STATUS.fullmatch(_normalize(text)) is not None
-
-
-def _normalize(text: str) -> str:
-    return " ".join(unicodedata.normalize("NFKC", text[:_TEXT_MAX]).split())
 
 
 def _find_currency(text: str) -> str:

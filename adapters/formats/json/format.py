@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from adapters.charsets import UndecodableError, decode_text
-from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY
+from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY, DecodedDocument, Envelope
 from adapters.format import NativeMessage
 from adapters.formats.json.layout import JsonLayout
 from adapters.formats.json.read import AmbiguousJsonError, JsonReader
@@ -31,29 +31,36 @@ class JsonFormat:
 
     def __init__(self, layout: JsonLayout) -> None:
         self._layout = layout
+        self.places = layout.places
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a file's messages in order; an unusable file gives one message without fields."""
+        return self.decode_document(raw).messages
+
+    def decode_document(self, raw: bytes) -> DecodedDocument:
+        """Decode a file's messages and their envelopes."""
         if len(raw) > BYTES_MAX:
             text = f"The file has {len(raw):,} bytes, and the limit is {BYTES_MAX:,}: split it."
-            return (self._layout.refused(Rule.TOO_LARGE, text),)
+            return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, text),))
         try:
             text = decode_text(raw, self._layout.encoding).rstrip("\0\x1a \t\r\n")
         except UndecodableError as error:
-            return (self._layout.refused(Rule.UNDECODABLE, f"{error}", error.line),)
+            return DecodedDocument((self._layout.refused(Rule.UNDECODABLE, f"{error}", error.line),))
         if text.count(",") + text.count("[") + text.count("{") > VALUES_MAX:
             reason = f"The file has more than {VALUES_MAX:,} values; split it."
-            return (self._layout.refused(Rule.TOO_LARGE, reason),)
+            return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, reason),))
         if exceeds_depth(text, DEPTH_MAX):
             reason = f"Objects and lists are nested deeper than {DEPTH_MAX} levels; reduce the nesting."
-            return (self._layout.refused(Rule.TOO_LARGE, reason),)
-        reader = JsonReader(self._layout.places)
-        found = tuple(islice(self._messages(text, reader), MESSAGES_MAX + 1))
+            return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, reason),))
+        reader, envelopes = JsonReader(self._layout.places), list[Envelope]()
+        found = tuple(islice(self._messages(text, reader, envelopes), MESSAGES_MAX + 1))
         if not found and not reader.has_place:
-            found = self._bare(text)
+            found, envelopes = self._bare(text), []
         if len(found) > MESSAGES_MAX:
-            return (self._layout.refused(Rule.TOO_LARGE, TOO_MANY),)
-        return found or (self._layout.reject_empty(),)
+            return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, TOO_MANY),))
+        if not found:
+            return DecodedDocument((self._layout.reject_empty(),))
+        return DecodedDocument(found, tuple(envelopes))
 
     def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages as JSON in the character set of the layout."""
@@ -64,16 +71,23 @@ class JsonFormat:
         if len(self._layout.places) > 1:  # their message type would be ambiguous
             return ()
         [kind] = self._layout.places.values()
-        found = tuple(islice(self._messages(text, JsonReader({(): kind})), MESSAGES_MAX + 1))
+        found = tuple(islice(self._messages(text, JsonReader({(): kind}), []), MESSAGES_MAX + 1))
         is_message = len(found) > 1 or any(len(one.fields) >= _NAMES_MIN for one in found)
         return found if is_message or text.lstrip().startswith("[") else ()
 
-    def _messages(self, text: str, reader: JsonReader) -> Iterator[NativeMessage]:
-        """Read a file's messages, line by line if each line is a document."""
-        lines = text.split("\n")
+    def _messages(self, text: str, reader: JsonReader, envelopes: list[Envelope]) -> Iterator[NativeMessage]:
+        """Read a file's messages, line by line if each line is a document, and add to `envelopes`."""
+        lines, count = text.split("\n"), 0
         is_lines = len(lines) > 1 and all(map(_is_whole, lines[:-1]))
         for number, document in enumerate(lines if is_lines else [text], start=1):
-            yield from self._read(reader, document, number)
+            found = self._read(reader, document, number)
+            if not found or any(one.fields for one in found):  # else it is rejected as a whole
+                envelopes += (
+                    Envelope(place, fields, range(count + inside.start, count + inside.stop))
+                    for place, fields, inside in reader.envelopes
+                )
+            count += len(found)
+            yield from found
 
     def _read(self, reader: JsonReader, document: str, line: int) -> Sequence[NativeMessage]:
         try:

@@ -18,6 +18,7 @@ from adapters.document_layout import (
     TEXT,
     TOO_MANY,
     WHOLE_FILE,
+    Envelope,
     Place,
     drop_empty_parent,
 )
@@ -41,10 +42,12 @@ class JsonReader:
     """A reader of JSON documents. places: the message type found at each path.
 
     has_place: whether any document so far had a key on the path to messages.
+    envelopes: those of the text that was read last.
     """
 
     def __init__(self, places: Mapping[Place, str]) -> None:
         self.has_place = False
+        self.envelopes: list[Envelope] = []
         self._places = places
         self._names: dict[str, str] = {}
         self._decoder = json.JSONDecoder(
@@ -59,6 +62,8 @@ class JsonReader:
         self._text, self._line, self._counted = text, line, 0
         self._odd: list[Problem] = []
         self._found: list[NativeMessage] = []
+        self._path: list[str] = []
+        self.envelopes = []
         at = self._next(0)
         while at < len(text):
             at = self._next(self._part(at, self._places, None))
@@ -77,7 +82,10 @@ class JsonReader:
         if self._text.startswith("{", at):
             own: Fields = {} if around is None else {ENCLOSING: around}
             names: set[str] = set()
-            return self._entries(at, "}", lambda entry: self._named(entry, places, own, names))
+            first = len(self._found)
+            end = self._entries(at, "}", lambda entry: self._named(entry, places, own, names))
+            self.envelopes.append(Envelope(tuple(self._path), own, range(first, len(self._found))))
+            return end
         if around is None:
             self._fail("Expecting an object", at)
         return self._value(at)[1]
@@ -109,7 +117,10 @@ class JsonReader:
         names.add(name)
         if within := {place[1:]: kind for place, kind in places.items() if place[0] == name}:
             self.has_place = True
-            return self._part(at, within, own)
+            self._path.append(name)
+            end = self._part(at, within, own)
+            self._path.pop()
+            return end
         value, at = self._value(at)
         if self._odd:
             raise AmbiguousJsonError(self._odd[0])

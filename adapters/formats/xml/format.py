@@ -11,7 +11,7 @@ from itertools import islice
 from lxml import etree
 
 from adapters.charsets import UndecodableError, decode_text
-from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY, WHOLE_FILE
+from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY, WHOLE_FILE, DecodedDocument
 from adapters.format import NativeMessage
 from adapters.formats.xml.layout import XmlLayout
 from adapters.formats.xml.read import TooDeepError, XmlMessage, XmlReader
@@ -25,20 +25,28 @@ class XmlFormat:
 
     def __init__(self, layout: XmlLayout) -> None:
         self._layout = layout
+        self.places = layout.places
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a file's messages in order; an unusable file gives one message without fields."""
+        return self.decode_document(raw).messages
+
+    def decode_document(self, raw: bytes) -> DecodedDocument:
+        """Decode a file's messages and their envelopes."""
         root = self._parsed(raw)
         if isinstance(root, Problem):
-            return (self._layout.refused(root.rule, root.text, root.line),)
+            return DecodedDocument((self._layout.refused(root.rule, root.text, root.line),))
+        reader = XmlReader(self._layout)
         try:
-            found = tuple(map(_decoded, islice(XmlReader(self._layout).messages(root), MESSAGES_MAX + 1)))
+            found = tuple(map(_decoded, islice(reader.messages(root), MESSAGES_MAX + 1)))
         except TooDeepError:
             text = f"Elements are nested deeper than {DEPTH_MAX} levels; reduce the nesting."
-            return (self._layout.refused(Rule.TOO_LARGE, text),)
+            return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, text),))
         if len(found) > MESSAGES_MAX:
-            return (self._layout.refused(Rule.TOO_LARGE, TOO_MANY),)
-        return found or (self._layout.reject_empty(),)
+            return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, TOO_MANY),))
+        if not found:
+            return DecodedDocument((self._layout.reject_empty(),))
+        return DecodedDocument(found, tuple(reader.envelopes))
 
     def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages as one XML document in the character set of the layout."""

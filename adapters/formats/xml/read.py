@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from adapters.bounded_problem import build_problem
-from adapters.document_layout import DEPTH_MAX, ENCLOSING, TEXT, Place, drop_empty_parent
+from adapters.document_layout import DEPTH_MAX, ENCLOSING, TEXT, Envelope, Place, drop_empty_parent
 from adapters.format import Fields, Value
 from adapters.formats.xml.layout import XmlLayout
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
@@ -36,9 +36,11 @@ class XmlMessage:
 
 
 class XmlReader:
-    """A reader that finds the messages in XML documents of one layout."""
+    """A reader that finds the messages in XML documents of one layout. envelopes: those read so far."""
 
     def __init__(self, layout: XmlLayout) -> None:
+        self.envelopes: list[Envelope] = []
+        self._count = 0
         self._layout = layout
         self._names: dict[object, str] = {}
         self._doubts: list[Problem] = []
@@ -52,24 +54,31 @@ class XmlReader:
         if within := _within(places, self._name(root.tag)):
             yield from self._in(root, within, None)
         else:
+            first = self._count
             for element in _elements(root):
                 if within := _within(places, self._name(element.tag)):
                     yield from self._in(element, within, None)
+            if self._count > first:  # an unexpected root can say by its name what the messages are
+                own = {**self._part(root, 0, {place[0] for place in places}), TEXT: self._name(root.tag)}
+                self.envelopes.append(Envelope((), own, range(first, self._count)))
 
     def _in(
-        self, element: etree._Element, places: Mapping[Place, str], around: Fields | None
+        self, element: etree._Element, places: Mapping[Place, str], around: Fields | None, at: Place = ()
     ) -> Iterator[XmlMessage]:
         outer: Fields = {} if around is None else {ENCLOSING: around}
         if () in places:
             self._doubts = []
+            self._count += 1
             fields = drop_empty_parent({**self._part(element, 0), **outer})
             yield XmlMessage(places[()], element, fields, tuple(self._doubts[:PROBLEMS_PER_MESSAGE_MAX]))
             return
         on_the_way = {place[0] for place in places}
         own = {**self._part(element, 0, on_the_way), **outer}
+        first, at = self._count, (*at, self._name(element.tag))
         for child in _elements(element):
             if within := _within(places, self._name(child.tag)):
-                yield from self._in(child, within, own)
+                yield from self._in(child, within, own, at)
+        self.envelopes.append(Envelope(at, own, range(first, self._count)))
 
     def _part(
         self,

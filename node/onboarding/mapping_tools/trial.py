@@ -31,6 +31,7 @@ from adapters.mapping.parts_rule import PartsRule
 from adapters.mapping.paths import get_first, parse_path
 from adapters.mapping.read import ValueOrigin
 from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.unread_content import UnreadContentGuard
 from adapters.mapping.unused_fields import find_unused_fields
 from canonical.amounts import plain
 from canonical.message import CLASSES, Kind
@@ -100,7 +101,8 @@ def try_mappings(
     directory = MasterDataIndex(network or build_placeholder_network(_OTHER, _CLIENT))
     one, *_ = mappings.values()
     messages = []
-    for parts in _together(one.decode(raw), mappings):
+    guard = UnreadContentGuard(one.codec, {native: each.mapping for native, each in mappings.items()})
+    for parts in _together(guard.decode(raw), mappings):
         head = parts[0]
         own = mappings.get(one.settings.resolve_message_type(head.message, mappings))
         if own is None or (head.problems and not head.fields):

@@ -1,4 +1,4 @@
-"""Finds the action codes and taxes that earlier releases may have guessed in a client's mappings."""
+"""Finds what earlier releases may have guessed, or left unread, in a client's mappings."""
 
 from collections.abc import Iterator
 

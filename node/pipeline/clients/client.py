@@ -34,6 +34,7 @@ from adapters.mapping.paths import get_first
 from adapters.mapping.price_units import PERCENT, writes_percent
 from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
+from adapters.mapping.unread_content import UnreadContentGuard
 from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
 from adapters.sections import FileSurvey, SectionedFormat, unpack_section
 from canonical.answer import Answer, AnswerStatus, with_plain_id
@@ -154,6 +155,7 @@ class Client:
             **self.format.choices,
         }
         self._reader = self._codec(next(iter((*self.reads.values(), *self._outbound))))
+        self._guard = UnreadContentGuard(self._reader, self.reads)
 
     def _check_answers(self) -> None:
         """Load all answer mappings and codecs, so that a missing file fails at startup."""
@@ -248,8 +250,8 @@ class Client:
         """Split and decode `raw` into native messages."""
         section, body = unpack_section(raw)
         if section is not None and isinstance(self._reader, SectionedFormat):
-            return self._reader.decode_section(section, body)
-        return self._reader.decode(raw)
+            return self._guard.check(self._reader.decode_section(section, body))
+        return self._guard.decode(raw)
 
     def survey(self, file: BinaryIO) -> FileSurvey:
         """Return the sections into which a large file can be split; none if its format is read whole."""

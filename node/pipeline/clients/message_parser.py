@@ -14,6 +14,7 @@ from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
 from adapters.mapping.rules import MappingFile
 from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.settlement_annotations import annotate_settlement
+from adapters.mapping.unread_content import UnreadRecords
 from adapters.sections import unpack_section
 from canonical.contracts import NEWEST
 from canonical.message import Message, Role
@@ -518,5 +519,8 @@ def decode_with_sources(
         return select_continued(decoded, digest, head)
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]
+    # A file's only message keeps its source, from which its reference may be generated.
+    if decoded[1:] and isinstance(decoded[1], UnreadRecords):
+        return [(decoded[0], digest), (decoded[1], digest_source(digest, 1, decoded[1]))]
     file, first = (section.file, section.first) if section is not None else (digest, 0)
     return [(one, digest_source(file, number, one)) for number, one in enumerate(decoded, start=first)]
