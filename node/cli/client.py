@@ -22,6 +22,7 @@ from node.core.base.private_file import make_private_folder, write_private
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
 from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.further_firms import check_activation
+from node.onboarding.new_client.redraft_keys import find_key_problems
 from node.onboarding.new_client.sample_check import find_draft_problems
 from node.operations.enrolment.activation import Enrolment, EnrolmentPendingError, ProviderNode, enrol_all
 from node.operations.enrolment.planned_node import PlannedNode
@@ -100,13 +101,14 @@ def _check_drafts(
         if not files.draft.exists():
             raise SetupError(f"there is no {files.draft}: draft it with `yakujo client add`")
         check_activation(files)
+        if files.redraft:
+            files.redraft.check_current()
         lei, *further = (one.institution for one in load_client_settings(files.draft).list_per_firm())
         if new := next((one for one in (lei, *further) if one not in firms), None):
             raise SetupError(f"{files.name}: {settings.sp} does not act for {new} yet: name its signed file")
         try_table = PlannedNode(files.draft.parent.parent, settings, lei).try_table
-        exit_on_problems(
-            files, find_draft_problems(files, firms[lei], state, settings.provider_bic, try_table)
-        )
+        problems = find_draft_problems(files, firms[lei], state, settings.provider_bic, try_table)
+        exit_on_problems(files, problems or find_key_problems(files, try_table))
 
 
 def _start_clients(settings: NodeSettings, drafts: Sequence[ClientFiles]) -> None:
@@ -117,7 +119,7 @@ def _start_clients(settings: NodeSettings, drafts: Sequence[ClientFiles]) -> Non
         replace_durably(files.draft, files.active)
     if refused := send_command(settings, OperatorCommand(word=READ_AGAIN)).refused:
         for files in drafts:
-            if files.name in extended:  # its earlier firms must never be without their file
+            if files.name in extended:  # a running client must never be without its file
                 write_private(files.draft, files.active.read_bytes())
                 write_private(files.active, extended[files.name])
             else:

@@ -58,7 +58,11 @@ from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, se
 from node.daemon.profile_checks import describe_needs
 from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
-from node.onboarding.new_client.guessed_codes import describe_guessed_codes, describe_guessed_taxes
+from node.onboarding.new_client.guessed_codes import (
+    describe_guessed_codes,
+    describe_guessed_taxes,
+    describe_old_drafts,
+)
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
 from node.pipeline.clients.canonical_client import build_client
@@ -355,7 +359,7 @@ def _routes(settings: NodeSettings, network: Network, server: NatsServerSettings
 def _clients(settings: NodeSettings, network_state: NetworkState) -> Iterator[PreflightCheck]:
     exposed = read_exposed_clients(settings.data_folder)
     for client in settings.clients:
-        yield from _client(client, network_state.now, settings.provider_bic)
+        yield from _client(client, network_state.now, settings)
         yield from _link(client, is_served=not exposed.fault(client))
         if settings.standby is not None and client.link.standby_obstacle:
             yield _error(f"client {client.name}", client.link.standby_obstacle)
@@ -390,14 +394,14 @@ def _page(settings: NodeSettings, network_state: NetworkState) -> Iterator[Prefl
     yield _ok("page", f"{list_origins(settings.page)[0]}, for {many}")
 
 
-def _client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Iterator[PreflightCheck]:
+def _client(settings: ClientSettings, network: Network, node: NodeSettings) -> Iterator[PreflightCheck]:
     subject = f"client {settings.name}"
     if settings.institution not in network.by_lei:
         text = "is not in this network: check the LEI, or add the firm"
         yield _error(subject, f"institution {settings.institution} {text}")
         return
     try:
-        client = build_client(settings, network, provider_bic)
+        client = build_client(settings, network, node.provider_bic)
         client.format.load_secrets()
     except (MappingError, SettingsError, SecretFileError) as error:
         yield _error(subject, error)
@@ -408,6 +412,8 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
         yield from (_warning(subject, text) for text in describe_guessed_codes(client))
         yield from (_warning(subject, text) for text in describe_guessed_taxes(client))
+        folder = node.file.parent if node.file else Path()
+        yield from (_warning(subject, text) for text in describe_old_drafts(client, folder))
         if settings.affirmations is None and client.may_affirm:
             text = (
                 "its affirmations accept another price, quantity, split or date than the firm's own. Set"

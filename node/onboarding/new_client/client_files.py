@@ -2,12 +2,15 @@
 
 import re
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.node_folder import write_toml_data
+from node.consortium.setup.settings import load_client_settings
 from node.core.base.private_file import make_private_folder, write_private
+from node.onboarding.new_client.redraft import Redraft, can_redraft
 from node.pipeline.tables.source import TableSource
 
 DRAFTS_FOLDER = "onboarding"
@@ -42,22 +45,40 @@ class ClientFiles:
         self._further = folder / DRAFTS_FOLDER / f"{name}.samples"
         self.request = folder / DRAFTS_FOLDER / f"{name}{REQUEST_SUFFIX}"
         self.guests = folder / DRAFTS_FOLDER / f"{name}.guests.csv"
-        self.mappings = folder / "mappings" / name
+        self._mappings = folder / "mappings" / name
+
+    @cached_property
+    def redraft(self) -> Redraft | None:
+        """The active client that the draft is to replace, if there is one and it allows that."""
+        is_allowed = self.active.exists() and can_redraft(load_client_settings(self.active))
+        return Redraft(self.active, self.draft) if is_allowed else None
+
+    @property
+    def mappings(self) -> Path:
+        """The folder of the draft's mappings, which no active client reads."""
+        return self.redraft.folder if self.redraft else self._mappings
 
     def check_unused(self, *, replace: bool) -> None:
         """Raise SetupError if saving would overwrite anything but a draft that is to be replaced."""
         if self.draft.exists() and not replace:
             raise SetupError(f"{self.draft} exists: give --replace to draft the client again")
+        if self.redraft and not replace:
+            raise SetupError(f"{self.active} exists: give --replace to draft the client again")
         for path in (self.active,) if self.draft.exists() else (self.active, self.mappings):
-            if path.exists():
+            if path.exists() and not self.redraft:
                 raise SetupError(f"{path} exists and is not overwritten: edit it, or choose another name")
 
     def save(self, client: NewClient) -> None:
         """Write the draft with its mappings and sample."""
-        make_private_folder(self.draft.parent)
         own = {"mappings": f"../mappings/{self.name}"} if client.mappings else {}
-        write_toml_data(self.draft, client.settings | own)
-        for name, text in client.mappings.items():
+        settings, mappings = client.settings | own, client.mappings
+        if self.redraft:
+            settings = self.redraft.build_settings(client.settings)
+            [inbound] = client.settings["reads"].values()
+            mappings = dict(self.redraft.iter_mappings(mappings[f"{inbound}.toml"]))
+        make_private_folder(self.draft.parent)
+        write_toml_data(self.draft, settings)
+        for name, text in mappings.items():
             make_private_folder(self.mappings.parent)
             make_private_folder(self.mappings)
             write_private(self.mappings / name, text.encode())

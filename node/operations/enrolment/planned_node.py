@@ -21,6 +21,7 @@ from node.onboarding.fix_tools.log_analysis import list_sent_messages
 from node.onboarding.mapping_tools.trial import MappingTrial
 from node.onboarding.new_client.client_files import DRAFTS_FOLDER, REQUEST_SUFFIX, ClientFiles
 from node.onboarding.new_client.drafts import is_fix_log
+from node.onboarding.new_client.redraft import can_redraft
 from node.onboarding.new_client.table_mapping import try_table
 from node.operations.enrolment.request import read_request
 from node.pipeline.clients.canonical_client import build_client
@@ -179,7 +180,8 @@ class PlannedNode:
         return found
 
     def _load_drafts(self) -> Iterator[ClientSettings]:
-        active = {one.name for one in self.settings.clients}  # a draft may add a firm to an active custodian
+        # A draft may add a firm to an active custodian.
+        active = {one.name for one in self.settings.clients if not can_redraft(one)}
         for path in sorted((self.folder / DRAFTS_FOLDER).glob("*.toml")):
             try:
                 for client in load_client_settings(path).list_per_firm():
