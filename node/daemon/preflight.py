@@ -10,6 +10,7 @@ from contextlib import closing
 from datetime import time
 from enum import StrEnum
 from os.path import normpath
+from pathlib import Path
 
 from adapters.file_errors import describe_os_error, describe_read_error
 from adapters.folder_threads import inspect_folders

@@ -3,7 +3,15 @@
 import json
 
 import pytest
-from scenes.releases.released_drafts import DRAFTS, as_fixed_width, as_json, as_xml, fund, trade
+from scenes.releases.released_drafts import (
+    as_delimited,
+    as_fixed_width,
+    as_json,
+    as_xml,
+    fund,
+    read_draft,
+    trade,
+)
 
 from adapters.mapping import cancel_signals
 from node.onboarding.mapping_tools.selection import select_mapping
@@ -17,7 +25,7 @@ def read(tmp_path):
     """Give a function that lists the rejected paths of each message. edit: replacements in the mapping."""
 
     def paths(raw, name="json", *, ignores=(), rules="", edit=()):
-        text = (DRAFTS / f"{name}.toml").read_text()
+        text = read_draft(name)
         for old, new in dict(edit).items():
             text = text.replace(old, new)
         path = tmp_path / f"{len(list(tmp_path.iterdir()))}.toml"
@@ -184,16 +192,7 @@ def test_a_fixed_width_header_may_count_cancellations(read, value, path):
 
 
 def test_a_delimited_row_is_watched(read):
-    text = (DRAFTS / "fixed_width.toml").read_text()
-    names = [*list(trade())[:-1], *fund(), "Status"]
-    edit = {
-        '"fixed_width"': '"delimited"',
-        "record_bytes = 154": f"columns = {names}",
-        text[text.index("[[layout.records]]") : text.index("# The sender")]: "",
-    }
-    rows = as_fixed_width(trade(Status="VOID"), trade(2, Status="Booked")).decode().splitlines()
-    raw = "".join(",".join(row) + "\n" for row in (names, *map(str.split, rows))).encode()
-    assert read(raw, "fixed_width", edit=edit) == ["Status", ""]
+    assert read(as_delimited(trade(Status="VOID"), trade(2, Status="Booked")), "delimited") == ["Status", ""]
 
 
 def test_an_envelope_is_searched_once_for_all_its_trades(read, monkeypatch):
