@@ -1,6 +1,7 @@
 """Clients with the field rules of 0.8.0 are drafted again on a real node, while their trades are open."""
 
 import re
+import shlex
 import shutil
 import tomllib
 from collections.abc import Iterator
@@ -23,12 +24,13 @@ pytestmark = pytest.mark.xdist_group("redrafted_clients")
 
 MANAGER, BROKER = "YAKUJOTRIALFUNDS0017", "YAKUJOTRIALBROKER023"
 HEAD = "Trade Ref,Action,ISIN,Side,Trade Date,Currency,Price,Fund,Quantity,Commission\n"
+TAX = "--answer 'tax:(JP, JPY)=added'"
 NUMBERS = count()
 
 
 def run(line: str, *, fails: bool = False) -> str:
     with patch("node.operations.rehearsal.rehearse.MARKETS_MAX", 0):  # saves the go-live cases
-        done = yakujo(*line.split())
+        done = yakujo(*shlex.split(line))
     assert bool(done.returncode) is fails, done.stdout + done.stderr
     return " ".join((done.stdout + done.stderr).split())
 
@@ -47,7 +49,7 @@ def write_row(one: dict) -> str:
 
 def query(statement: str) -> int:
     with open_reader(load_settings(Path("sp1/node.toml"))) as view:
-        return fetch_all(view.connection, f"SELECT count(*) FROM {statement}")[0][0]
+        return fetch_all(view.connection, f"SELECT count(*) FROM {statement}")[0][0]  # noqa: S608 - constants
 
 
 def send(client: str, raw: bytes, suffix: str = "csv") -> None:
@@ -100,7 +102,8 @@ def start(name: str, mapping: str) -> None:
 def redraft(name: str, sample: bytes, options: str = "", *, fails: bool = False) -> str:
     Path("sample").write_bytes(sample)
     return run(
-        f"client add {name} sp1 --institution {MANAGER} --sample sample --replace {options}", fails=fails
+        f"client add {name} sp1 --institution {MANAGER} --sample sample --replace {TAX} {options}",
+        fails=fails,
     )
 
 
@@ -119,10 +122,8 @@ def _provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
             ("manager", MANAGER, f"{manager} --securities securities.csv"),
             ("broker", BROKER, f"--role broker --bic EXSCJPJT --counterparty {MANAGER}"),
         ):
-            lists = f"--ssis {name}-ssis.csv --prepared-by Sato"
-            run(
-                f"client add {name} sp1 --sample first.csv --institution {lei} --name {name} {options} {lists}"
-            )
+            lists = f"--ssis {name}-ssis.csv --prepared-by Sato {TAX} --name {name}"
+            run(f"client add {name} sp1 --sample first.csv --institution {lei} {options} {lists}")
         run(f"client add bank sp1 --custodian CUSTJPJT --institution {MANAGER}")
         for name in ("manager", "broker"):
             run(f"client sign {name}-identity sp1/onboarding/{name}.request.json --approved-by Mori")

@@ -1,6 +1,7 @@
 """`yakujo check` names the old drafts, and `client add --replace` drafts an active client again."""
 
 import re
+import shlex
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from node.onboarding.mapping_tools.selection import select_mapping
 pytestmark = pytest.mark.heavy
 
 NODE, MANAGER, BROKER = Path("sp1"), "YAKUJOTRIALFUNDS0017", "YAKUJOTRIALBROKER023"
+REPLACE = "--replace --answer 'tax:(JP, JPY)=added'"
 TABLE = files.as_delimited(files.trade(Status="New"))
 
 
@@ -25,7 +27,7 @@ def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def add(name: str, sample: bytes, options: str = "--replace") -> tuple[int, str]:
     Path("sample").write_bytes(sample)
     done = yakujo(
-        "client", "add", name, NODE, "--sample", "sample", "--institution", MANAGER, *options.split()
+        "client", "add", name, NODE, "--sample", "sample", "--institution", MANAGER, *shlex.split(options)
     )
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
@@ -58,11 +60,11 @@ def test_check_names_only_the_drafted_documents_and_records():
         ("own", files.as_json(files.trade()), "--replace", "reads delimited"),
         ("own", TABLE, "--replace --blotter", "--blotter only if"),
         ("echoing", TABLE, "--replace", "echo fields"),
-        ("own", TABLE, "--replace --column ignored=TradeId", "known by TradeId"),
+        ("own", TABLE, f"{REPLACE} --column ignored=TradeId", "known by TradeId"),
         (
             "own",
             TABLE.replace(b"TradeId", b"Trade Ref").replace(b"Side", b"B/S"),
-            "--replace",
+            REPLACE,
             "earlier file",
         ),
     ],
@@ -86,7 +88,7 @@ def test_a_client_of_shipped_mappings_goes_on_extending_them():
 
 def test_the_new_mapping_has_the_old_answers():
     files.write_client(NODE, "own", files.read_draft("delimited").replace(', "result_fund"', ""))
-    code, said = add("own", TABLE)
+    code, said = add("own", TABLE, REPLACE)
     assert not code, said
     assert "rejected messages: 0" in said  # the code BRKA is still known
     assert select_mapping("sp1/mappings/own@2/trades-2.toml").mapping.answer == ("result",)

@@ -137,6 +137,9 @@ class _LinkTrade:
         rows, submission, name = self._rows, self._submission, self._first.reference
         if rows.is_superseded:
             return self._answer(AnswerStatus.RECEIVED, "upload_superseded")
+        # Earlier field rules named these very rows by their source. They may have ended since.
+        if not (rows.is_numbered or rows.is_change) and self._resolve(self._ready.source).submitted:
+            return Finding("maybe_repeated_file")
         verdict = judge_rows(self._sent, rows, name, summarise(submission.messages, self._sent.own.role))
         if (verdict.mark, verdict.fit) == (Mark.CANCEL, Fit.OTHER_COUNTERPARTY) and self._was_withdrawn():
             verdict = Verdict(Mark.CANCEL, Fit.WITHDRAWN)  # it repeats a row from before the other booking
