@@ -146,9 +146,11 @@ class _EnvelopeScan:
         # In a cancellation or correction, any identifier will do.
         if signals.names_cancellation(kind) or signals.names_correction(kind):
             return ids
-        # A plain "id" may be the sender's or the file's, unless the record is a trade or an event.
-        is_event = has_cancel_word and (not part.path or part.path.endswith("]/"))
-        return own if is_event or signals.names_trade(part.name) else {}
+        # One of several events cancels what it identifies, and not the whole file.
+        if has_cancel_word and (not part.path or part.path.endswith("]/")):
+            return {name: text for name, text in ids.items() if name != TEXT}
+        # Elsewhere, a plain "id" may be the sender's or the file's.
+        return own if signals.names_trade(part.name) else {}
 
 
 def _find_cancel_words(part: UnreadPart, *, is_envelope: bool) -> Iterator[Problem]:

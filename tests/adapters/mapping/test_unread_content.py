@@ -40,6 +40,7 @@ def read(tmp_path):
     ("more", "path"),
     [
         ({"Status": "Cancelled"}, "Status"),
+        ({"Status": "Cancelled, not executed"}, "Status"),
         ({"Status": "取消済"}, "Status"),
         ({"eventType": "oms.equity.tradeCancelled"}, "eventType"),
         ({"status": {"name": "VOID"}}, "status/name"),
@@ -84,6 +85,8 @@ def test_a_sound_trade_passes(read, more):
     ("beside", "paths"),
     [
         ({"action": "CANCEL"}, ["action", "action"]),
+        ({"flags": ["CANCEL"]}, ["flags[1]", "flags[1]"]),
+        ({"orders": [{"orderId": "9", "status": "Cancelled"}]}, ["", "", "orders[1]"]),
         ({"cancelFlag": 1}, ["cancelFlag", "cancelFlag"]),
         ({"header": {"type": "TradeCancel"}}, ["header/type", "header/type"]),
         ({"cancels": [{"TradeId": "T-100"}]}, ["", "", "cancels[1]"]),
@@ -181,6 +184,7 @@ def test_an_index_leaves_the_later_funds_unread(read):
 def test_a_fixed_width_row_is_watched(read):
     raw = as_fixed_width(trade(Allocation=[fund(), fund("F2", Status="Cancelled")]), trade(2, Allocation=TWO))
     assert read(raw, "fixed_width") == ["Status", ""]
+    assert read(raw, "fixed_width", ignores=["rows/Status"]) == ["", ""]
     assert read(raw, "fixed_width", rules='[[field]]\nat = "rows/Status"\nto = "@"') == ["", ""]
 
 
