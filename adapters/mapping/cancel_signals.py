@@ -26,7 +26,9 @@ _FILLER: Final = re.compile(
 )
 """The words that leave a cancellation one. "Cancel deadline" and "Void Interactive" have others."""
 _CAUSE: Final = re.compile(r" (?:by|per|due to) .*")
-_NOT_CANCELLED: Final = re.compile(r"\b(?:not?|non|un|till?|until|or) (?:can|cx|void|del|rev|bust)|未取消|取消 ?(?:なし|無|不可)")
+_NOT_CANCELLED: Final = re.compile(
+    r"\b(?:not?|non|un|till?|until|or) (?:can|cx|void|del|rev|bust)|未取消|取消 ?(?:なし|無|不可)"
+)
 """A denial, or an order's time in force: good till cancelled, immediate or cancel."""
 _UNSET: Final = re.compile(
     r"n|f|no|not applicable|nein|false|off|original|無|[0 ]*|(?:0001|1900|1970|9999) ?(?:01 ?01|12 ?31).*"

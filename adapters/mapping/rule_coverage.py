@@ -48,9 +48,7 @@ class RuleCoverage:
         tested = [*mapping.currency.at, *(at for says in mapping.says for at in says.when)]
         self._read = {self._resolve(one) for one in (*paths, *map(parse_path, tested))}
         ignores = (at.removeprefix(f"{_ROWS}/") for at in mapping.ignores)
-        self._ignored = [
-            tuple(step.name for step in parse_path(at) if step.name != PARENT) for at in ignores
-        ]
+        self._ignored = [tuple(step.name for step in parse_path(at) if step.name != PARENT) for at in ignores]
         self._accounts = [
             one for one in self._reads if one.target in [(name, "account", "code") for name in _FUND_LISTS]
         ]
