@@ -41,6 +41,7 @@ from node.onboarding.new_client.drafts import (
 )
 from node.onboarding.new_client.further_firms import draft_further_firm, is_further_firm
 from node.onboarding.new_client.market_remarks import list_market_remarks
+from node.onboarding.new_client.redraft_keys import find_key_problems
 from node.onboarding.new_client.sample_check import find_draft_problems
 from node.onboarding.new_client.sample_dialect import draft_table_dialect
 from node.onboarding.new_client.sample_files import collect_samples
@@ -106,7 +107,7 @@ def add(
         bool, typer.Option("--files", help="FIX: it exchanges files, and has no session.")
     ] = False,
     blotter: Annotated[bool, typer.Option("--blotter", help="Only compare its files with trades.")] = False,
-    replace: Annotated[bool, typer.Option("--replace", help="Overwrite this client's draft.")] = False,
+    replace: Annotated[bool, typer.Option("--replace", help="Draft it again, even if active.")] = False,
 ) -> None:
     """Draft a client from a sample, with its mappings and one signing request, and rehearse it.
 
@@ -158,6 +159,7 @@ class _Addition:
         self._needs_request = self.firm.lei not in covered
         named = [one.rpartition("=") for one in counterparties]
         self._codes = [(code, other) for code, _, other in named if code]
+        self._codes += files.redraft.settings.counterparties.items() if files.redraft else ()
         self._named = sorted({other for _, _, other in named})
         self._unrelated = _choose_counterparties(self.firm, self._named, known, state)
 
@@ -237,7 +239,7 @@ class _Addition:
         problems = find_draft_problems(
             self.files, self.firm, self._state, self._settings.provider_bic, self._plan().try_table
         )
-        exit_on_problems(self.files, problems)
+        exit_on_problems(self.files, problems or find_key_problems(self.files, self._plan().try_table))
         steps = "the firm runs `yakujo client sign` on the request; then " if self._needs_request else ""
         if "blotter" in draft.settings:
             print_prose(f"Next: {steps}`yakujo client activate`.")
