@@ -39,9 +39,9 @@ class UnreadPart(NamedTuple):
 class RuleCoverage:
     """The places that a mapping reads or ignores. place: that of its messages in a document."""
 
-    def __init__(self, mapping: MappingFile, place: Place) -> None:
+    def __init__(self, mapping: MappingFile, place: Place, *, has_rows: bool) -> None:
         self.mapping, self.place = mapping, place
-        self._has_rows = mapping.format in ("delimited", "fixed_width")
+        self._has_rows = has_rows
         self._reads = list(_list_reads(mapping, ()))
         # A remark is only passed on: it cannot cancel anything.
         paths = [one.path for one in self._reads if one.target != ("remarks",)]

@@ -21,7 +21,6 @@ from adapters.messages import CodedText
 from adapters.status_words import TEXT_MAX
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
-_FORMATS: Final = ("json", "xml", "fixed_width", "delimited")
 _AROUND_ROWS: Final = ("header", "trailer")  # each message of a file of rows repeats them
 _NUMBERING: Final = re.compile(r"\[[0-9]+\]")
 
@@ -34,9 +33,9 @@ class UnreadContentGuard:
         self._document = codec if isinstance(codec, DocumentFormat) else None
         places = {name: place for place, name in self._document.places.items()} if self._document else {}
         self._coverages = {
-            name: RuleCoverage(mapping, places.get(name, ()))
+            name: RuleCoverage(mapping, places.get(name, ()), has_rows=self._document is None)
             for name, mapping in mappings.items()
-            if mapping.format in _FORMATS and any(says.kind in WITH_TRADE for says in mapping.says)
+            if (self._document or mapping.layout) and any(says.kind in WITH_TRADE for says in mapping.says)
         }
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:

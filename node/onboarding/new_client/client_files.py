@@ -73,9 +73,10 @@ class ClientFiles:
         own = {"mappings": f"../mappings/{self.name}"} if client.mappings else {}
         settings, mappings = client.settings | own, client.mappings
         if self.redraft:
-            settings = self.redraft.build_settings(client.settings)
-            [inbound] = client.settings["reads"].values()
-            mappings = dict(self.redraft.iter_mappings(mappings[f"{inbound}.toml"]))
+            name = next(iter(client.settings.get("reads", {}).values()), "")
+            inbound = mappings.get(f"{name}.toml", "")
+            settings = self.redraft.build_settings(client.settings, inbound)
+            mappings = dict(self.redraft.iter_mappings(inbound))
         make_private_folder(self.draft.parent)
         write_toml_data(self.draft, settings)
         for name, text in mappings.items():

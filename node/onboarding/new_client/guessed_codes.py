@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from adapters.catalog import LAYOUTS
 from adapters.messages import CodedText
 from node.pipeline.clients.client import Client, mappings_folder
 from node.pipeline.clients.table_client import TableClient
@@ -49,15 +50,15 @@ def describe_guessed_taxes(client: Client) -> Iterator[str]:
 
 def describe_old_drafts(client: Client, folder: Path) -> Iterator[str]:
     """Yield a warning for field rules that were drafted from JSON, XML or fixed width. folder: the node's."""
-    settings, form = client.settings, client.format.kind
-    for name in settings.reads.values() if form in ("json", "xml", "fixed_width") else ():
+    settings, entry = client.settings, LAYOUTS.get(client.format.kind)
+    for name in settings.reads.values() if entry and entry.read_elements else ():
         if _DRAFTED.search((mappings_folder(settings) / f"{name}.toml").read_bytes()):
             add = ["yakujo", "client", "add", client.name, str(folder), "--institution", settings.institution]
             for rule in client.mapping(name).field:
                 add += (
                     ["--counterparty", rule.default] if rule.default and rule.to[0].endswith("/lei") else []
                 )
-            add += ["--fields", "FIELD_LIST"] if form == "fixed_width" else []
+            add += ["--fields", "FIELD_LIST"] if "records" in client.mapping(name).layout else []
             yield CodedText(
                 "check_old_draft",
                 mapping=name,

@@ -22,6 +22,7 @@ from node.consortium.setup.toml_folder import toml_files
 from node.pipeline.clients.settings_files import mappings_folder
 
 _REDRAFTED: Final = ("mappings", "reads", "counterparties")
+_EXTENDS: Final = "extends = "
 _REPLACED_LINE: Final = re.compile(r"(?m)^(?:message|answer|refusal) = .*\n")
 
 
@@ -48,8 +49,8 @@ class Redraft:
         name = next(iter(self.settings.reads.values()))
         return load_mapping(self._old_folder / f"{name}.toml", shared_folder("mappings"))
 
-    def build_settings(self, drafted: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the active settings with the new mapping and codes. drafted: those of a new client."""
+    def build_settings(self, drafted: Mapping[str, Any], text: str) -> dict[str, Any]:
+        """Return the active settings with a new client's codes, and its inbound mapping `text`."""
         old, codes = self.settings, drafted.get("counterparties", {})
         if drafted["institution"] != old.institution:
             raise SetupError(f"{self._active} is a client of {old.institution}: give that as --institution")
@@ -59,7 +60,8 @@ class Redraft:
             raise SetupError(f"give --blotter only if {self._active} has [blotter], and then always")
         if self.load_old_mapping().echo:
             raise SetupError(f"the answers of {old.name} echo fields, which a draft cannot: edit its mapping")
-        own = {"mappings": f"../mappings/{self.folder.name}", "reads": {self.inbound: self.inbound}}
+        [native] = drafted["reads"] if text.startswith(_EXTENDS) else [self.inbound]
+        own = {"mappings": f"../mappings/{self.folder.name}", "reads": {native: self.inbound}}
         return parse_toml(self._active.read_bytes()) | own | {"counterparties": codes | old.counterparties}
 
     def iter_mappings(self, text: str) -> Iterator[tuple[str, str]]:
@@ -69,7 +71,9 @@ class Redraft:
             extension = f'extends = "{self.settings.mappings}/{path.stem}"\n'
             yield path.name, extension if is_shipped else path.read_text(encoding="utf-8-sig")
         old, (top, bracket, tables) = self.load_old_mapping(), text.partition("\n[")
-        kept = tomli_w.dumps({"message": self.inbound, "answer": old.answer, "refusal": old.refusal})
+        # A client has one codec for each message type, and the old mapping may still write copies.
+        own = {} if text.startswith(_EXTENDS) else {"message": self.inbound}
+        kept = tomli_w.dumps({**own, "answer": old.answer, "refusal": old.refusal})
         top = _REPLACED_LINE.sub("", f"{top}\n").rstrip()
         yield f"{self.inbound}.toml", f"{top}\n{kept}{bracket}{tables}"
 

@@ -520,7 +520,7 @@ def decode_with_sources(
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]
     # A file's only message keeps its source, from which its reference may be generated.
-    if decoded[1:] and isinstance(decoded[1], UnreadRecords):
-        return [(decoded[0], digest), (decoded[1], digest_source(digest, 1, decoded[1]))]
+    if len(decoded[1:]) == 1 and isinstance(last := decoded[-1], UnreadRecords):
+        return [(decoded[0], digest), (last, digest_source(digest, 1, last))]
     file, first = (section.file, section.first) if section is not None else (digest, 0)
     return [(one, digest_source(file, number, one)) for number, one in enumerate(decoded, start=first)]
