@@ -70,14 +70,12 @@ LAYOUTS: dict[str, LayoutEntry] = {
     "json": LayoutEntry(
         JsonLayout,
         None,
-        _on_use("adapters.formats.json.sketch", "sketch"),
-        _on_use("adapters.formats.json.elements", "read_elements"),
+        read_elements=_on_use("adapters.formats.json.elements", "read_elements"),
     ),
     "xml": LayoutEntry(
         XmlLayout,
         None,
-        _on_use("adapters.formats.xml.sketch", "sketch"),
-        _on_use("adapters.formats.xml.elements", "read_elements"),
+        read_elements=_on_use("adapters.formats.xml.elements", "read_elements"),
     ),
     "delimited": LayoutEntry(
         DelimitedLayout,
@@ -91,7 +89,7 @@ LAYOUTS: dict[str, LayoutEntry] = {
         _on_use("adapters.formats.fixed_width.elements", "read_elements"),
     ),
 }
-"""The formats whose structure a mapping defines under [layout], in the order tried on a sample."""
+"""The formats whose structure a mapping defines under [layout]."""
 
 LINKS: dict[str, LinkEntry] = {
     "amqp": LinkEntry(AmqpLinkSettings, _on_use("adapters.links.amqp.link", "build_amqp_link")),

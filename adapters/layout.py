@@ -19,8 +19,6 @@ class SampleColumn:
 
     place: its path in a mapping. name: its label, if any. values: one per record, empty ones too. group:
     the repeating group that holds it. codes: from the client's field specification, {"1": "新規"}.
-    second_name: its text in a second header row. number_formats: of its workbook cells. doubt: a warning
-    that its numbers may use another decimal mark than the layout.
     """
 
     place: str
@@ -28,26 +26,18 @@ class SampleColumn:
     values: tuple[str, ...]
     group: str = ""
     codes: Mapping[str, str] = field(default_factory=dict)
-    second_name: str = ""
-    number_formats: tuple[str, ...] = ()
-    doubt: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class LayoutSketch:
     """A draft [layout] inferred from a client's sample file.
 
-    layout: the settings, without `name`; an empty `required` is still to be filled. remarks: review hints, by
-    setting. columns: all readable fields. groups: records may be joined into messages with `group_by`. notes:
-    text outside any column, such as titles. doubts: content that the layout cannot read.
+    layout: the settings, without `name`. columns: all readable fields. remarks: review hints, by setting.
     """
 
     layout: dict[str, Any]
     columns: tuple[SampleColumn, ...]
     remarks: Mapping[str, str] = field(default_factory=dict)
-    groups: bool = False
-    notes: tuple[str, ...] = ()
-    doubts: tuple[str, ...] = ()
 
 
 FieldSpecification = Sequence[Mapping[str, str]]
@@ -68,10 +58,11 @@ class LayoutEntry:
 
     places: lists a layout's fields; None if any name may occur. sketch: infers a layout from a sample and an
     optional field specification; returns None for another format, raises ValueError if that is inconsistent.
+    JSON and XML need none: their elements show their structure.
     read_elements: parses a file by its layout for the table reader; None if the files are tables already.
     """
 
     model: type[BaseModel]
     places: Callable[[Any], LayoutFields] | None
-    sketch: Callable[[bytes, FieldSpecification], LayoutSketch | None]
+    sketch: Callable[[bytes, FieldSpecification], LayoutSketch | None] = lambda _raw, _fields: None
     read_elements: Callable[[bytes, Any], Sequence[Element]] | None = None

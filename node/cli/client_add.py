@@ -128,7 +128,7 @@ def add(
     new.print_ssi_gaps(proposals)
     session = {"sender": sender, "host": host, "port": port, "allowed_addresses": allow, "files": files}
     answers, banks = [*map(_split_answer, answer or ())], new.check_banks(custodian or ())
-    options = DraftOptions(choices[""], partner, is_proved=True, answers=answers, is_blotter=blotter)
+    options = DraftOptions(choices[""], partner, answers=answers, is_blotter=blotter)
     with collect_samples(sample or ()) as samples:
         draft = _draft(client, new.firm, samples, fields, banks, session, options=options)
     if securities:

@@ -28,10 +28,8 @@ from node.consortium.setup.settings import load_client_settings
 from node.core.base.exit_codes import FOUND
 from node.onboarding.mapping_tools.check import MappingFinding, check_mapping_file
 from node.onboarding.mapping_tools.client_file import read_client_file
-from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.mapping_tools.examples import find_example_folders, run_example_cases
 from node.onboarding.mapping_tools.mapping_diff import diff_mappings, list_example_inputs
-from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, message_name, save_new_mapping
 from node.onboarding.mapping_tools.selection import (
     NoMappingError,
     find_fitting_mappings,
@@ -39,6 +37,8 @@ from node.onboarding.mapping_tools.selection import (
     select_mapping,
 )
 from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
+from node.onboarding.new_client.new_mapping import draft_new_mapping, message_name, save_new_mapping
+from node.onboarding.new_client.table_mapping import try_stated_table
 from node.operations.enrolment.planned_node import PlannedNode
 from node.reporting.inspection.store_reader import load_current_state
 
@@ -91,9 +91,8 @@ def new(
 ) -> None:
     """Draft a mapping from a sample: its layout and each field's likely meaning.
 
-    Each guess has a comment with its reason, marked CHECK if uncertain. Required canonical fields that the
-    sample seems to lack are marked FILL IN. Sample values that the mapping may misread are listed under
-    `undecided`; the mapping cannot be used until they are resolved.
+    CSV, Excel, JSON, XML and fixed width get a [table], as with `client add`. Open questions are listed under
+    `undecided`, each with the line that answers it; the mapping cannot be used until they are resolved.
     """
     name = message_name(output or sample)
     found = draft_new_mapping(
@@ -101,7 +100,7 @@ def new(
         name,
         role,
         fields.read_bytes() if fields else None,
-        DraftOptions(split_choices(column)),
+        split_choices(column),
     )
     files = save_new_mapping(found, output) if output else []
     if as_json:
@@ -117,7 +116,9 @@ def _try_draft(file: str, raw: bytes) -> list[MappingFinding]:
     """Report it as a mistake if a draft rejects messages of its type in its own sample."""
     draft = select_mapping(file, raw)
     native = draft.mapping.message
-    messages = try_mappings(raw, {native: draft}).messages
+    messages = (
+        try_stated_table(raw, draft) if draft.mapping.table else try_mappings(raw, {native: draft})
+    ).messages
     count = sum(one.rejected and one.message == native for one in messages)
     text = f"the draft mapping rejects {count} of the sample's messages: `yakujo map try` shows why"
     return [MappingFinding(file=file, line=None, rule="", text=text)] if count else []
@@ -166,7 +167,8 @@ def try_(
     """Show how a mapping reads a file: each client field beside its canonical field.
 
     Without --mapping and --client, the shipped mappings that fit the file are used. Parties, securities and
-    funds are looked up only for [table]. Exit code 1: the node would reject some of the messages.
+    funds are looked up only for a --client with [table]. Exit code 1: the node would reject some of the
+    messages.
     """
     if mapping and client:
         raise YakujoError("give --mapping or --client, not both")
@@ -187,6 +189,8 @@ def try_(
     settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None
     if client and any(one.mapping.table for one in mappings.values()):
         found = _try_table(raw, client, node)
+    elif table := next((one for one in mappings.values() if one.mapping.table), None):
+        found = try_stated_table(raw, table)
     else:
         found = try_mappings(raw, mappings, load_current_state(settings) if settings else None)
     if as_json:

@@ -10,9 +10,9 @@ from rich.table import Table
 from node.onboarding.mapping_tools.check import MappingFinding
 from node.onboarding.mapping_tools.examples import MappingExample
 from node.onboarding.mapping_tools.mapping_diff import MappingDifference
-from node.onboarding.mapping_tools.new_mapping import NewMapping
 from node.onboarding.mapping_tools.tree_diff import ChangedValue
 from node.onboarding.mapping_tools.trial import MappingTrial, MappingTrialMessage
+from node.onboarding.new_client.new_mapping import NewMapping
 
 
 def print_mapping_trial(console: Console, found: MappingTrial, shown_max: int) -> None:
@@ -86,7 +86,7 @@ def print_new_mapping(
         console.print(f"  {guess.at} is read as {guess.to}: {guess.why}", soft_wrap=True, markup=False)
     if found.unused:
         console.print(
-            "\nConfirm that these fields do not affect the trade: no rule reads them", style="yellow"
+            "\nConfirm that these fields do not affect the trade: they are not read", style="yellow"
         )
         console.print(f"  {', '.join(found.unused)}", soft_wrap=True, markup=False)
     if found.undecided:

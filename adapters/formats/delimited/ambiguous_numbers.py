@@ -29,7 +29,6 @@ _WITH_COMMA: Final = re.compile(  # 2.845,50, 2 845,50 and 300,-
     r"([^\w.,]{0,4}(?:[A-Z]{3} ?)?)([0-9]{1,3}(?:[.\s'’][0-9]{3})+|[0-9]+)"
     r"(?:,(?:([0-9]+)|[-–—]{1,2}))?([^0-9.,]{0,4})"
 )
-_DOTTED_DATE: Final = re.compile(r"[0-9]{1,2}\.[0-9]{1,2}\.(?:[0-9]{2}){1,2}")
 _POINT: Final = re.compile(r"([+-]?[0-9]+)\.([0-9]+)")
 _POWER: Final = re.compile(r"\s*-?[0-9](?:\.[0-9]+)?[Ee]\+[0-9]{2,3}\s*")
 
@@ -59,32 +58,6 @@ def _may_have_commas(cells: Sequence[str]) -> bool:
     """Return whether a column has such numbers. A cell without digits, such as a dash, does not count."""
     figures = [cell for cell in cells if any(map(str.isdecimal, cell))]
     return 2 * len(figures) >= sum(map(bool, cells)) > 0 and all(map(_WITH_COMMA.fullmatch, figures))
-
-
-def doubt_decimal_marks(
-    columns: Sequence[Sequence[str]], commas: Collection[int], *, has_semicolons: bool
-) -> dict[int, str]:
-    """Return, by column, a number of a sample that may be a thousand times another, and what to do.
-
-    commas: the columns that are taken to have a decimal comma. One cell alone does not prove that.
-    """
-    cells = [cell for column in columns for cell in column]
-    with_commas = sum(_DECIMAL_COMMA.fullmatch(cell) is not None for cell in cells)
-    has_points = any(map(_NO_DECIMAL_COMMA.fullmatch, cells))
-    is_european = has_semicolons or "EUR" in cells or any(map(_DOTTED_DATE.fullmatch, cells))
-    if commas:
-        marks = ".," if has_points else "," if with_commas == 1 else ""
-    else:
-        marks = "" if has_points else ".," if is_european else "."
-    doubts = {}
-    for at, column in enumerate(columns):
-        either = (found for found in map(_EITHER.fullmatch, column) if found)
-        if found := next((one for one in either if one[0][one.end(1)] in marks), None):
-            doubts[at] = (
-                f"{found[0]}, which may be {found[1]}{found[2]}, or {found[1]} and decimals: `decimal_comma` "
-                "in [layout] must name the column if, and only if, the client writes a comma before decimals"
-            )
-    return doubts
 
 
 def to_decimal_point(cell: str) -> str:

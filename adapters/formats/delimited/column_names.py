@@ -243,7 +243,7 @@ UPLOAD_NAMES: dict[str, str] = {
     "terms/bond/factor": "ファクター 連動係数 factor poolfactor currentfactor indexratio",
     "terms/bond/days_accrued": "経過日数 daysaccrued accrueddays",
 }
-"""Names that decide an uploaded column before any guess. `map new` drafts only the fees of these."""
+"""Names that decide an uploaded column before any guess."""
 
 CONVERSION_NAMES: dict[str, str] = {
     "fund/settlement_currency": NAMES["fund/settlement_currency"],

@@ -17,21 +17,10 @@ _NOTE_WIDTH_MIN: Final = 4  # from this table width on, a one-cell row is a note
 
 @dataclass(frozen=True, slots=True)
 class SampleTable:
-    """The parts of a sample.
-
-    header: the row by which the node finds the columns; None if there is none.
-    second_header: the row above or below it that has group names or units.
-    notes: titles, footers and totals. counted_besides: how many more lines than rows the last line counts;
-    None if it counts none. is_cut: there are more rows than `body` has. titles: the notes that are no totals.
-    """
+    """The parts of a sample. header: the row that names most columns; None if there is none."""
 
     header: list[str] | None
-    second_header: Row
     body: list[Row]
-    notes: list[str]
-    counted_besides: int | None
-    is_cut: bool
-    titles: list[str]
 
 
 def split_table(rows: Sequence[GridRow], width: int) -> SampleTable:
@@ -41,24 +30,12 @@ def split_table(rows: Sequence[GridRow], width: int) -> SampleTable:
     table = find_table(
         Grid(tuple(replace(row, cells=(*row.cells, *[EMPTY] * (width - len(row.cells)))) for row in top))
     )
-    headers = sorted(table.header, key=lambda row: -sum(map(bool, _texts(row.cells))))
-    names, more = next(iter(headers), None), headers[1:]
+    names = max(table.header, key=lambda row: sum(map(bool, _texts(row.cells))), default=None)
     counted = parse_row_count(_texts(rows[-1].cells)) if table.body else None
     below = [(kind, row) for kind, row in table.body if counted is None or row.line != rows[-1].line]
     trades = [row for kind, row in below if row.line not in short and _is_record(kind, row)]
     trades = [row for row in trades if not has_only_numbers(_texts(row.cells))] or trades
-    lines = {row.line for row in trades}
-    others = [(RowKind.NOTE, row) for row in (*table.titles, *more[1:])]
-    others += [(kind, row) for kind, row in below if row.line not in lines and kind is not RowKind.HEADER]
-    return SampleTable(
-        _texts(names.cells) if names else None,
-        more[0].cells if more else (),
-        [row.cells for row in trades[:ROWS_MAX]],
-        [" ".join(texts_of(row)) for _, row in others[:ROWS_MAX]],
-        None if counted is None else counted - (len(rows) - len(table.titles) - len(table.header) - 1),
-        is_cut=len(trades) > ROWS_MAX or len(top) < len(rows),
-        titles=[" ".join(texts_of(row)) for kind, row in others[:ROWS_MAX] if kind is RowKind.NOTE],
-    )
+    return SampleTable(_texts(names.cells) if names else None, [row.cells for row in trades[:ROWS_MAX]])
 
 
 def _is_record(kind: RowKind, row: GridRow) -> bool:

@@ -148,9 +148,7 @@ def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
             return None
         raise ValueError(error.errors()[0]["msg"].removeprefix("Value error, ")) from error
     _add_counts(layout, columns)
-    return LayoutSketch(
-        layout, columns, remarks, groups=not any(record.role == "parent" for record in records)
-    )
+    return LayoutSketch(layout, columns, remarks)
 
 
 def places(layout: FixedWidthLayout) -> LayoutFields:

@@ -15,9 +15,10 @@ from node.consortium.setup.package_data import shared_folder
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.instruction_check import check_instruction_mapping
 from node.onboarding.mapping_tools.selection import find_mapping_file, pair_with_codecs
+from node.pipeline.tables.meanings import FIELDS, QUANTITY_OF
 
 FILL_IN = "FILL IN"
-"""The placeholder in a draft for a value that the sample does not give."""
+"""The placeholder in field rules drafted up to release 0.8.0, for a value that the sample does not give."""
 ROWS = "rows"
 SUM, SIDE_OF_QUANTITY = "sum", "side_of_quantity"
 """Converters that may take a column of all rows."""
@@ -45,7 +46,7 @@ def check_mapping_file(given: str) -> list[MappingFinding]:
         return [MappingFinding(file=given, line=None, rule="", text=str(error).removeprefix(f"{path}: "))]
     opened: list[MappingDiagnostic] = []
     if mapping is not None:
-        found += [*_in_layout(mapping), *_answers(mapping, path)]
+        found += [*_in_layout(mapping), *_in_table(mapping), *_answers(mapping, path)]
         opened = list(_open(mapping))
         if not (found or opened):
             for loaded in islice(pair_with_codecs("", mapping), 1):
@@ -84,6 +85,14 @@ def _in_layout(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
         return
     if row.places is not None:
         yield from _misplaced(mapping, row.places(layout), reads=bool(mapping.says))
+
+
+def _in_table(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
+    """Report the columns of [table] whose field does not exist."""
+    for heading, field in mapping.table.columns.items() if mapping.table else ():
+        if field not in (*FIELDS, *FIELDS.values()) and not field.startswith(QUANTITY_OF):
+            meant = closest_match(field, FIELDS) or f"one of {', '.join(FIELDS)}"
+            yield MappingDiagnostic(f"{heading}: {field} is not a field: write {meant}", key=heading)
 
 
 def _of_layout(fault: object, known: Iterable[str]) -> MappingDiagnostic:

@@ -11,13 +11,11 @@ class DraftOptions:
     """The operator's additional input for a sample.
 
     columns: assigned pairs of field and heading. counterparty: the LEI for a sample that names none.
-    is_proved: the sample will be run against master data, so the node may derive what the sample omits.
     answers: to the questions about a table, by name. is_blotter: its rows are compared, and never sent.
     """
 
     columns: Sequence[tuple[str, str]] = ()
     counterparty: str = ""
-    is_proved: bool = False
     answers: Sequence[tuple[str, str]] = ()
     is_blotter: bool = False
 

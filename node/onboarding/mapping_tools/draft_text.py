@@ -1,39 +1,26 @@
-"""Render a draft mapping as TOML, with a comment on each guessed line."""
+"""Render the parts of a draft mapping as TOML."""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
 from typing import Any
 
 _WIDTH = 100
-
-
-@dataclass(frozen=True, slots=True)
-class DraftRule:
-    """One field rule of a draft mapping: its settings, `at` and `to` first. remark: the reason for it."""
-
-    settings: Mapping[str, Any]
-    remark: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class DraftGroup:
-    """A repeating group of a draft mapping, with its rules."""
-
-    at: str
-    to: str
-    remark: str
-    rules: Sequence["DraftRule"]
-    when: Mapping[str, list[str]] = field(default_factory=dict)
-    groups: Sequence["DraftGroup"] = ()
 
 
 def render_undecided(entries: Sequence[str]) -> Iterator[str]:
     """Write the setting that keeps a draft from being used until a person has settled its entries."""
     if entries:
         yield "undecided = [ # resolve each entry, then delete it: until then the mapping cannot be used"
-        yield from (f"    {format_toml(entry)}," for entry in entries)
+        yield from (f"    {_format_literally(entry)}," for entry in entries)
         yield "]"
+
+
+def _format_literally(text: str) -> str:
+    """Format a text without escapes if TOML allows that, so that a line in it can be copied."""
+    if not text.isprintable() or "''" in text:
+        return format_toml(text)
+    quote = "'''" if "'" in text else "'"
+    return f"{quote}{text}{quote}"
 
 
 def render_layout(layout: Mapping[str, Any], remarks: Mapping[str, str]) -> Iterator[str]:
@@ -65,28 +52,6 @@ def _setting(name: str, value: Any, remark: str = "") -> Iterator[str]:
     yield f"{name} = [{behind}"
     yield from (f"    {format_toml(each)}," for each in value)
     yield "]"
-
-
-def render_rule(rule: DraftRule, table: str = "field") -> Iterator[str]:
-    """Yield the TOML lines of one field rule."""
-    yield f"[[{table}]]" + (f" # {rule.remark}" if rule.remark else "")
-    yield from (f"{name} = {format_toml(value)}" for name, value in rule.settings.items())
-
-
-def render_group(group: DraftGroup, table: str = "group") -> Iterator[str]:
-    """Yield the TOML lines of a group, with its rules and nested groups."""
-    yield from (
-        "",
-        f"[[{table}]] # {group.remark}",
-        f"at = {format_toml(group.at)}",
-        f"to = {format_toml(group.to)}",
-    )
-    if group.when:
-        yield f"when = {format_toml(group.when)}"
-    for rule in group.rules:
-        yield from render_rule(rule, f"{table}.field")
-    for inner in group.groups:
-        yield from render_group(inner, f"{table}.group")
 
 
 def format_toml(value: Any) -> str:

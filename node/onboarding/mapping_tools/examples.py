@@ -25,6 +25,7 @@ from node.onboarding.mapping_tools.client_file import read_client_file
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError, find_mapping_file
 from node.onboarding.mapping_tools.tree_diff import ChangedValue, diff_trees
 from node.onboarding.mapping_tools.trial import apply_mapping, group_fragments
+from node.pipeline.clients.table_client import LeftOutRows, TableTrade
 
 _OF_PROJECT: Final = "tests/golden/mapping"
 _HEADER: Final = {"49": "SP1", "56": "CLIENT", "34": "2", "52": "20261120-06:31:02"}
@@ -101,9 +102,19 @@ def _run(chosen: LoadedMapping, case: Path, *, accept: bool) -> Iterator[Mapping
 
 def parse_example(chosen: LoadedMapping, raw: bytes) -> list[dict[str, Any]]:
     """Parse a client's file into the JSON form that an example's parse_example.json holds."""
+    if chosen.mapping.table is not None:
+        return [to_example_json(one) for one in _iter_table_results(chosen.decode(raw))]
     return [
         to_example_json(apply_mapping(chosen, parts)) for parts in group_fragments(chosen, chosen.decode(raw))
     ]
+
+
+def _iter_table_results(messages: Sequence[NativeMessage]) -> Iterator[MappingResult]:
+    for one in messages:
+        if isinstance(one, TableTrade):
+            yield one.result
+        elif not isinstance(one, LeftOutRows):
+            yield MappingResult((), one.problems, "", None, ())
 
 
 def to_example_json(read: MappingResult) -> dict[str, Any]:

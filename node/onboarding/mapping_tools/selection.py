@@ -15,6 +15,7 @@ from adapters.mapping.file import MappingError, load_mapping
 from adapters.mapping.rules import MappingFile
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, load_client_settings
+from node.onboarding.mapping_tools.stated_table import read_stated_table
 
 
 class NoMappingError(YakujoError):
@@ -34,9 +35,9 @@ class LoadedMapping:
     codec: Format
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
-        """Decode `raw` into native messages. Raises NoMappingError."""
+        """Decode `raw` into native messages. A table's are trades that are already read."""
         if self.mapping.table is not None:
-            raise NoMappingError(f"{self.name}: [table] needs master data: use `yakujo map try --client`")
+            return read_stated_table(raw, self.mapping)
         return self.codec.decode(raw)
 
     def reads(self, message: str) -> bool:
@@ -55,7 +56,9 @@ def select_mapping(given: str, raw: bytes = b"") -> LoadedMapping:
     if not found:
         # raises an error that explains the problem
         build_mapping_codec(mapping, FORMATS[mapping.format](kind=mapping.format), given)
-    return min(found, key=lambda one: count_problems(one.decode(raw))) if raw else found[0]
+    if not raw or mapping.table is not None:
+        return found[0]
+    return min(found, key=lambda one: count_problems(one.decode(raw)))
 
 
 def find_mapping_file(given: str) -> Path:

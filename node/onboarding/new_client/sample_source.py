@@ -70,7 +70,10 @@ def _detect_format(raw: bytes, fields: bytes | None) -> TableSource:
             raise SampleError(f"the client's list of fields: {error}: correct it") from error
         if sketch is not None:
             return TableSource(
-                form, sketch.layout, TableRule(answers=dict(_iter_listed_codes(sketch.columns)))
+                form,
+                sketch.layout,
+                TableRule(answers=dict(_iter_listed_codes(sketch.columns))),
+                sketch.remarks,
             )
     text = "the sample is not a table, a fixed-width file, or a document or message with trades"
     raise SampleError(f"{text}: give another one; save workbooks as .xlsx without a password")

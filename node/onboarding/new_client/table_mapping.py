@@ -9,6 +9,7 @@ import tomli_w
 from adapters.format import NativeMessage
 from canonical.problems import Problem
 from node.onboarding.mapping_tools.draft_text import format_toml, render_layout
+from node.onboarding.mapping_tools.selection import LoadedMapping
 from node.onboarding.mapping_tools.trial import (
     MappingTrial,
     MappingTrialField,
@@ -21,9 +22,9 @@ from node.onboarding.new_client.contract_questions import COLUMN_OF
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.table_client import LeftOutRows, TableClient, TableTrade
-from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import IGNORED
+from node.pipeline.tables.meanings import ACCOUNT, IGNORED
 from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.questions import Question, Scope
 from node.pipeline.tables.rows import Row
@@ -52,7 +53,11 @@ def render_table_mapping(survey: TableSurvey) -> str:
     source = survey.source
     head = {"format": source.format, "message": "trades", **name_answer_mappings(source.format)}
     layout = source.layout if source.is_document else {"columns": survey.file.headings}
-    lines = [*(f"{name} = {format_toml(one)}" for name, one in head.items()), "", *render_layout(layout, {})]
+    lines = [
+        *(f"{name} = {format_toml(one)}" for name, one in head.items()),
+        "",
+        *render_layout(layout, source.remarks),
+    ]
     lines += ["", "[table]", f'key = "{rule.key}"', f'files = "{rule.files}"']
     lines += tomli_w.dumps(
         rule.model_dump(include={"paths", "funds", "envelope"}, exclude_defaults=True)
@@ -97,8 +102,27 @@ def _render(settings: Mapping[str, str]) -> Iterator[str]:
 def try_table(raw: bytes, client: TableClient, parser: MessageParser) -> MappingTrial:
     """Show each cell of a file beside the value that the node reads."""
     [(native, name), *_] = client.settings.reads.items()
-    messages, mapping = list[MappingTrialMessage](), f"{client.settings.mappings}/{name}"
-    for one, cells in (_iter_blotter_rows if client.settings.blotter else _iter_trades)(raw, client, parser):
+    if client.settings.blotter:
+        readings = _iter_blotter_rows(raw, client, parser)
+    else:
+        readings = _iter_trades(client.read_file(raw, parser.directory.state, parser.contract))
+    return _build_trial(readings, native, f"{client.settings.mappings}/{name}")
+
+
+def try_stated_table(raw: bytes, chosen: LoadedMapping) -> MappingTrial:
+    """Show a file as `try_table` does, but without a node: codes stand as they are written."""
+    readings = ((one, map(_hide_placeholder, cells)) for one, cells in _iter_trades(chosen.decode(raw)))
+    return _build_trial(readings, chosen.mapping.message, chosen.name)
+
+
+def _hide_placeholder(cell: MappingTrialField) -> MappingTrialField:
+    is_code = cell.value and cell.canonical in (COUNTERPARTY, SECURITY, ACCOUNT)
+    return cell.model_copy(update={"value": cell.text}) if is_code else cell
+
+
+def _build_trial(readings: Iterable[_Reading], native: str, mapping: str) -> MappingTrial:
+    messages = list[MappingTrialMessage]()
+    for one, cells in readings:
         trade = one if isinstance(one, TableTrade) else None
         problems = trade.result.problems if trade else one.problems
         messages.append(
@@ -118,8 +142,8 @@ def try_table(raw: bytes, client: TableClient, parser: MessageParser) -> Mapping
     )
 
 
-def _iter_trades(raw: bytes, client: TableClient, parser: MessageParser) -> Iterator[_Reading]:
-    for one in client.read_file(raw, parser.directory.state, parser.contract):
+def _iter_trades(messages: Iterable[NativeMessage]) -> Iterator[_Reading]:
+    for one in messages:
         if isinstance(one, TableTrade):
             yield one, _iter_cells(one.file, [row for part in one.parts for row in part.sources])
         elif isinstance(one, LeftOutRows):

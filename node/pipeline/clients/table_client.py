@@ -100,21 +100,28 @@ class TableClient(Client):
 
         digest: the file's, by which a rebooking finds the answer to its cancellation.
         """
-        if not isinstance(file := self.open_file(raw, state, contract), LinkFile):
-            return self._reject(file)
+        return self.split_file(self.open_file(raw, state, contract), self._native, digest)
+
+    @classmethod
+    def split_file(
+        cls, file: LinkFile | list[Problem], native: str, digest: str = ""
+    ) -> tuple[NativeMessage, ...]:
+        """Split an opened file as `read_file` does. native: the name of its messages."""
+        if not isinstance(file, LinkFile):
+            return cls._reject(file)
         left_out = (
             [LeftOutRows("", {}, lines=file.skipped)]
             if file.skipped and file.layout.contract.knows_sample
             else []
         )
         if not file.drafts and (file.problems or not left_out):
-            return self._reject(file.problems or [build_finding_problem(Finding("no_table"))])
+            return cls._reject(file.problems or [build_finding_problem(Finding("no_table"))])
         titles = repr(
             [one.text for one in file.layout.notes if one.states_terms or one.codes or one.status_word]
         )
         trades = tuple(
             TableTrade(
-                self._native,
+                native,
                 {"@rows": cells, "@titles": titles},
                 line=locate_line("", one.line)[1],
                 file=file,
@@ -131,12 +138,13 @@ class TableClient(Client):
             problems = list(dict.fromkeys(problem for one in trades for problem in one.result.problems))
             if len(trades) > 1 or any(file.may_change(one.draft) for one in trades):
                 problems[PROBLEMS_PER_MESSAGE_MAX - 1 :] = [build_finding_problem(Finding("file_rejected"))]
-            return self._reject(problems)
+            return cls._reject(problems)
         lines = {one.draft.line for one in stopped}
         going = [replace(one, is_beside_stopped=bool(lines)) for one in trades if one.draft.line not in lines]
         return (*_order_changes_first(file, going, digest), *_reject_rows(file, stopped), *left_out)
 
-    def _reject(self, problems: Sequence[Problem]) -> tuple[NativeMessage]:
+    @staticmethod
+    def _reject(problems: Sequence[Problem]) -> tuple[NativeMessage]:
         return (NativeMessage("", {}, tuple(dict.fromkeys(problems))[:PROBLEMS_PER_MESSAGE_MAX]),)
 
     @override

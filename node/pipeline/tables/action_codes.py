@@ -55,22 +55,14 @@ class ActionCodes:
     cancel: list[str]
 
 
-def infer_action_codes(column: SampleColumn | None) -> ActionCodes:
-    """Classify a column's codes by the client's legend, or else by the best-fitting known set of codes.
+def infer_action_codes(column: SampleColumn) -> ActionCodes:
+    """Classify a column's codes by the best-fitting known set of codes.
 
     Any other code counts as new, unless it begins like a word for amend or cancel: "Cancelled".
     """
-    seen = list(dict.fromkeys(column.values)) if column else []
-    if column and column.codes:
-        own: list[list[str]] = [[], [], []]
-        for code, word in column.codes.items():
-            place = next((p for family in _FAMILIES for p, w in enumerate(family) if w == word.upper()), None)
-            if place is not None:
-                own[place].append(code)
-        if any(own):
-            return ActionCodes(*own)
+    seen = list(dict.fromkeys(column.values))
     plain = {value.upper(): value for value in seen}
-    initials = tuple(word[0].upper() for word in re.findall(r"\w+", column.name if column else ""))
+    initials = tuple(word[0].upper() for word in re.findall(r"\w+", column.name))
     family = max(_FAMILIES, key=lambda codes: (sum(code in plain for code in codes), codes == initials))
     others = seen
     new, amend, cancel = list[str](), list[str](), list[str]()
@@ -109,15 +101,9 @@ def match_case(code: str, like: str) -> str:
     return code.lower() if like.islower() else code.capitalize() if like.istitle() and len(like) > 1 else code
 
 
-def infer_side_codes(column: SampleColumn | None) -> dict[str, str]:
+def infer_side_codes(column: SampleColumn) -> dict[str, str]:
     """Map a column's codes to "buy" and "sell", adding the opposite code if the sample has only one."""
-    seen = dict.fromkeys(value for value in column.values if value) if column else {}
-    meanings = {code: word.upper() for code, word in column.codes.items()} if column else {}
-    sides = {
-        code: "buy" if word in BUY else "sell" for code, word in meanings.items() if word in (*BUY, *SELL)
-    }
-    if len(set(sides.values())) > 1:
-        return sides
+    seen = dict.fromkeys(value for value in column.values if value)
     if set(seen) & {"1", "2", "3"} and not any(value.upper() in (*BUY, *SELL) for value in seen):
         return _EXCHANGE if "3" in seen else _FIX
     found: dict[str, str] = {}

@@ -49,7 +49,7 @@ _TRADED, _SETTLEMENT = "terms/trade_date", "terms/settlement_date"
 IGNORED = recogniser.IGNORED
 SIDE = "terms/side"
 ISIN, CUSIP, SEDOL, TICKER = (f"{SECURITY}/{one}" for one in ("isin", "cusip", "sedol", "ticker"))
-SECURITY_CODES = (SECURITY, ISIN, CUSIP, SEDOL, TICKER)
+
 VENUE = "terms/venue"
 MARKET, COUNTRY, PRODUCT, SECURITY_NAME = (
     f"security_{one}" for one in ("market", "country", "product", "name")
@@ -68,15 +68,9 @@ _MIC = re.compile(r"X[A-Z]{3}")
 _NUMBER = re.compile(r"-?[0-9]+(\.[0-9]+)?|-?\.[0-9]+")
 _FEE = re.compile(r"-?(?:0|\d{0,3}\.\d+)")
 _LETTERS_MIN, _KANJI_MIN = 3, 2  # shortest meaningful part of a name
-_ATTRIBUTE = ".@"  # prefix of an XML attribute's name
 _NAMES_OF_THINGS = ("name", "名", "名称", "description", "desc")  # labels that accompany codes
 _NAMES_OF_KINDS = ("idtype", "identifiertype", "source", "securitytype", "instrumenttype", "accounttype")
-_SAYS_LITTLE = (
-    *("id", "code", "bic", "lei", "ref", "reference", "no", "number", "key"),
-    *("value", "amount", "name"),
-)
-"""Generic names, meaningful only together with their parent element's name."""
-_NAMED_PARTLY, _PART_ALONE, _EXACT = 1.0, 0.5, 0.1
+_NAMED_PARTLY, _EXACT = 1.0, 0.1
 _NAMED_AS_ROW_NUMBER = 2.2
 _WORDS_MAX = 12  # of a name
 _ODD_SHARE = 5  # one value in this many may be an outlier
@@ -184,14 +178,12 @@ _BY_VALUE = (
 )
 
 
-def guess_columns(
-    columns: Sequence[SampleColumn], chosen: Mapping[str, str] | None = None
-) -> list[ColumnGuess]:
-    """Guess each column's meaning; omit columns with no evidence. chosen: the user's meanings, by place."""
-    found = recognise_trade_columns(columns, _fits_name, chosen=chosen)
-    taken = {*(chosen or ()), *(guess.column.place for guess in found.values())}
+def guess_columns(columns: Sequence[SampleColumn]) -> list[ColumnGuess]:
+    """Guess each column's meaning; omit columns with no evidence."""
+    found = recognise_trade_columns(columns, _fits_name)
+    taken = {guess.column.place for guess in found.values()}
     for to, fits, what in _BY_VALUE:
-        like = [c for c in columns if c.place not in taken and any(c.values) and "/" not in c.place]
+        like = [c for c in columns if c.place not in taken and any(c.values)]
         like = [column for column in like if mostly_fits(column, fits, _FITTING_MIN) and _may_be(column, to)]
         if to == _SETTLEMENT and _TRADED in found:
             like = [column for column in like if _is_never_before(column, found[_TRADED].column)]
@@ -212,7 +204,6 @@ def recognise_trade_columns(
     columns: Sequence[SampleColumn],
     fits: Callable[[SampleColumn, str], bool],
     evidence: Mapping[str, Callable[[SampleColumn], float]] | None = None,
-    chosen: Mapping[str, str] | None = None,
 ) -> dict[str, ColumnGuess]:
     """Run the recogniser with the fields of a trade.
 
@@ -227,7 +218,7 @@ def recognise_trade_columns(
         to: ColumnField(names, partial(accepts, to=to), scores.get(to, lambda _: 0))
         for to, names in NAMES.items()
     }
-    return recognise_columns(columns, fields, chosen, _score)
+    return recognise_columns(columns, fields, None, _score)
 
 
 def _score_sides(column: SampleColumn) -> float:
@@ -238,13 +229,13 @@ def _score_sides(column: SampleColumn) -> float:
         return CONCLUSIVE + SUGGESTIVE if share == 1 else SUGGESTIVE
     if share and is_named(column.name, SIDE_OR_OTHER):
         return CONCLUSIVE + _EXACT if share == 1 and has_words else NAMED
-    if 2 * share < 1 or "/" in column.place or not any(one.upper() in (*BUY, *SELL) for one in column.values):
+    if 2 * share < 1 or not any(one.upper() in (*BUY, *SELL) for one in column.values):
         return 0
     return CONCLUSIVE if has_words or UNNAMED.fullmatch(column.name) else SUGGESTIVE
 
 
 def _score_isins(column: SampleColumn) -> float:
-    return CONCLUSIVE if "/" not in column.place and measure_share(column, is_isin) == 1 else 0
+    return CONCLUSIVE if measure_share(column, is_isin) == 1 else 0
 
 
 def _cancels_some(column: SampleColumn, taken: Collection[str]) -> bool:
@@ -277,11 +268,6 @@ def is_blank(text: str) -> bool:
     return not text or is_dash(text) or is_ditto(text)
 
 
-def find_named_currency(column: SampleColumn) -> str:
-    """Return the currency that a column's name states; empty if it states none."""
-    return find_hints(column.name).currency
-
-
 def _may_be(column: SampleColumn, to: str) -> bool:
     """Return whether a column's name allows a meaning: an order's date or limit is not the trade's."""
     if to == _SETTLEMENT and has_word(column.name, "order execution exec filled placed"):
@@ -294,7 +280,7 @@ def _may_be(column: SampleColumn, to: str) -> bool:
         is_text = mostly_fits(column, FITS[to]) and measure_share(column, states_side) < 1
         if to == PRODUCT and is_named(column.name, "product 商品"):  # it may hold the security's name
             is_text = _all(column, lambda text: bool(read_product(text)) or " " not in text)
-        return is_text and "/" not in column.place and is_named(column.name, NAMES[to])
+        return is_text and is_named(column.name, NAMES[to])
     if (to.startswith(SECURITY) and has_word(column.name, _OTHER_SECURITY)) or (
         to == "reference" and normalize_name(column.name).endswith(("exchange", "market", "price", "rate"))
     ):
@@ -345,22 +331,7 @@ def _day(text: str) -> str:
 
 def _score(column: SampleColumn, known: str) -> float:
     """Score a column's name against known names: a whole match, or one that covers most of it."""
-    *_, part, own = ["", *column.place.split("/")]
-    if own.startswith(_ATTRIBUTE):
-        part, own = part or column.group.rpartition("/")[2], own.removeprefix(_ATTRIBUTE)
-    # such as Broker/BIC: score the whole path, else the parent alone
-    if part and normalize_name(own) in _SAYS_LITTLE:
-        is_for_all = any(column.values) and _all(column, lambda value: is_lei(value) or is_bic(value))
-        whole = _score_of(f"{part} {own}", known)
-        return max(whole + (whole > 0 and is_for_all), _score_of(part, known) - _PART_ALONE)
-    # such as Dates/Trade, meaning the trade date
-    if part and normalize_name(f"{own}{part}").removesuffix("s") in known.split():
-        return NAMED + 2 * _EXACT
-    return max(_score_of(column.name, known), _score_of(own, known) if part else 0)
-
-
-def _score_of(name: str, known: str) -> float:
-    name, simplified = simplify_name(name)
+    name, simplified = simplify_name(column.name)
     if not simplified:
         return 0
     if rank_heading(name, known) is not None:

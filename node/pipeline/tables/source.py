@@ -21,6 +21,7 @@ class TableSource:
     format: str = DELIMITED
     layout: Mapping[str, Any] = field(default_factory=dict[str, Any])
     rule: TableRule = field(default_factory=TableRule)
+    remarks: Mapping[str, str] = field(default_factory=dict[str, str])  # on a sample's layout, by setting
 
     @classmethod
     def of(cls, mapping: MappingFile) -> Self:

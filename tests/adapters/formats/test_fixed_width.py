@@ -11,6 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import ValidationError
+from scenes.messages.drafted_mappings import draft
 from scenes.messages.mapping_scene import GIVEN
 
 from adapters.format import NativeMessage
@@ -22,7 +23,7 @@ from adapters.formats.fixed_width.values import format_field, parse_field
 from adapters.mapping.file import MappingFile, load_mapping
 from adapters.mapping.mapping import read_native, write_native
 from canonical.problems import Rule
-from node.onboarding.mapping_tools.new_mapping import draft_new_mapping
+from node.onboarding.mapping_tools.stated_table import read_stated_table
 
 PAGE = Path(__file__).parents[3] / "docs" / "reference" / "fixed-width.md"
 
@@ -311,14 +312,16 @@ FIELDS = """レコード,項目名,バイト数,属性,説明
 
 def test_a_first_mapping_for_blocks_with_their_funds(families: tuple, tmp_path: Path):
     """From the client's own list of fields; it reads what the mapping on the page reads."""
-    (tmp_path / "new.toml").write_text(
-        draft_new_mapping(FAMILIES, "orders", None, FIELDS.encode()).file, encoding="utf-8"
+    new = load_mapping(
+        Path(draft(tmp_path, FAMILIES, "ignored", "ignored", "JPY", "irrelevant", fields=FIELDS.encode()))
     )
-    new = load_mapping(tmp_path / "new.toml")
     trailer = new.layout["records"][-1]
     assert trailer["counts"] == {"取引件数": "parent", "明細件数": "detail"}
     assert trailer["totals"] == {"数量合計": "数量"}
     mapping, codec = families
     told = [read_native(mapping, (one,), GIVEN).messages for one in codec.decode(FAMILIES)]
-    own = FixedWidthSettings().codec(new.message, new.layout)
-    assert [read_native(new, (one,), GIVEN).messages for one in own.decode(FAMILIES)] == told
+    own = [one.result.messages for one in read_stated_table(FAMILIES, new)]
+    looked_up = {"broker": True, "investor": True, "terms": {"instrument"}}
+    assert [[one.model_dump(exclude=looked_up) for one in each] for each in own] == [
+        [one.model_dump(exclude=looked_up) for one in each] for each in told
+    ]

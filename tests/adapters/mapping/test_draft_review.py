@@ -1,117 +1,100 @@
 """`yakujo map new` reads what a sample states, or leaves it undecided so that the draft cannot be used."""
 
-import re
-from io import BytesIO
 from pathlib import Path
 
 import pytest
-from openpyxl import Workbook
+from scenes.messages.drafted_mappings import MONEY, TRADE, draft, table, workbook
+from scenes.messages.drafted_mappings import read as read_with
 from typer.testing import CliRunner
 
 from node.cli.map import map as map_command
-from node.onboarding.mapping_tools.draft_options import DraftOptions
-from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, save_new_mapping
-from node.onboarding.mapping_tools.selection import select_mapping
-from node.onboarding.mapping_tools.trial import try_mappings
-
-TRADE = {"Ref": "T1", "Trade Date": "2026-12-25", "Settle Date": "2026-12-29", "Broker": "EXSCJPJT"}
-TRADE |= {"Side": "Buy", "Code": "7203", "Fund": "F1", "Qty": "1000", "Price": "2850"}
-MONEY = {"Commission": "2850", "Tax": "285", "Net": "2853135"}
+from node.onboarding.new_client.new_mapping import draft_new_mapping
 
 
-def table(
-    *changes: dict,
-    renamed: dict | None = None,
-    above: str = "",
-    second: str = "",
-    below: str = "",
-    between: str = ",",
-) -> bytes:
-    rows = [TRADE | {"Ref": f"T{n}"} | change for n, change in enumerate(changes or [{}], start=1)]
-    header = [(renamed or {}).get(name, name) for name in rows[0]]
-    lines = [above, between.join(header), second, *(between.join(row.values()) for row in rows), below]
-    return "\n".join(filter(None, lines)).encode()
-
-
-def workbook(rows: list, formats: dict | None = None, merged: tuple = (), title: str = "Sheet") -> bytes:
-    book = Workbook()
-    sheet = book.active
-    sheet.title = title
-    for row in rows:
-        sheet.append(row)
-    for cell, code in (formats or {}).items():
-        sheet[cell].number_format = code
-    for cells in merged:
-        sheet.merge_cells(cells)
-    book.save(file := BytesIO())
-    return file.getvalue()
-
-
-def read(folder: Path, sample: bytes, file: bytes = b"", **columns: str) -> list[dict[str, str]]:
-    """Draft a mapping, delete what is undecided, and return the values or problems of each message."""
-    options = DraftOptions(list(columns.items()))
-    save_new_mapping(draft_new_mapping(sample, "trades", None, None, options), path := folder / "trades.toml")
-    path.write_text(re.sub(r"(?s)undecided = \[.*?\n\]\n", "", path.read_text("utf-8")), "utf-8")
-    messages = try_mappings(file or sample, {"trades": select_mapping(str(path), file or sample)}).messages
-    return [
-        {f.canonical: f.problem or f.value for f in one.fields} | {"ok": not one.rejected} for one in messages
-    ]
+def read(folder: Path, sample: bytes, file: bytes = b"", **columns: str) -> list[dict]:
+    """Read a file with the mapping of a sample that leaves nothing undecided."""
+    return read_with(draft(folder, sample, **columns), file or sample)
 
 
 CELLS = [list(TRADE), [*list(TRADE.values())[:-2], 1000, 2.854]]
 UNDECIDED = {
-    "currency in a title": (table(above="Currency: USD"), "names USD"),
-    "currency in a footer": (table(below="※金額はすべて米ドル建て"), "names USD"),
-    "currency in a format": (workbook(CELLS, {"I2": "0.00 [$€-407]"}), "cell format of 'Price' names EUR"),
-    "currency in a sheet's name": (workbook(CELLS, title="HKD trades"), "names HKD"),
-    "currency in a second header": (table(second=",,,,,,,(shares),(EUR)"), "names EUR"),
-    "currency in a remark": (table({"Note": "price in USD"}), "names USD"),
-    "currency in an unknown column": (table({"建値": "ユーロ"}), "names EUR"),
-    "currency against its column": (table({"Ccy": "JPY"}, renamed={"Price": "Price (USD)"}), "'Ccy' has JPY"),
-    "currency left empty": (table({"Ccy": "USD"}, {"Ccy": ""}), "empty in some rows"),
-    "two currencies": (table(MONEY, renamed={"Price": "Price (USD)", "Net": "Net (JPY)"}), "set `currency`"),
-    "any dollar": (table(renamed={"Price": "Price ($)"}), "dollars without a country"),
-    "pence": (table({"Ccy": "GBP"}), "minor_price=Price"),
-    "unit in a title": (table(above="約定一覧,（単位：千株、円）"), "units of 1,000"),
-    "unit of a quantity": (table(renamed={"Qty": "数量（百株）"}), "units of 100,"),
-    "unit in a name": (table(renamed={"Price": "単価（百円）"}), "units of 100,"),
-    "unit in a second header": (table(second=",,,,,,,'000,"), "units of 1,000"),
-    "unit in a format": (workbook(CELLS, {"H2": '0"千株"'}), "units of 1,000"),
-    "lots": (table(renamed={"Qty": "Qty (lots)"}), "lots"),
-    "percent": (workbook(CELLS, {"H2": "0%"}), "percent"),
-    "tax in a read column": (table(MONEY, renamed={"Commission": "Comm incl. VAT"}), "tax is included"),
-    "tax in an unread column": (table({"手数料（税込）": "3135"}), "tax is included"),
-    "tax in a title": (table(MONEY, above="手数料は税込です"), "tax is included"),
-    "unread commission": (table({"Commission": "2850"}), "looks like fund/commission"),
-    "gross that disagrees": (table({"Gross": "2850000000"}), "looks like fund/gross"),
-    "net that disagrees": (table({"Net": "2853135000"}), "looks like fund/net"),
-    "day or month": (table({"Trade Date": "12/01/2026", "Settle Date": "12/03/2026"}), "the month first"),
-    "another date in a title": (table(above="約定日：令和8年12月24日"), "has other dates"),
+    "a rate": (table({"Comm (bps)": "10"}), "Comm (bps)"),
+    "a footer": (table(below="Report date: 2026-12-26"), "Report date"),
+    "currency in a footer": (table(below="※金額はすべて米ドル建て"), "title_text"),
+    "currency in a remark": (table({"Note": "price in USD"}), "unread:Note"),
+    "currency in an unknown column": (table({"建値": "ユーロ"}), "unread:建値"),
+    "currency left empty": (
+        table({"Code": "IBM", "Ccy": "USD"}, {"Code": "IBM", "Ccy": ""}),
+        "trial_currency",
+    ),
+    "no market": (table({"Code": "2330"}), "trial_currency"),
+    "any dollar": (table(renamed={"Price": "Price ($)"}), "In which currency"),
+    "pence": (table({"Ccy": "GBP"}), "price_unit:GBP"),
+    "unit in a name": (table(renamed={"Price": "単価（百円）"}), "price_unit:単価"),
+    "lots": (table(renamed={"Qty": "Qty (lots)"}), "quantity_unit"),
+    "unread commission": (table({"Commission": "2850"}), "include consumption tax"),
+    "net that disagrees": (table({"Net": "2853135000"}), "unsent_amounts"),
+    "day or month": (table({"Trade Date": "12/01/2026", "Settle Date": "12/03/2026"}), "date_order"),
+    "point": (table({"Qty": "1.000", "Price": "2.854"}, between=";"), "decimal_mark"),
+    "comma": (table({"Price": "2,854"}, between=";"), "decimal_mark"),
+    "one decimal comma": (table({"Qty": "1,000"}, {"Qty": "2,00"}, between="\t"), "decimal_mark"),
+    "cancelled in a remark": (table({"備考": ""}, {"備考": "取消"}), "status:備考"),
+    "void in a long text": (table({"Desk": "A"}, {"Desk": "now VOID, said Kim"}, between="|"), "status:Desk"),
+    "cancel flag": (table({"取消区分": "0"}, {"取消区分": "1"}), "取消区分"),
+    "rejected": (table({"Status": "Filled"}, {"Status": "Rejected"}), "status:Status"),
+    "cancelled in a title": (table(above="Cancelled trades"), "title_status"),
+    "numbered sides": (table({"Side": "1"}), "side_code:1"),
+    "unnamed column": (table({"": "CXL"}), "CXL"),
+    "name twice": (table({"X": "19"}, renamed={"X": "Price"}), "column 10"),
+    "place of settlement": (table({"PSET": "MGTCBEBE"}), "PSET"),
+    "another account": (table({"Deliver to A/C": "AB-778"}), "Deliver to A/C"),
+    "running total": (table(renamed={"Ref": "ExecID", "Qty": "CumQty"}), "CumQty"),
+    "long sample": (table(*[{"Desk": ""}] * 1001, {"Desk": "VOID"}), "VOID"),
+}
+APPLIED = {
+    "currency in a title": (table({"Code": "IBM"}, above="Currency: USD"), "block/price", "2850 USD"),
+    "currency in a format": (workbook(CELLS, {"I2": "0.00 [$€-407]"}), "block/price", "2.854 EUR"),
+    "currency in a sheet's name": (
+        workbook([CELLS[0], [*(TRADE | {"Code": "1299"}).values()]], title="HKD trades"),
+        "block/price",
+        "2850 HKD",
+    ),
+    "currency in a second header": (table(second=",,,,,,,(shares),(EUR)"), "block/price", "2850 EUR"),
+    "unit in a title": (table(above="約定一覧,（単位：千株、円）"), "block/quantity", "1000000"),
+    "unit of a quantity": (table(renamed={"Qty": "数量（百株）"}), "block/quantity", "100000"),
+    "unit in a second header": (table(second=",,,,,,,'000,"), "block/quantity", "1000000"),
+    "unit in a format": (workbook(CELLS, {"H2": '0"千株"'}), "block/quantity", "1000000"),
+    "tax in a heading": (table({"手数料（税込）": "3135"}), "funds/0/commission", "2850 JPY"),
     "date in a title alone": (
         table(above="For value date 29 Dec 2026", renamed={"Settle Date": "Created"}),
-        "only col",
+        "terms/settlement_date",
+        "2026-12-29",
     ),
-    "point": (table({"Qty": "1.000", "Price": "2.854"}, between=";"), "'Qty' has 1.000"),
-    "comma": (table({"Price": "2,854"}, between=";"), "'Price' has 2,854"),
-    "one decimal comma": (table({"Qty": "1,000"}, {"Qty": "2,00"}, between="\t"), "'Qty' has 1,000"),
-    "cancelled in a remark": (table({"備考": ""}, {"備考": "取消"}), "rows with 取消"),
-    "void in a long text": (
-        table({"Desk": "A"}, {"Desk": "now VOID, said Kim"}, between="|"),
-        "rows with now VOID",
-    ),
-    "status": (table({"Status": "Filled"}, {"Status": "Cancelled"}), "Cancelled cancels a trade"),
-    "cancel flag": (table({"取消区分": "0"}, {"取消区分": "1"}), "not an ordinary trade"),
-    "rejected": (table({"Status": "Filled"}, {"Status": "Rejected"}), "not an ordinary trade"),
-    "cancelled in a title": (table(above="Cancelled trades"), "says Cancelled"),
-    "numbered sides": (table({"Side": "1"}), "1 means buy in FIX"),
-    "row counter": (table({"Ref": "1"}, {"Ref": "2"}, renamed={"Ref": "No."}), "counts from 1"),
-    "unnamed column": (table({"": "CXL"}), "column 10 has values"),
-    "name twice": (table({"X": "19"}, renamed={"X": "Price"}), "an earlier one, 'Price'"),
-    "place of settlement": (table({"PSET": "MGTCBEBE"}), "settlement detail"),
-    "another account": (table({"Deliver to A/C": "AB-778"}), "settlement detail"),
-    "running total": (table(renamed={"Ref": "ExecID", "Qty": "CumQty"}), "running total"),
-    "long sample": (table(*[{}] * 1001), "first 1,000 rows"),
+    "status": (table({"Status": "Filled"}, {"Status": "Cancelled"}), "kinds", ["cancellation"]),
 }
+REJECTED = {
+    "currency against its column": table({"Ccy": "JPY"}, renamed={"Price": "Price (USD)"}),
+    "two currencies": table(MONEY, renamed={"Price": "Price (USD)", "Net": "Net (JPY)"}),
+    "percent": workbook(CELLS, {"H2": "0%"}),
+    "tax in a read column": table(MONEY, renamed={"Commission": "Comm incl. VAT"}),
+    "tax in a title": table(MONEY, above="手数料は税込です"),
+    "gross that disagrees": table({"Gross": "2850000000"}),
+    "another date in a title": table(above="約定日：令和8年12月24日"),
+    "row counter": table({"Ref": "1"}, {"Ref": "2"}, renamed={"Ref": "No."}),
+}
+
+
+@pytest.mark.parametrize("case", APPLIED)
+def test_a_draft_applies_a_clear_statement(tmp_path: Path, case: str):
+    sample, place, value = APPLIED[case]
+    assert value in [one.get(place) for one in read(tmp_path, sample)]
+
+
+@pytest.mark.parametrize("case", REJECTED)
+def test_a_sample_that_contradicts_itself_is_reported(tmp_path: Path, case: str):
+    (sample := tmp_path / "sample").write_bytes(REJECTED[case])
+    new = CliRunner().invoke(map_command, ["new", str(sample), "--output", str(tmp_path / "own.toml")])
+    assert "the draft mapping rejects 1 of the sample's messages" in new.output
 
 
 @pytest.mark.parametrize("case", UNDECIDED)
@@ -123,13 +106,13 @@ def test_a_doubtful_guess_of_a_draft_is_undecided(case: str):
 DECIDED = {
     "plain": table(MONEY),
     "yen and shares": table(above="約定一覧（単位：株、円）", renamed={"Price": "単価（円）"}),
-    "the same date in a title": table(above="Trade date: 25 Dec 2026", below="Report date: 2026-12-26"),
+    "the same date in a title": table(above="Trade date: 25 Dec 2026"),
     "tax apart": table(MONEY, renamed={"Commission": "手数料（税抜）", "Net": "受渡金額（税込）"}),
     "gross that agrees": table({"Gross": "2850000"}),
     "a proven point": table({"Price": "2.854"}, {"Price": "2850.5"}),
     "a stored number": workbook(CELLS),
     "an agreed cancellation": table({"Action": "NEW"}, {"Action": "CANCEL"}),
-    "decoys": table({"Trader": "Kim", "Order Qty": "5000", "Limit Price (USD)": "19", "Comm (bps)": "10"}),
+    "decoys": table({"Trader": "Kim", "Order Qty": "5000", "Limit Price (USD)": "19"}),
 }
 
 
@@ -141,13 +124,21 @@ def test_a_clear_sample_leaves_nothing_undecided(tmp_path: Path, case: str):
 
 def test_an_undecided_draft_passes_neither_check_nor_try(tmp_path: Path):
     sample, mapping = tmp_path / "sample.csv", str(tmp_path / "own.toml")
-    sample.write_bytes(table({"Trader": "Kim"}, above="Currency: USD"))
+    sample.write_bytes(table({"Trader": "Kim", "Ccy": "GBP"}))
     new = CliRunner().invoke(map_command, ["new", str(sample), "--output", mapping])
-    assert (new.exit_code, "names USD" in new.output, "  Trader" in new.output) == (0, True, True)
+    assert (new.exit_code, "price_unit:GBP" in new.output, "  Trader" in new.output) == (0, True, True)
     assert CliRunner().invoke(map_command, ["check", mapping]).exit_code == 1
     refused = CliRunner().invoke(map_command, ["try", str(sample), "--mapping", mapping])
-    assert "names USD" in str(refused.exception)
-    assert read(tmp_path / "decided", sample.read_bytes())[0]["block/price"] == "2850 USD"
+    assert "price_unit:GBP" in str(refused.exception)
+    decided = draft(tmp_path / "decided", sample.read_bytes(), "minor")
+    assert read_with(decided, sample.read_bytes())[0]["block/price"] == "28.5 GBP"
+
+
+def test_an_answered_currency_does_not_overrule_a_later_title(tmp_path: Path):
+    trade = {"Code": "US4592001014"}
+    mapping = draft(tmp_path, sample := table(trade, above="Currency: $"), "USD")
+    assert read_with(mapping, sample)[0]["block/price"] == "2850 USD"
+    assert read_with(mapping, table(trade, above="Currency: EUR"))[0].get("block/price") != "2850 USD"
 
 
 def test_a_currency_in_the_name_of_the_price_is_read(tmp_path: Path):
@@ -167,22 +158,22 @@ def test_a_header_of_two_rows_is_read(tmp_path: Path):
     [message] = read(tmp_path / "all", workbook(rows, merged=merged))
     assert (message["ok"], message["funds/0/consumption_tax"]) == (True, "285 JPY")
     rows[0][9] = "Desk"  # the upper row then has all required columns
-    assert read(tmp_path / "split", workbook(rows, merged=merged))[0]["ok"]
+    assert read(tmp_path / "split", workbook(rows, merged=merged), ignored="Desk")[0]["ok"]
 
 
-@pytest.mark.parametrize("name", ["Qty", "Price", "Side", "Trade Date", "Broker"])
+@pytest.mark.parametrize("name", ["Qty", "Price", "Side", "Trade Date"])
 def test_an_odd_cell_rejects_its_row_alone(tmp_path: Path, name: str):
     usual = {"Trade Date": "25.12.2026", "Settle Date": "05.01.2027", "Qty": "1.000", "Price": "2.850,5"}
     odd = usual | {name: "1" if name == "Side" else "tbc"}
-    first, second, third = read(tmp_path, table(usual, usual, odd, between=";"))
+    first, second, third = read(tmp_path, table(usual, between=";"), table(usual, usual, odd, between=";"))
     assert (first["ok"], second["ok"], third["ok"]) == (True, True, False)
-    places = ("block/quantity", "block/price", "terms/side", "terms/settlement_date", "broker/bic")
-    assert [first[place] for place in places] == ["1000", "2850.5 JPY", "buy", "2027-01-05", "EXSCJPJT"]
+    places = ("block/quantity", "block/price", "terms/side", "terms/settlement_date")
+    assert [first[place] for place in places] == ["1000", "2850.5 JPY", "buy", "2027-01-05"]
 
 
-def test_a_later_file_in_thousands_is_rejected(tmp_path: Path):
+def test_a_later_file_in_thousands_is_read_in_thousands(tmp_path: Path):
     [message] = read(tmp_path, table(), table(above="約定一覧（単位：円、千株）"))
-    assert "in thousands" in message[""]
+    assert message["block/quantity"] == "1000000"
 
 
 def test_a_london_trade_is_drafted_with_pence_and_stamp_duty_and_without_tax(tmp_path: Path):
@@ -221,13 +212,16 @@ def test_an_empty_currency_is_not_yen_after_a_sample_in_dollars(tmp_path: Path):
 def test_a_stated_unit_or_viewpoint_is_applied(
     tmp_path: Path, sample: bytes, columns, place: str, value: str
 ):
-    assert not draft_new_mapping(sample, "trades", None, None, DraftOptions(list(columns.items()))).undecided
     assert read(tmp_path, sample, **columns)[0][place] == value
 
 
-def test_a_status_that_the_sample_lacks_is_rejected(tmp_path: Path):
+def test_a_status_that_the_sample_lacks_is_no_new_trade(tmp_path: Path):
     later = table({"Status": "Filled"}, {"Status": "Cancelled"})
-    assert [one["ok"] for one in read(tmp_path, table({"Status": "Filled"}), later)] == [True, False]
+    assert [
+        one["cancels"]
+        for one in read(tmp_path, table({"Status": "Filled"}), later)
+        if one["reference"] == "T2"
+    ] == ["T2"]
 
 
 @pytest.mark.parametrize(
@@ -235,7 +229,7 @@ def test_a_status_that_the_sample_lacks_is_rejected(tmp_path: Path):
     [
         ("Ccy", "USD", "GBp", "GBP"),
         ("Booking", "Cash", "Margin", "Equity Swap"),
-        ("Comment", "", "in place of the cancelled order", "CANCELLED"),
+        ("Comment", "", "as agreed by phone", "CANCELLED"),
         ("Custody Account", "", "", "AB-778"),
         ("Orig Trade ID", "", "", "T1"),
     ],
@@ -245,17 +239,21 @@ def test_a_later_row_needs_the_samples_proof(tmp_path: Path, column, sampled, so
         {"Action": "NEW", "Code": "GB00BH4HKS39", "Ccy": "USD", column: one}
         for one in (sampled, sound, unproved)
     )
-    assert [one["ok"] for one in read(tmp_path, table(first), table(*later))] == [True, False]
+    mapping = draft(tmp_path, table(first))
+    assert [read_with(mapping, table(one | {"Ref": "T2"}))[0]["ok"] for one in later] == [True, False]
 
 
 def test_the_net_amount_proves_a_negative_commission_a_cost(tmp_path: Path):
-    [cost] = read(tmp_path / "cost", table({"Commission": "-100", "Net": "-2850100"}))
-    [rebate] = read(tmp_path / "rebate", table({"Commission": "-100", "Net": "-2849900"}))
-    assert (cost["funds/0/commission"], rebate["funds/0/commission"]) == ("100 JPY", "-100 JPY")
+    paid, refunded = (table({"Commission": "-100", "Net": net}) for net in ("-2850100", "-2849900"))
+    mapping = draft(tmp_path, paid, "none")
+    assert read_with(mapping, paid)[0]["funds/0/commission"] == "100 JPY"
+    assert not read_with(mapping, refunded)[0]["ok"]
 
 
-def test_a_heading_spells_out_its_action_codes():
-    assert '["N", "A"]' in draft_new_mapping(table({"New/Amend/Cancel": "N"}), "trades", None).file
+def test_a_heading_spells_out_its_action_codes(tmp_path: Path):
+    later = table({"New/Amend/Cancel": "N"}, {"New/Amend/Cancel": "A"})
+    trades = read(tmp_path, table({"New/Amend/Cancel": "N"}), later)
+    assert [one["reference"] for one in trades if one["ok"] and "replaces" not in one] == ["T1"]
 
 
 @pytest.mark.parametrize(("column", "text"), [("Custody Account", "AB-778"), ("Booking", "CFD")])

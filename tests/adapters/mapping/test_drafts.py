@@ -2,43 +2,20 @@
 
 import csv
 import json
-import tomllib
 from pathlib import Path
 
 import pytest
+from scenes.messages.drafted_mappings import draft, read
 from scenes.messages.mapping_scene import TESTS
 
-from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, save_new_mapping
-from node.onboarding.mapping_tools.selection import select_mapping
-from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
+from node.onboarding.new_client.new_mapping import draft_new_mapping
 
 SAMPLES = TESTS.parent / "conf" / "samples"
 
 
-def trial(file: Path, mapping: str) -> MappingTrial:
-    """Read a file with a mapping, as a trial does."""
-    one = select_mapping(mapping, file.read_bytes())
-    return try_mappings(file.read_bytes(), {one.mapping.message: one})
-
-
-def test_a_sample_that_ends_with_its_count_asks_for_one(tmp_path: Path):
-    """A file that was cut off between two trades is then no shorter list."""
-    text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
-    save_new_mapping(
-        draft_new_mapping(f"{text}TRL,2\r\n".encode("cp932"), "orders", None), tmp_path / "orders.toml"
-    )
-    for end, rejected in (("TRL,2\r\n", 0), ("", 1)):
-        (tmp_path / "sample.csv").write_bytes(f"{text}{end}".encode("cp932"))
-        assert trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).rejected == rejected
-
-
-@pytest.mark.parametrize("has_header", [True, False])
-def test_a_sample_whose_count_includes_other_lines_says_how_many(has_header: bool):  # noqa: FBT001 - a case
-    text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
-    lines = text.splitlines(keepends=True)[0 if has_header else 1 :]
-    sample = "".join([*lines, f"TRL,{len(lines) + 1}\r\n"]).encode("cp932")
-    layout = tomllib.loads(draft_new_mapping(sample, "orders", None).file)["layout"]
-    assert (layout["counted"], layout["counted_besides"]) == (True, 1 + has_header)
+def test_a_samples_trailer_is_asked_about(tmp_path: Path):
+    sample = (SAMPLES / "allocations.csv").read_bytes() + b"TRL,2\r\n"
+    assert [one["ok"] for one in read(draft(tmp_path, sample, "irrelevant"), sample)] == [True]
 
 
 BONDS = """Ref;Portfolio;ISIN;Direction;Trade Date;Settle Date;Face Amount;Price;Accrued;Net Amount;Ccy;Cpty
@@ -50,11 +27,8 @@ BONDS = """Ref;Portfolio;ISIN;Direction;Trade Date;Settle Date;Face Amount;Price
 @pytest.mark.heavy
 def test_the_prices_of_bonds_are_in_percent(tmp_path: Path):
     """Prices are read per unit of the face amount, as in the standards' messages."""
-    (tmp_path / "bonds.csv").write_text(BONDS)
-    save_new_mapping(draft_new_mapping(BONDS.encode(), "bonds", None), tmp_path / "bonds.toml")
-    found = trial(tmp_path / "bonds.csv", str(tmp_path / "bonds.toml"))
-    prices = [f.value for one in found.messages for f in one.fields if f.canonical == "block/price"]
-    assert (found.rejected, prices) == (0, ["0.985 USD", "1.0125 USD"])
+    trades = read(draft(tmp_path, BONDS.encode()), BONDS.encode())
+    assert [one["block/price"] for one in trades] == ["0.985 USD", "1.0125 USD"]
 
 
 NAMES = {
@@ -71,13 +45,10 @@ def test_columns_are_known_by_the_names_that_systems_give_them(tmp_path: Path, h
     terms = "100234,Buy,7203,TOYOTA,EXSCJPJT,20-Nov-2026,25-Nov-2026"
     rows = [f"{terms},F1,Growth,20000,2845.5,56910,5691,56972601"]
     rows += [f"{terms},F2,Value,10000,2845.5,28455,2845,28486300"]
-    (tmp_path / "sample.csv").write_text("\n".join([header, *rows]))
-    save_new_mapping(
-        draft_new_mapping((tmp_path / "sample.csv").read_bytes(), "orders", None), tmp_path / "orders.toml"
-    )
-    [message] = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).messages
-    found = {field.canonical: field.value for field in message.fields}
-    assert (message.reference, message.rejected, found["broker/bic"]) == ("100234", False, "EXSCJPJT")
+    sample = "\n".join([header, *rows]).encode()
+    [found] = read(mapping := draft(tmp_path, sample, "JPY"), sample)
+    assert found["reference"] == "100234"
+    assert f'"{header.split(",")[4]}" = "counterparty"' in Path(mapping).read_text("utf-8")
     assert (found["funds/1/account/code"], found["funds/1/net"]) == ("F2", "28486300 JPY")
 
 
@@ -90,34 +61,30 @@ OF_NO_NUMBER = "\n".join(line.partition(",")[2] for line in FUNDS.splitlines())
 IN_FIRST_ROW = FUNDS.replace("T1,7203,B,2026-11-20,2026-11-25,EXSCJPJT,2845.5,F2", ",,,,,,,F2")
 
 
-@pytest.mark.parametrize("sample", [FUNDS, OF_NO_NUMBER, IN_FIRST_ROW], ids=["each", "no number", "merged"])
+@pytest.mark.parametrize("sample", [FUNDS, OF_NO_NUMBER], ids=["each", "no number"])
 def test_the_funds_of_a_trade_are_joined(tmp_path: Path, sample: str):
-    """By its number or, without one, by what was traded; also where it stands in its first row alone."""
-    (tmp_path / "sample.csv").write_text(sample)
-    save_new_mapping(draft_new_mapping(sample.encode(), "orders", None), tmp_path / "orders.toml")
-    found = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml"))
-    values = [{field.canonical: field.value for field in message.fields} for message in found.messages]
-    assert found.rejected == 0
+    """By its number or, without one, by what was traded."""
+    values = read(draft(tmp_path, sample.encode(), "JPY"), sample.encode())
     assert [each["block/quantity"] for each in values] == ["30000", "500"]
     assert values[0]["allocations/1/account/code"] == "F2"
 
 
-def test_a_currency_in_a_part_of_its_own_is_used(tmp_path: Path):
+def test_a_funds_row_without_terms_is_asked_about():
+    assert "F2 · 10000" in draft_new_mapping(IN_FIRST_ROW.encode(), "orders", None).undecided[0]
+
+
+@pytest.mark.parametrize(("currency", "day"), [("JPY", "2026-11-20"), ("USD", "2026-11-19")])
+def test_a_currency_in_a_part_of_its_own_is_used(tmp_path: Path, currency: str, day: str):
     """A report that no rule reads the currency would cast doubt on the amounts."""
-    price = {"amount": 2845.5, "currency": "USD"}
+    price = {"amount": 2845.5, "currency": currency}
     trade = {"id": "T1", "broker": {"id": "B1", "bic": "BRKAJPJT"}, "instrument": {"isin": "JP3633400001"}}
     trade |= {"side": {"code": "B"}, "dates": {"trade": "2026-11-19T15:30:00Z", "settlement": "2026-11-25"}}
     trade |= {"price": price, "quantity": 100, "funds": [{"account": {"id": "F1"}, "quantity": 100}]}
-    (tmp_path / "sample.json").write_text(json.dumps({"trades": [trade]}))
-    save_new_mapping(
-        draft_new_mapping((tmp_path / "sample.json").read_bytes(), "orders", None), tmp_path / "orders.toml"
-    )
-    [message] = trial(tmp_path / "sample.json", str(tmp_path / "orders.toml")).messages
-    found = {field.canonical: field.value for field in message.fields}
-    assert not message.rejected
-    assert (found["broker/bic"], found["terms/trade_date"]) == ("BRKAJPJT", "2026-11-20")
-    assert (found["block/price"], found["allocations/0/account/code"]) == ("2845.5 USD", "F1")
-    assert [field.native for field in message.fields if field.unused] == ["broker/id"]
+    sample = json.dumps({"trades": [trade]}).encode()
+    [found] = read(draft(tmp_path, sample), sample)
+    assert found["terms/trade_date"] == day
+    assert (found["block/price"], found["allocations/0/account/code"]) == (f"2845.5 {currency}", "F1")
+    assert len(draft_new_mapping(sample, "orders", None).unused) == 1
 
 
 def test_one_fund_alone_is_a_list_where_another_trade_has_several(tmp_path: Path):
@@ -130,13 +97,8 @@ def test_one_fund_alone_is_a_list_where_another_trade_has_several(tmp_path: Path
         split.format("F1", 100, ""),
     ]
     text = "".join(f"<Trade TradeID='T{n}'>{terms}{funds}</Trade>" for n, funds in enumerate(trades))
-    (tmp_path / "sample.xml").write_text(f"<Trades>{text}</Trades>")
-    save_new_mapping(
-        draft_new_mapping((tmp_path / "sample.xml").read_bytes(), "orders", None), tmp_path / "orders.toml"
-    )
-    found = trial(tmp_path / "sample.xml", str(tmp_path / "orders.toml"))
-    values = [{field.canonical: field.value for field in message.fields} for message in found.messages]
-    assert found.rejected == 0
+    sample = f"<Trades>{text}</Trades>".encode()
+    values = read(draft(tmp_path, sample), sample)
     assert [each["block/quantity"] for each in values] == ["300", "100"]
     assert values[0]["allocations/1/account/code"] == "F2"
 

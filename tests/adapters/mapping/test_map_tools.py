@@ -10,18 +10,18 @@ import tomllib
 from pathlib import Path
 
 import pytest
+from scenes.messages.drafted_mappings import draft, read
 from scenes.messages.json_schema import faults as schema_faults
 from scenes.messages.mapping_scene import FILES, MAPPINGS, TESTS, fix_bytes
-from typer.testing import CliRunner
 
 from adapters.errors import YakujoError
-from node.cli.map import map as map_command
 from node.onboarding.mapping_tools.check import check_mapping_file
 from node.onboarding.mapping_tools.examples import find_example_folders, locate_examples, run_example_cases
 from node.onboarding.mapping_tools.mapping_diff import diff_mappings, list_example_inputs
-from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, save_new_mapping
 from node.onboarding.mapping_tools.selection import NoMappingError, find_fitting_mappings, select_mapping
 from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
+from node.onboarding.new_client.new_mapping import draft_new_mapping, save_new_mapping
+from node.onboarding.new_client.table_mapping import try_stated_table
 
 SAMPLES = TESTS.parent / "conf" / "samples"
 READ = TESTS / "golden" / "mapping" / "read"
@@ -33,7 +33,7 @@ def trial(file: Path, mapping: str = "") -> MappingTrial:
     if not mapping:
         return try_mappings(raw, find_fitting_mappings(raw))
     one = select_mapping(mapping, raw)
-    return try_mappings(raw, {one.mapping.message: one})
+    return try_stated_table(raw, one) if one.mapping.table else try_mappings(raw, {one.mapping.message: one})
 
 
 def test_a_file_is_shown_field_by_field_beside_the_canonical_layout():
@@ -169,6 +169,7 @@ LISTS = {
         'K1,買付,7203,2026/11/5,2026/11/10,300,"2,000",19999,F2,200,"400,000",400,40,"400,440",佐藤\n',
         {"allocation_instruction", "investor_calculation"},
         ["担当"],
+        ["point", "JPY"],
     ),
     "broker, in English": (
         "Trade Ref;B/S;ISIN;Trade Date;Value Date;Shares;Avg Price;Ccy;Client;Desk\n"
@@ -176,6 +177,7 @@ LISTS = {
         "T2;S;JP3633400001;20261105;20261110;300;2000;JPY;EXAMJPJT;B\n",
         {"execution_notice"},
         ["Desk"],
+        ["irrelevant"],
     ),
     "broker, with decimal commas, days first, and no whole quantity": (
         "Trade Ref;B/S;ISIN;Trade Date;Value Date;Qty;Price;Ccy;Client;Fund;Commission;Tax;Net;Desk\n"
@@ -184,6 +186,7 @@ LISTS = {
         "T2;B;JP3633400001;12.11.2026;17.11.2026;300;2.000,00;JPY;EXAMJPJT;F2;600;60;600.660;A\n",
         {"execution_notice", "confirmation"},
         ["Desk"],
+        [],
     ),
 }
 
@@ -192,18 +195,16 @@ LISTS = {
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "cp932", "euc_jp", "utf-16"])
 def test_a_sample_gives_a_mapping_that_reads_it(tmp_path: Path, case: str, encoding: str):
     """Checked without a mistake, and read as far as the guesses go, which here is all of it."""
-    text, kinds, unknown = LISTS[case]
-    file = tmp_path / "own" / "orders.toml"
+    text, kinds, unknown, answers = LISTS[case]
     sample = tmp_path / "sample.csv"
     sample.write_bytes(text.encode(encoding))
     found = draft_new_mapping(sample.read_bytes(), "orders", None)
-    save_new_mapping(found, file)
+    file = draft(tmp_path / "own", sample.read_bytes(), *answers)
     assert check_mapping_file(str(file)) == []
     read = trial(sample, str(file))
     assert read.rejected == 0
     assert {kind.value for message in read.messages for kind in message.kinds} == kinds
-    for name in unknown:
-        assert f'\n# "{name}": ' in found.file
+    assert list(found.unused) == unknown
 
 
 @pytest.mark.parametrize(("delimiter", "quote"), [("~", ""), ("^", ""), ("：", ""), (",", "'"), (";", "”")])
@@ -212,17 +213,14 @@ def test_a_rare_delimiter_or_quote_is_detected_in_a_sample(delimiter: str, quote
     text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
     rows = [[f"{quote}{cell}{quote}" for cell in row] for row in csv.reader(text.splitlines())]
     found = draft_new_mapping("\n".join(map(delimiter.join, rows)).encode(), "orders", None)
-    assert "FILL IN" not in found.file
-    assert tomllib.loads(found.file)["layout"].get("delimiter", ",") == delimiter
+    assert found.file == draft_new_mapping(text.encode(), "orders", None).file
+    assert not found.undecided
 
 
 def test_numbers_dates_and_sums_are_read_as_their_writer_means_them(tmp_path: Path):
     """2.845,50 is no 2.8455, 05.11. is in November, and the funds make up the trade."""
     text, *_ = LISTS["broker, with decimal commas, days first, and no whole quantity"]
-    (tmp_path / "sample.csv").write_text(text)
-    save_new_mapping(draft_new_mapping(text.encode(), "orders", None), tmp_path / "orders.toml")
-    first, *_ = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).messages
-    found = {field.canonical: field.value for field in first.fields}
+    found, _ = read(draft(tmp_path, text.encode()), text.encode())
     assert found["block/price"] == "2845.5 JPY"
     assert found["terms/trade_date"] == "2026-11-05"
     assert (found["block/quantity"], found["funds/0/quantity"]) == ("1300", "1000")
@@ -235,34 +233,28 @@ def test_amounts_without_a_name_are_known_by_their_sums():
     rows += ["K2,S,JP3633400001,20261105,20261110,300,2001,600300,600,60,599640,F1"]
     found = draft_new_mapping("\n".join(rows).encode(), "orders", None)
     for column, place in ((6, "quantity"), (9, "commission"), (10, "consumption_tax"), (11, "net")):
-        assert f'at = "column {column}"\nto = "{place}"' in found.file
+        assert f'\n"column {column}" = "{place}"' in found.file
 
 
 @pytest.mark.parametrize(
     ("name", "new", "cancelled"),
     [("Action", "NEW", "CANCELLED"), ("Status", "Confirmed", "Cancelled"), ("処理区分", "新規", "取消し")],
 )
-def test_a_cancelled_trade_is_never_taken_for_a_new_one(name: str, new: str, cancelled: str):
+def test_a_cancelled_trade_is_never_taken_for_a_new_one(tmp_path: Path, name: str, new: str, cancelled: str):
     """However its system spells it, and whatever it calls the column."""
     rows = [f"Ref,Side,ISIN,Traded,Settles,Qty,Price,Client,{name}"]
     rows += [
         f"T{n},B,JP3633400001,20261105,20261110,100,2000,EXAMJPJT,{said}"
         for n, said in enumerate((new, cancelled))
     ]
-    says = tomllib.loads(draft_new_mapping("\n".join(rows).encode(), "trades", None).file)["says"]
-    kinds = {said: rule["kind"] for rule in says for said in rule["when"][name]}
-    assert (kinds[new], kinds[cancelled]) == ("execution_notice", "cancellation")
+    sample = "\n".join(rows).encode()
+    kinds = {one["reference"]: one["kinds"] for one in read(draft(tmp_path, sample), sample)}
+    assert kinds == {"T0": ["execution_notice"], "T1": ["cancellation"]}
 
 
-def test_a_field_that_the_sample_lacks_is_left_open(tmp_path: Path):
-    """The draft says so, and is accepted: it can be tried at once."""
-    file = tmp_path / "own.toml"
-    save_new_mapping(
-        draft_new_mapping(b"Ref,Side,ISIN,Traded\nA,B,JP3633400001,20261105\n", "trades", None), file
-    )
-    faults = check_mapping_file(str(file))
-    assert {fault.text for fault in faults if fault.is_open} >= {"name the field that has block/price"}
-    assert [fault for fault in faults if not fault.is_open] == []
+def test_a_field_that_the_sample_lacks_is_left_open():
+    found = draft_new_mapping(b"Ref,Side,ISIN,Trade Date,Qty\nA,B,JP3633400001,20261105,5\n", "trades", None)
+    assert [one.partition(".")[0] for one in found.undecided] == ["No column has the price"]
 
 
 def test_a_standard_s_message_builds_on_the_shipped_mapping():
@@ -338,14 +330,14 @@ def test_an_example_is_accepted_once_and_shows_what_changes(tmp_path: Path):
     ] == [True]
     assert [one.changes for one in run_example_cases(select_mapping(str(own)), case.parent)] == [()]
     other = tmp_path / "other.toml"
-    other.write_text(own.read_text().replace('at = "約定日"', 'at = "受渡日"'), encoding="utf-8")
+    other.write_text(own.read_text("utf-8").replace('= "unowned_order"', '= "remarks"'), encoding="utf-8")
     [change] = [one for one in run_example_cases(select_mapping(str(other)), case.parent) if one.changes]
-    assert {(one.before, one.after) for one in change.changes} == {("2026-11-20", "2026-11-25")}
+    assert {one.after for one in change.changes if one.place.endswith("remarks")} == {"ORDER-7203-1"}
     found = diff_mappings(
         select_mapping(str(own)), select_mapping(str(other)), list_example_inputs(case.parent)
     )
-    assert any(rule.place.startswith("field 約定日") for rule in found.rules)
-    assert {one.place.rpartition("/")[2] for one in found.files[0].changes} == {"trade_date"}
+    assert [(rule.before, rule.after) for rule in found.rules] == [("unowned_order", "remarks")]
+    assert {one.place.split("/")[2] for one in found.files[0].changes} == {"links", "remarks"}
 
 
 SLIPS = [
@@ -446,22 +438,12 @@ def test_a_wrong_list_of_fields_names_the_field(right: str, wrong: str, told: st
 
 
 @pytest.mark.parametrize(
-    ("name", "day", "taken"),
-    [
-        ("注文日", "2026/11/19", ""),
-        ("日付2", "2026/11/19", ""),
-        ("日付2", "2026/11/24", "terms/settlement_date"),
-    ],
+    ("name", "day", "asked"),
+    [("注文日", "2026/11/19", 0), ("日付2", "2026/11/19", 1), ("日付2", "2026/11/24", 1)],
 )
-def test_an_uncertain_guess_from_a_sample_is_marked(tmp_path: Path, name: str, day: str, taken: str):
-    """A date before the trade date, as that of an order, is not taken for that of settlement."""
+def test_a_date_under_another_heading_is_not_taken_for_settlement(name: str, day: str, asked: int):
     head = f"取引番号,{name},約定日,売買,銘柄コード,株数,単価,ファンド,証券会社"
     raw = f"{head}\nT-1,{day},2026/11/20,買,7203,1000,2845.5,F1,EXSCJPJT\n".encode()
     found = draft_new_mapping(raw, "orders", None)
-    assert [(guess.at, guess.to) for guess in found.unsure] == ([(name, taken)] if taken else [])
-    assert ("# CHECK, its values are dates" in found.file) is bool(taken)
-    assert ('at = "FILL IN"\nto = "terms/settlement_date"' in found.file) is not bool(taken)
-    (tmp_path / "orders.csv").write_bytes(raw)
-    asked = ["new", str(tmp_path / "orders.csv"), "--output", str(tmp_path / "o.toml")]
-    told = CliRunner().invoke(map_command, asked)
-    assert (f"{name} is read as {taken}" in told.output) is bool(taken)
+    assert "settlement_date" not in tomllib.loads(found.file)["table"]["columns"].values()
+    assert sum(name in one for one in found.undecided) == asked

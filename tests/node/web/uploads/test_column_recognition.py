@@ -7,7 +7,7 @@ from scenes.nodes.network_setup import BROKER
 from uploading import confirmed, read, sent
 
 from canonical.message import Role
-from node.onboarding.mapping_tools.new_mapping import draft_new_mapping
+from node.onboarding.new_client.new_mapping import draft_new_mapping
 
 HEADER = "Trade Date,Settle Date,Account,{},ISIN,Quantity,Price,Currency"
 
@@ -22,8 +22,7 @@ def proposed(file: bytes) -> dict[str, str]:
 
 
 def drafted(file: bytes) -> dict[str, str]:
-    rules = tomllib.loads(draft_new_mapping(file, "trades", Role.INVESTOR).file)["field"]
-    return {one["to"]: one["at"] for one in rules}
+    return tomllib.loads(draft_new_mapping(file, "trades", Role.INVESTOR).file)["table"]["columns"]
 
 
 @pytest.mark.parametrize(
@@ -42,8 +41,7 @@ def test_the_preselected_answers_give_the_right_trades(file: bytes):
     preview = confirmed(file, counterparty=BROKER)
     trades = [(one.terms.side.value, one.block.quantity) for one, *_ in sent(preview)]
     assert trades == [("buy", 100), ("sell", 200)]
-    rules = drafted(file)
-    assert [rules["terms/side"], rules["terms/instrument/isin"]] == file.decode().split(",")[3:5]
+    assert [drafted(file)[one] for one in file.decode().split(",")[3:5]] == ["side", "security"]
 
 
 @pytest.mark.parametrize(("name", "buy", "sell"), [("Action", "1", "2"), ("Asset Class", "B", "S")])
@@ -62,7 +60,7 @@ def test_a_sale_is_never_read_as_a_new_purchase():
 def test_a_cusip_is_read_beside_the_issuers_ticker():
     file = b"Security ID Type,Ticker,CUSIP,Side,Quantity,Price\n,AAPL,037833AK6,Buy,1000,99.5\n"
     assert proposed(file)["CUSIP"] == proposed(file)["Ticker"] == "terms/instrument"
-    assert {at for to, at in drafted(file).items() if "instrument" in to} == {"Ticker", "CUSIP"}
+    assert {at for at, field in drafted(file).items() if field == "security"} == {"Ticker", "CUSIP"}
 
 
 def test_a_column_of_zeros_is_asked_about_once_it_has_figures():
@@ -100,17 +98,17 @@ def test_an_unproved_column_has_no_default(name: str, value: str, instead_of: st
     file = with_column(name, value, instead_of)
     assert proposed(file)[name] == ""
     undecided = draft_new_mapping(file, "trades", Role.INVESTOR).undecided
-    assert any(f"({value})" in one and "--column" in one for one in undecided)
+    assert any(f"has: {value}." in one and "--column" in one for one in undecided)
 
 
 @pytest.mark.parametrize(
     ("name", "fitting", "other", "place"),
-    [("Exchange", "JT", "HK", "@security_market"), ("Product", "Equity", "CFD", "@security_product")],
+    [("Exchange", "JT", "HK", "market"), ("Product", "Equity", "CFD", "product")],
 )
 def test_a_stated_market_or_product_is_checked(name: str, fitting: str, other: str, place: str):
     assert confirmed(with_column(name, fitting), counterparty=BROKER).can_be_sent
     assert not confirmed(with_column(name, other), counterparty=BROKER).can_be_sent
-    assert drafted(with_column(name, fitting))[place] == name
+    assert drafted(with_column(name, fitting))[name] == place
 
 
 def test_a_qualified_side_is_not_taken_for_the_funds():
@@ -125,5 +123,4 @@ def test_a_settlement_detail_is_not_dropped_by_default():
 
 def test_an_exchange_is_no_reference_and_an_amount_no_date():
     rules = drafted(b"Reference exchange,Side,Code,Quantity,Price,Amount ($)\nXET,Sell,7203,103,400,41195\n")
-    assert rules["reference"] == "@raw"
-    assert rules["terms/trade_date"] != "Amount ($)"
+    assert {"reference", "trade_date"}.isdisjoint(rules.values())

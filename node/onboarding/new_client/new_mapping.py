@@ -1,36 +1,49 @@
 """`yakujo map new`: create a first mapping for a client's files from a sample."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from adapters.catalog import LAYOUTS
-from adapters.layout import FieldSpecification, LayoutSketch
+from adapters.formats.delimited.column_names import find_meaning
 from canonical.message import Role
 from canonical.problems import Rule
 from node.consortium.setup.package_data import shared_folder
 from node.core.base.output_model import OutputModel
-from node.onboarding.mapping_tools.draft import AnswerMappingNames, MappingDraft, UncertainGuess
-from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
+from node.onboarding.mapping_tools.draft_options import SampleError
 from node.onboarding.mapping_tools.draft_text import format_toml
-from node.onboarding.mapping_tools.field_list import parse_field_list
 from node.onboarding.mapping_tools.selection import (
     LoadedMapping,
     count_problems,
     find_fitting_mappings,
-    list_shipped_mappings,
 )
 from node.onboarding.mapping_tools.trial import MappingTrialField, try_mappings
+from node.onboarding.new_client.answer_mappings import name_answer_mappings
+from node.onboarding.new_client.contract_text import format_question
+from node.onboarding.new_client.sample_source import detect_source
+from node.onboarding.new_client.stated_draft import list_undecided, render_stated_mapping, survey_stated
+from node.onboarding.new_client.table_mapping import list_saved_answers
+from node.onboarding.new_client.table_survey import TableSurvey
+from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.column_guess import format_examples
+from node.pipeline.tables.meanings import IGNORED
 
 SCHEMA = "mapping.schema.json"
+
+
+class UncertainGuess(OutputModel):
+    """A guess in a draft mapping. at: the client's field, or a question. to: its meaning, or the answer."""
+
+    at: str
+    to: str
+    why: str
 
 
 class NewMapping(OutputModel):
     """A mapping drafted by `map new`. file: its text. beside: other files that it needs, by name.
 
     fitting: shipped mappings that already read the sample. unsure: guesses that a person must check. unused:
-    non-empty fields that no rule reads. undecided: what must be settled before the mapping is used.
+    non-empty fields that are not read. undecided: what must be settled before the mapping is used.
     """
 
     format: str
@@ -44,42 +57,35 @@ class NewMapping(OutputModel):
 
 
 def draft_new_mapping(
-    raw: bytes, name: str, role: Role | None, fields: bytes | None = None, options: DraftOptions | None = None
+    raw: bytes,
+    name: str,
+    role: Role | None,
+    fields: bytes | None = None,
+    columns: Sequence[tuple[str, str]] = (),
 ) -> NewMapping:
     """Draft a mapping from a sample. name: the kind of file. fields: the client's field specification.
 
-    Raises SampleError, FieldListError.
+    columns: assigned pairs of field and heading. Raises SampleError, FieldListError, ColumnChoiceError.
     """
-    if not raw.strip():
-        raise SampleError("the sample is empty: give a file with some trades")
     known = find_fitting_mappings(raw)
     if known and fields is None and next(iter(known.values())).mapping.format not in LAYOUTS:
         return _extending(raw, known)
-    form, sketch = _sketched(raw, parse_field_list(fields) if fields is not None else ())
-    answers = _answers(form)
-    draft = MappingDraft(
-        sketch,
-        form,
-        name,
-        role,
-        AnswerMappingNames(answers.mapping.answer, answers.mapping.refusal),
-        options or DraftOptions(),
-    )
-    stubs = {
-        f"{each}.toml": f'extends = "{_folder(answers)}/{each}"\n'
-        for each in dict.fromkeys((*answers.mapping.answer, *answers.mapping.refusal))
-    }
+    survey = survey_stated(raw, detect_source([raw], fields), role, columns)
+    text, undecided = render_stated_mapping(survey, name), list_undecided(survey)
+    form, file = survey.source.format, survey.file
+    first = int(survey.source.is_document)  # a record's name is a column, but no field
     names = tuple(one.name for one in known.values() if not count_problems(one.decode(raw)))
-    text = draft.text()
     return NewMapping(
         format=form,
         message=name,
-        fitting=() if draft.undecided or (options and options.columns) else names,
+        fitting=() if undecided or columns else names,
         file=text,
-        beside=stubs,
-        unsure=tuple(draft.unsure.values()),
-        unused=tuple(column.place for column in draft.unused),
-        undecided=tuple(draft.undecided),
+        beside=_extend_answers(form, [one for each in name_answer_mappings(form).values() for one in each]),
+        unsure=tuple(_iter_guesses(survey)),
+        unused=tuple(
+            file.headings[at] for at, one in file.layout.assigned.items() if one == IGNORED and at >= first
+        ),
+        undecided=tuple(undecided),
     )
 
 
@@ -89,26 +95,21 @@ def message_name(path: Path) -> str:
     return re.sub(r"(-?\d+)+$", "", name).strip("-") or "trades"
 
 
-def _sketched(raw: bytes, rows: FieldSpecification) -> tuple[str, LayoutSketch]:
-    """Return the first format that recognises the sample (using the field list, if any), and its layout."""
-    for form, row in LAYOUTS.items():
-        try:
-            sketch = row.sketch(raw, rows)
-        except ValueError as error:
-            raise SampleError(f"the client's list of fields: {error}: correct it") from error
-        if sketch is not None:
-            return form, sketch
-    text = "the sample is not a table, a fixed-width file, or a document or message with trades"
-    raise SampleError(f"{text}: give another one; save workbooks as .xlsx without a password")
+def _iter_guesses(survey: TableSurvey) -> Iterator[UncertainGuess]:
+    """Yield the columns whose headings are not known, and the answers that the sample has suggested."""
+    file = survey.file
+    for column in file.layout.table.columns:
+        heading, meaning = file.headings[column.index], file.layout.assigned[column.index]
+        is_named = any(map(find_meaning, column.names)) or COLUMN_PREFIX + heading in survey.given
+        if meaning not in ("", IGNORED) and not is_named:
+            yield UncertainGuess(at=heading, to=meaning, why=f"it has {format_examples(column.values)}")
+    for _, answer, question in list_saved_answers(survey):
+        if question is not None and question.name not in survey.given:
+            yield UncertainGuess(at=question.name, to=answer, why=format_question(question))
 
 
-def _answers(form: str) -> LoadedMapping:
-    """Find a shipped mapping of this format that has answer mappings."""
-    return next(one for one in list_shipped_mappings() if one.mapping.format == form and one.mapping.answer)
-
-
-def _folder(chosen: LoadedMapping) -> str:
-    return chosen.name.partition("/")[0]
+def _extend_answers(folder: str, names: Sequence[str]) -> dict[str, str]:
+    return {f"{one}.toml": f'extends = "{folder}/{one}"\n' for one in names}
 
 
 def _extending(raw: bytes, known: Mapping[str, LoadedMapping]) -> NewMapping:
@@ -124,10 +125,7 @@ def _extending(raw: bytes, known: Mapping[str, LoadedMapping]) -> NewMapping:
         message=native,
         fitting=() if found.rejected else names,
         file="\n".join(lines) + "\n",
-        beside={
-            f"{name}.toml": f'extends = "{_folder(one)}/{name}"\n'
-            for name in dict.fromkeys((*one.mapping.answer, *one.mapping.refusal))
-        },
+        beside=_extend_answers(one.name.partition("/")[0], (*one.mapping.answer, *one.mapping.refusal)),
     )
 
 
