@@ -4,7 +4,6 @@ from datetime import UTC
 
 from adapters.clock import current_time
 from adapters.format import NativeMessage
-from adapters.formats.delimited.table import Table
 from adapters.mapping.rules import MappingFile
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.tables.limits import LINK_ROWS_MAX
@@ -18,7 +17,7 @@ def read_stated_table(raw: bytes, mapping: MappingFile) -> tuple[NativeMessage, 
     """Return a file's trades and rejections, with its own codes as master data."""
     source = TableSource.of(mapping)
     table = read_table(raw, StatedMasterData(source.rule), LINK_ROWS_MAX, source)
-    if not isinstance(table, Table):
+    if isinstance(table, tuple):
         return TableClient.split_file([build_finding_problem(one) for one in table], mapping.message)
     known, today = StatedMasterData(source.rule, table), current_time(UTC).date()
     file = LinkFile(table, raw, known, source.rule, headings=source.headings, today=today)

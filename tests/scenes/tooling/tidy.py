@@ -79,16 +79,7 @@ SPEAKERS = (
     "node/web/uploads/*",  # reads uploaded spreadsheets
     "node/pipeline/tables/*",  # the same, also from links
     "node/pipeline/clients/table_client.py",
-    *(  # share their vocabulary of headers and units
-        f"node/onboarding/mapping_tools/{name}.py"
-        for name in (
-            "review",
-            "column_choices",
-            "prices",
-            "row_grouping",
-            "value_forms",
-        )
-    ),
+    "node/onboarding/new_client/new_mapping.py",  # shares their vocabulary of headers and units
     "node/onboarding/new_client/table_survey.py",  # the same
     "node/onboarding/new_client/contract_questions.py",  # the same
     "node/onboarding/new_client/answer_mappings.py",  # decodes a table's sample as its reader does
