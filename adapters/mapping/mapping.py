@@ -58,6 +58,7 @@ ZONE = "@zone"  # the market's time zone, such as "Asia/Tokyo"
 FUND = "@fund"  # the account of the referenced per-fund message, if the caller looked it up
 MEANT = "@meant"  # the target message's reference, if the sender names only the trade
 RAW = "@raw"  # the digest of the raw bytes: a reference for messages that have none of their own
+NONE = "@none"  # reserved: no caller supplies it, so a rule's default applies
 
 # Fields shared by all canonical messages read from one native message.
 _SHARED = frozenset(("block", "broker", "investor", "links", "terms"))
