@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from adapters.bounded_problem import build_problem
+from adapters.catalog import LAYOUTS
 from adapters.document_layout import TEXT, WHOLE_FILE, DocumentFormat, Envelope
 from adapters.format import Format, NativeMessage
 from adapters.mapping import cancel_signals as signals
@@ -35,7 +36,7 @@ class UnreadContentGuard:
         self._coverages = {
             name: RuleCoverage(mapping, places.get(name, ()), has_rows=self._document is None)
             for name, mapping in mappings.items()
-            if (self._document or mapping.layout) and any(says.kind in WITH_TRADE for says in mapping.says)
+            if mapping.format in LAYOUTS and any(says.kind in WITH_TRADE for says in mapping.says)
         }
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:

@@ -151,7 +151,12 @@ def find_table(grid: Grid, is_fund: Callable[[str], object] = lambda _: False) -
     )
     meanings = [find_meaning(cell.text) for row in header[-1:] for cell in row.cells]
     body = tuple(
-        (RowKind.TRADE if kind is RowKind.NOTE and _cites_trade(row, meanings) else kind, row)
+        (
+            RowKind.TRADE
+            if kind is RowKind.NOTE and (_cites_trade(row, meanings) or _adds_fund(row, meanings))
+            else kind,
+            row,
+        )
         for kind, row in body
     )
     return Table(grid, grid.rows[:first], header, body)
@@ -162,6 +167,15 @@ def _cites_trade(row: GridRow, meanings: Sequence[str]) -> bool:
     cells = {one: cell.text for one, cell in zip(meanings, row.cells, strict=False) if not cell.merged_from}
     action = cells.get("action", "")
     return bool(cells.get("reference") and (action in ("C", "D", "X") or find_cancel_word(action)))
+
+
+def _adds_fund(row: GridRow, meanings: Sequence[str]) -> bool:
+    """Tell whether a row only gives the trade above a further fund, even one that is not known yet."""
+    cells = {one: cell.text for one, cell in zip(meanings, row.cells, strict=False) if cell.text}
+    is_share = cells.keys() == {"fund/account/code", "fund/quantity"} and looks_numeric(
+        cells["fund/quantity"]
+    )
+    return is_share and not row.cells[0].text  # a trailer such as "TRL,2" begins in the first column
 
 
 def _begins_like_trade(row: GridRow, trades: Sequence[GridRow]) -> bool:

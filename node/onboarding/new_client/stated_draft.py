@@ -1,6 +1,6 @@
 """Draft a [table] mapping without a node. Nobody is interviewed, so open questions go into the mapping."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC
 from typing import Final
 
@@ -15,8 +15,7 @@ from node.onboarding.new_client.table_mapping import UNFINISHED, list_saved_answ
 from node.onboarding.new_client.table_survey import TableSample, TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.declarations import name_column
-from node.pipeline.tables.meanings import IGNORED, PRICE
+from node.pipeline.tables.meanings import IGNORED
 from node.pipeline.tables.questions import Question, Scope
 from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.standing_answers import OF_ONE_FILE
@@ -27,13 +26,9 @@ from node.pipeline.tables.stated_master_data import (
     StatedMasterData,
     find_role,
 )
-from node.pipeline.tables.units import AS_WRITTEN, MINOR, PERCENT
-from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
+from node.pipeline.tables.units import PERCENT
 
-_BROKER_SIDE: Final = "broker_side"
 _PERCENT: Final = str(PERCENT)
-_PRICE_UNITS: Final = {"major_price": AS_WRITTEN, "minor_price": MINOR, "percent_price": _PERCENT}
-_PLAIN_FIELDS: Final = {_BROKER_SIDE: "side", **dict.fromkeys(_PRICE_UNITS, "price")}
 _SENDERS: Final = {"broker": Role.INVESTOR, "investor": Role.BROKER}  # by the counterparty's field
 _OPTIONS_SHOWN: Final = 10
 _ASK_LISTING: Final = (
@@ -52,17 +47,16 @@ def survey_stated(
 
     def survey(known: StatedMasterData, answers: Mapping[str, str]) -> TableSurvey:
         sample = TableSample({"": raw}, known, "", current_time(UTC).date(), source=source)
-        plain = [
-            (IGNORED if field == known.own.role else _PLAIN_FIELDS.get(field, field), heading)
-            for field, heading in columns
-        ]
+        plain = [(IGNORED if field == known.own.role else field, heading) for field, heading in columns]
         return sample.survey({**sample.name_answers(DraftOptions(plain)), **answers})
 
     fields = {field for field, _ in columns}
     role = role or next((sender for field, sender in _SENDERS.items() if field in fields), None)
     assigned = TableRule(columns={heading: field for field, heading in columns})
     found = survey(StatedMasterData(add_answers(assigned, {ROLE: role or Role.INVESTOR})), {})
-    answers = {ROLE: (role or find_role(found.rule)).value, **dict(_iter_implied_answers(found, fields))}
+    answers = {ROLE: (role or find_role(found.rule)).value} | (
+        {"whose_side": "fund"} if "side" in fields else {}
+    )
     if answers[ROLE] != found.file.layout.known.own.role:
         found = survey(StatedMasterData(add_answers(assigned, answers)), {})
     known = StatedMasterData(add_answers(found.rule, answers), found.file.layout.table)
@@ -72,20 +66,6 @@ def survey_stated(
         name for name, one in found.questions.items() if one.topic == "price_unit" and one.accepts(_PERCENT)
     ]
     return survey(known, answers | dict.fromkeys(bonds, _PERCENT)) if "percent_price" in fields else found
-
-
-def _iter_implied_answers(survey: TableSurvey, fields: set[str]) -> Iterator[tuple[str, str]]:
-    """Yield the answers for the fields that also say how their column is read."""
-    layout = survey.file.layout
-    if _BROKER_SIDE in fields:
-        yield "whose_side", "broker"
-    elif "side" in fields:
-        yield "whose_side", "fund"
-    for unit in (unit for field, unit in _PRICE_UNITS.items() if field in fields):
-        yield from (
-            (f"price_unit:{name_column(layout.table, at)}", unit) for at in layout.columns.get(PRICE, ())
-        )
-        yield from ((f"price_unit:{one}", unit) for one in QUOTED_IN_MINOR_UNITS if unit == AS_WRITTEN)
 
 
 def render_stated_mapping(survey: TableSurvey, message: str) -> str:

@@ -43,8 +43,9 @@ from node.pipeline.tables.proposals import has_no_effect, is_copy
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
 from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
-from node.pipeline.tables.units import UnitFinder
+from node.pipeline.tables.units import AS_WRITTEN, MINOR, PERCENT, UnitFinder
 from node.pipeline.tables.unread import SEND, UNREAD_MEANINGS
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 UNANSWERED: Final = "?"
 """The placeholder in a command line that is to be completed."""
@@ -54,7 +55,10 @@ _CODE_CHARACTERS_MAX: Final = 40  # a longer text is no code, and is not kept in
 _OF_ANY_SECURITY: Final = ("action_code", "side_code", "status", BLOCK_ACCOUNT, *declarations.TOPICS)
 _NOTATIONS: Final = ("decimal_mark", "date_order", "minus")
 _RECORD_TYPE: Final = re.compile(r"[A-Z]{2}\d{2,}")
+_PRICE_UNITS: Final = {"major_price": AS_WRITTEN, "minor_price": MINOR, "percent_price": str(PERCENT)}
 _SYNONYMS: Final = {
+    "broker_side": "side",
+    **dict.fromkeys(_PRICE_UNITS, "price"),
     **dict.fromkeys(("isin", "cusip", "sedol", "ticker"), "security"),
     **dict.fromkeys(("broker", "investor"), COUNTERPARTY),
 }
@@ -112,6 +116,7 @@ class TableSample:
             [(name, assigned)] = self._assign(field, heading).items()
             if found.setdefault(name, assigned) != assigned:
                 raise SampleError(f"{heading} is assigned twice: keep one")
+            found |= self._list_implied_answers(field, name.removeprefix(COLUMN_PREFIX))
         for name, answer in (one for one in options.answers if one[1] != UNANSWERED):
             topic, _, subject = name.partition(":")
             is_general = f"ask_{topic}" in TEXTS["en"] and (topic not in OF_ONE_FILE or answer == AS_PROPOSED)
@@ -181,6 +186,14 @@ class TableSample:
                     UnitFinder(layout.table, meanings, self._known, layout.notes, ()).ask(form, column.index)
                     found |= {one.name: one for one in form.open if not one.proposed}
         return {name: one for name, one in found.items() if name not in file.form.saved}
+
+    def _list_implied_answers(self, field: str, heading: str) -> dict[str, str]:
+        """Return the answers of a field that also says how its column is read."""
+        if (unit := _PRICE_UNITS.get(field)) is None:
+            return {"whose_side": "broker"} if field == "broker_side" else {}
+        name = declarations.name_column(self._table, list_headings(self._table).index(heading))
+        subjects = (name, *(QUOTED_IN_MINOR_UNITS if unit == AS_WRITTEN else ()))
+        return {f"price_unit:{one}": unit for one in subjects}
 
     def _assign(self, field: str, heading: str) -> dict[str, str]:
         headings = [SampleColumn(one, one, ()) for one in list_headings(self._table)]

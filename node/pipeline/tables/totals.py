@@ -3,13 +3,14 @@
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from decimal import Decimal
 from itertools import accumulate
 
 from adapters.formats.delimited.cell_values import COMMA, POINT, read_number, read_number_text
 from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.non_trade_rows import parse_row_count
-from adapters.formats.delimited.table import RowKind
+from adapters.formats.delimited.table import RowKind, texts_of
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
 from node.pipeline.tables.column_guess import CURRENCY
@@ -18,6 +19,7 @@ from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, RATIOS, SIDE, is_numeric
 from node.pipeline.tables.notes import read_notes
+from node.pipeline.tables.questions import Question, options_of
 from node.pipeline.tables.selection import Selection
 from node.pipeline.tables.sheets import sheet_of
 from node.pipeline.tables.summary import UploadedTrade, summarise
@@ -157,6 +159,7 @@ def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft])
     rows, skipped = len(selection.trades), len(selection.skipped)
     counts = {rows, rows + skipped, len(drafts), len(drafts) + skipped}
     counts.add(len({draft.group or draft.line for draft in drafts}))
+    yield from _check_trailer(layout, counts, rows + skipped)
     sides = [draft.terms.get(SIDE) for draft in drafts]
     by_row = [draft.terms.get(SIDE) for draft in drafts for _ in draft.rows]
     for note in (*layout.notes, *read_notes(last[-1:])):
@@ -169,3 +172,21 @@ def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft])
             count = None if count and count > _COUNT_MAX else count
         if count is not None and count not in counts | parts:
             yield Finding("count_differs", note.line, None, {"stated": count, "rows": rows})
+
+
+def _check_trailer(layout: Layout, counts: set[int], rows: int) -> Iterator[Finding]:
+    """Require a last line such as "TRL,2" if a link's sample has one: without it, a file may be cut off."""
+    form, last = layout.form, layout.table.grid.rows[-1]
+    is_note = last in layout.table.notes and next(read_notes([last])).count is None
+    count = parse_row_count(texts_of(last)) if is_note else None
+    question = Question("trailer", "", options_of("trailer", "0", "1", "2", "none"))
+    is_sample = form.is_reviewed and not form.is_attended and not layout.contract.is_blotter
+    if is_sample and count is not None and question.accepts(str(count - rows)):
+        question = replace(question, proposed=str(count - rows))
+    further = form.ask(question) if question.proposed or form.known_answer(question) else ""
+    if not further.isdecimal():
+        return
+    if count is None:
+        yield Finding("trailer_missing")
+    elif count - int(further) not in counts:
+        yield Finding("count_differs", last.line, None, {"stated": count - int(further), "rows": rows})

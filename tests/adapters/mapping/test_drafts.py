@@ -13,9 +13,13 @@ from node.onboarding.new_client.new_mapping import draft_new_mapping
 SAMPLES = TESTS.parent / "conf" / "samples"
 
 
-def test_a_samples_trailer_is_asked_about(tmp_path: Path):
-    sample = (SAMPLES / "allocations.csv").read_bytes() + b"TRL,2\r\n"
-    assert [one["ok"] for one in read(draft(tmp_path, sample, "irrelevant"), sample)] == [True]
+@pytest.mark.parametrize("count", [2, 3, 4])
+def test_a_sample_that_ends_with_its_count_asks_for_one(tmp_path: Path, count: int):
+    """A file that was cut off between two trades is then no shorter list. Header and trailer may count."""
+    rows = (SAMPLES / "allocations.csv").read_bytes()
+    mapping = draft(tmp_path, rows + b"TRL,%d\r\n" % count, "irrelevant")
+    for end, is_read in ((b"TRL,%d\r\n" % count, True), (b"TRL,%d\r\n" % (count + 1), False), (b"", False)):
+        assert [one["ok"] for one in read(mapping, rows + end)] == [is_read]
 
 
 BONDS = """Ref;Portfolio;ISIN;Direction;Trade Date;Settle Date;Face Amount;Price;Accrued;Net Amount;Ccy;Cpty

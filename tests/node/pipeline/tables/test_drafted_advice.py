@@ -102,3 +102,13 @@ def test_a_column_of_zeros_stays_unread_until_it_has_a_figure():
     client = Drafted(write(("F1", 600), ("F2", 400)), "commission=Fees", "net=Cash")
     assert client.read(write(("F2", 300))) == ["T-101 sell F2=300 commission 5"]
     assert client.read(write(("F2", 300), interest=9))[0].startswith("rejected Interest")
+
+
+def test_a_short_row_of_an_unknown_fund_is_no_note_to_skip():
+    raw = as_csv(trade("T-101", fund("F1", 600))) + b",,,,,,F9,400\n"
+    assert Drafted(raw).read(raw)[0].startswith("rejected Account, line 3")
+
+
+def test_a_field_may_say_whose_side_its_column_has():
+    raw = as_csv(trade())
+    assert Drafted(raw, "broker_side=Side").read(raw) == ["T-101 sell F1=600 F2=400"]
