@@ -68,8 +68,11 @@ def _classify(sent: SentTrades, rows: RowIdentity, reference: str, stated: Uploa
     if len(current) > 1:
         return Verdict(mark, Fit.OVERLAPS, current)
     fit = _compare_versions(sent, rows, reference, stated, earlier, current[0])
-    if fit is None and mark is Mark.NEW and not _has_grown(rows, stated, current[0]):
-        fit = Fit.CHANGED
+    if fit is None and mark is Mark.NEW:
+        if not _has_grown(rows, stated, current[0]):
+            fit = Fit.CHANGED
+        elif _restores_fund(rows, current[0], earlier):
+            fit = Fit.OUTDATED
     return Verdict(mark, fit, current) if fit else _classify_change(sent, rows, mark, earlier, current[0])
 
 
@@ -152,6 +155,12 @@ def _has_grown(rows: RowIdentity, stated: UploadedTrade, current: SentTrade) -> 
     """Tell whether new rows add funds. Only IDs, or a file that grows, show that the others are the same."""
     is_same = bool(current.figures.allocation_ids) or (rows.is_file_cumulative and not rows.is_numbered)
     return is_same and _books_all_of(rows, current) and len(stated.funds) > len(current.summary.funds)
+
+
+def _restores_fund(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTrade]) -> bool:
+    """Tell whether new rows repeat a version with a fund that has been removed since, as an old file does."""
+    larger = (one.figures for one in earlier if one.figures.funds.keys() > current.figures.funds.keys())
+    return any(one.is_part_of([rows.figures]) or rows.figures.is_part_of([one]) for one in larger)
 
 
 def _is_expected(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTrade]) -> bool:

@@ -229,12 +229,24 @@ class LinkFile:
                 for row in (sorted(rows, key=lambda one: one.line) if draft.group else rows)
             ]
             if self.layout.table.paths:  # its empty columns depend on the file's other trades
-                cells = [[one for one in row if one[1]] for row in cells]
+                stamps = self._list_stamps(draft)
+                cells = [[one for one in row if one[1] and one[0] not in stamps] for row in cells]
+                cells.append([(ACTION, row.values[ACTION]) for row in rows])  # the envelope may state it
             digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
             if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
                 earlier[later.line] = digest
             else:
                 yield draft, digest
+
+    def _list_stamps(self, draft: Draft) -> set[str]:
+        """List the envelope's unread paths, such as a message ID, which a resend may change.
+
+        Without a number they may be all that tells two equal trades apart. A rejection may be about them.
+        """
+        if REFERENCE not in draft.terms or any(map(self._list_problems, self.list_parts(draft))):
+            return set()
+        unread = (self.headings[at] for at in self.layout.columns.get(IGNORED, ()))
+        return {one for one in unread if one.startswith("/")}
 
     def _list_problems(self, draft: Draft) -> list[Problem]:
         """List a trade's problems. Its errors may only follow from an open question, which goes first."""

@@ -104,7 +104,7 @@ def _decide_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
     if marked := _ask_about_row(layout, filled, row, declared) or _ask_about_cash_event(layout, filled):
         answers = {marked, *declared.values()}
     else:
-        answers = {*declared.values(), *ask_about_status(layout, filled)}
+        answers = ask_about_status(layout, filled, declared.values())
     return next((one for one in (SKIP, CANCEL, AMEND) if one in answers), SEND)
 
 

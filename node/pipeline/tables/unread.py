@@ -5,7 +5,7 @@ a column for the values that it had then, so each new value that may matter is a
 """
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from io import BytesIO
 from typing import Any, Final
@@ -105,6 +105,7 @@ _OWN_STATUS: Final = re.compile(
     r"|(?:約定|取引)?(?:状態|状況|ステータス)|(?:処理|訂正|取消|訂正取消)区分"
 )
 """The headings of a trade's own status. A cancelled order or instruction leaves its trade standing."""
+_REASON: Final = re.compile(r"(?i)(?:cancel(?:lation)?[ _]?)?reason(?:[ _]?code)?")
 _ROW_KIND: Final = re.compile(
     r"(?i:(?:trade|trans(?:action)?|tran|txn|rec(?:ord)?|row|activity|event)[ _]?(?:type|code|kind))"
     r"|取引(?:区分|種別)"
@@ -143,11 +144,14 @@ def find_any_value_question(layout: Layout, index: int) -> Question | None:
     return question if layout.form.known_answer(question) in (SKIP, AMEND, CANCEL) else None
 
 
-def ask_about_status(layout: Layout, row: GridRow) -> set[str]:
-    """Return what the statuses in unread cells make of a row: SEND, SKIP, AMEND or CANCEL."""
-    answers = set[str]()
-    for index, name, text in iter_unread_cells(layout, row):
-        if find_any_value_question(layout, index):
+def ask_about_status(layout: Layout, row: GridRow, declared: Iterable[str]) -> set[str]:
+    """Add to `declared` what the statuses in unread cells make of a row: SEND, SKIP, AMEND or CANCEL."""
+    answers = set(declared)
+    cells = sorted(iter_unread_cells(layout, row), key=lambda cell: bool(_REASON.fullmatch(cell[1])))
+    for index, name, text in cells:
+        # "Error" or "duplicate" only says why the trade is cancelled.
+        is_cause = CANCEL in answers and _REASON.fullmatch(name) and _FLAG.fullmatch(text)
+        if is_cause or find_any_value_question(layout, index):
             continue
         is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
         is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)

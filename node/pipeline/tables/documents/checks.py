@@ -62,7 +62,7 @@ def check_block_totals(layout: Layout, funds: Sequence[FundAmounts]) -> Iterator
                 yield Finding("bad_number", row.line, index)
             elif all(abs(abs(stated.value) - summed) > slack for summed, slack in (*sums, *whole)):
                 yield Finding(
-                    "total_of_funds_differs",
+                    "fee_of_funds_differs" if meaning in FEES else "total_of_funds_differs",
                     row.line,
                     index,
                     {"stated": abs(stated.value), "sum": sums[0][0]},

@@ -25,7 +25,9 @@ from node.pipeline.tables.meanings import (
     NET,
     OTHER_TAX,
     REPEATABLE,
+    SETTLEMENT_DATE,
     TAX,
+    TRADE_DATE,
     is_numeric,
 )
 
@@ -45,8 +47,11 @@ def apply_mapping(table: Table, rule: TableRule, assigned: Mapping[int, str]) ->
     for at, meaning in sorted(meanings.items()):
         alike[meaning] += [] if meaning in REPEATABLE else [at]
     merged = {meaning: columns for meaning, columns in alike.items() if len(columns) > 1}
+    never_zero = [at for at, one in meanings.items() if one in (TRADE_DATE, SETTLEMENT_DATE)]
     rows = tuple(
-        _merge_cells(_hide_other_record(row, table, rule, meanings), merged, table.paths)
+        _merge_cells(
+            _clear_zeros(_hide_other_record(row, table, rule, meanings), never_zero), merged, table.paths
+        )
         for row in table.trade_rows
     )
     emptied = {at for columns in merged.values() for at in columns[1:]}
@@ -102,6 +107,13 @@ def _hide_other_record(row: GridRow, table: Table, rule: TableRule, meanings: Ma
         return row
     # Until it has an answer, it is rejected under the number and terms that it shares with the trades.
     return replace(row, cells=tuple(cell if at in meanings else EMPTY for at, cell in enumerate(row.cells)))
+
+
+def _clear_zeros(row: GridRow, columns: Sequence[int]) -> GridRow:
+    """Empty the dates that are all zeros, as a numeric field without a value is."""
+    if not (zeros := {at for at in columns if set(row.cells[at].text) == {"0"}}):
+        return row
+    return replace(row, cells=tuple(EMPTY if at in zeros else cell for at, cell in enumerate(row.cells)))
 
 
 def _merge_cells(row: GridRow, merged: Mapping[str, Sequence[int]], paths: Sequence[str]) -> GridRow:

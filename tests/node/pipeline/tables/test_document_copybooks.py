@@ -108,3 +108,12 @@ block,Price,4,number,\nblock,Currency,3,,\ndetail,Mark,1,,\ndetail,Fund,2,,\ndet
     block = "PT-1011JP3633400001202611202800JPY\nDF1000600\n"
     client = Drafted(block.encode(), fields=fields.encode())
     assert client.read(f"{block}DF2000400\n".encode()) == ["T-101 sell F1=600 F2=400"]
+
+
+def test_a_date_of_zeros_is_no_date():
+    sample = trade(Action="NEW", TradeDate="20261120")
+    client = Drafted(as_fixed(sample), fields=list_fields(sample))
+    empty = dict.fromkeys(("Side", "ISIN", "Currency"), "") | {"Price": "0", "TradeDate": "00000000"}
+    bare = sample | empty | {"Action": "CANCEL", "Allocation": [{"Account": "", "Quantity": ""}]}
+    assert client.read(as_fixed(bare)) == ["cancel T-101"]
+    assert client.read(as_fixed(sample | {"TradeDate": "00000000"}))[0].startswith("rejected TradeDate")

@@ -106,6 +106,7 @@ def test_a_document_can_be_a_blotter(tmp_path, write):
 
 BROKERS = {"A": "YAKUJOTRIALBROKER023", "B": "YAKUJOTRIALRIVAL0083"}
 BARE = {"-": {"TradeId": "T-101", "Action": "CANCEL"}, "^": {"OriginalTradeId": "T-101", "Action": "CANCEL"}}
+BARE["0"] = BARE["-"] | {"TradeDate": "00000000", "Price": "0"}
 
 
 @pytest.fixture(scope="module")
@@ -118,7 +119,7 @@ def two_brokers(tmp_path_factory):
 @pytest.mark.parametrize(
     ("files", "standing", "is_rejected"),
     [
-        *((one, "", False) for one in ("A -", "B -", "B ^", "B - -", "B-", "B B-")),
+        *((one, "", False) for one in ("A -", "B -", "B ^", "B - -", "B-", "B B-", "B 0")),
         ("A B -", "AB", True),
         ("-", "", True),
         ("B -A", "B", True),
@@ -135,3 +136,52 @@ def test_a_cancellation_by_number_alone_finds_its_one_counterparty(two_brokers, 
             rejections
         )
         assert bool(rejections) is is_rejected, rejections
+
+
+def stamp(number: int, funds: str, action: str = "New") -> bytes:
+    """Write a trade in an envelope with a message ID and an action. funds: their digits."""
+    lines = (fund(f"F{one}", 100 * int(one), AllocationId=f"A{one}") for one in funds)
+    whole = trade("T-101", *lines, Quantity=sum(100 * int(one) for one in funds))
+    return as_json(whole, MessageId=f"msg-{number}", Status=action)
+
+
+@pytest.fixture(scope="module")
+def stamped(tmp_path_factory):
+    with add(
+        tmp_path_factory.mktemp("stamped"), stamp(0, "12"), "--answer", "column_of:counterparty=none"
+    ) as link:
+        yield link
+
+
+@pytest.mark.parametrize(
+    ("files", "funds", "is_rejected"),
+    [
+        ("12 12", [2], False),
+        ("1 12", [2], False),
+        ("12 1:Amended 12", [1], True),
+        ("12 1:Amended 12:Amended", [2], False),
+        ("12 12:Cancelled", [], False),
+        ("12 12:Withdrawn", [2], True),
+    ],
+)
+def test_a_new_message_id_is_no_change_of_the_trade(stamped, files, funds, is_rejected):
+    with stamped.restart() as link:
+        for number, file in enumerate(files.split(), start=1):
+            link.send(stamp(number, *file.split(":")))
+        rejections = link.take_rejections()
+        assert [side.statements[-1].funds for side, _ in list_sides(link)] == funds, rejections
+        assert bool(rejections) is is_rejected, rejections
+
+
+def test_an_old_table_brings_no_removed_fund_back(tmp_path):
+    def write(funds: str, action: str, user: str) -> bytes:
+        lines = (fund(f"F{one}", 100, AllocationId=f"A{one}") for one in funds)
+        return as_csv(trade("T-101", *lines, BlockQuantity=100 * len(funds), Action=action, Trader=user))
+
+    with add(tmp_path, write("12", "NEW", "Sato"), "--answer", "key=reference") as link:
+        link.send(write("12", "NEW", "Sato"))
+        link.send(write("1", "AMEND", "Sato"))
+        assert not link.take_rejections()
+        link.send(write("12", "NEW", "Suzuki"))
+        assert link.take_rejections()
+        assert [side.statements[-1].funds for side, _ in list_sides(link)] == [1]

@@ -356,3 +356,16 @@ def test_a_truncated_empty_or_huge_file_is_refused(write):
     assert_rejected(client.read(raw[:-30]), "file")
     assert_rejected(client.read(write()), "No trade was found at /", "Trade")
     assert_rejected(client.read(raw + b" " * 50_000_000), "50000000")
+
+
+@pytest.mark.parametrize(
+    ("values", "start"),
+    [
+        ({"Reason": "error", "Status": "Cancelled"}, "cancel T-101"),
+        ({"Reason": "error", "Status": "New"}, "rejected"),
+        ({"Reason": "rejected", "Status": "Cancelled"}, "rejected"),
+        ({"Result": "error", "Status": "Cancelled"}, "rejected"),
+    ],
+)
+def test_the_reason_for_a_cancellation_does_not_stop_it(values, start):
+    assert Drafted(as_json(trade(Status="New"))).read(as_json(trade(**values)))[0].startswith(start)
