@@ -17,7 +17,7 @@ def read_elements(raw: bytes, layout: FixedWidthLayout) -> list[Element]:
     count = max(len(raw) // layout.record_bytes, raw.count(b"\n"), raw.count(b"\r"))
     if count * len(detail.fields) > VALUES_MAX:
         raise DocumentError(Rule.TOO_LARGE, TOO_MANY_VALUES)
-    messages: Sequence[Any] = FixedWidthFormat(layout.model_copy(update={"group_by": ()})).decode(raw)
+    messages = list[Any](FixedWidthFormat(layout.model_copy(update={"group_by": ()})).decode(raw))
     if not messages[0].fields:
         [problem] = messages[0].problems
         raise DocumentError(problem.rule, problem.text, problem.line)
