@@ -254,6 +254,10 @@ class FormatSettings(BaseModel):
         """Read a page of a custodian's statement; None for any other message. zone: for times in UTC."""
         return None
 
+    def read_answer_line(self, message: NativeMessage) -> "StatementLine | None":  # noqa: ARG002 - as above
+        """Read a custodian's single answer as a statement's line; None if no standard defines its fields."""
+        return None
+
     def read_preparation(self, message: NativeMessage, zone: "ZoneInfo") -> "ReportTime | None":  # noqa: ARG002 - as above
         """Return when a custodian has prepared a single answer, if the format has statements to compare."""
         return None

@@ -4,11 +4,14 @@ import datetime
 from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from canonical.problems import Problem
 from canonical.settlement.instruction import Movement
 from canonical.settlement.statement import ReportTime
+
+NO_REFERENCE: Final = "NONREF"
+MOVEMENTS: Final = {"RECE": Movement.RECEIVE, "DELI": Movement.DELIVER}
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,6 +21,7 @@ class StatementPage:
     statement: shared by the pages of one statement. content: a digest of this page's lines.
     is_whole: a line has all the statuses of its transaction. has_postings: it lists no pending transactions.
     proves_settlement: its postings are by the day of settlement, not by trade date or contract.
+    period: the first and last moment of its postings as YYYYMMDDHHMMSS; None if it is not stated in full.
     """
 
     reference: str
@@ -29,6 +33,7 @@ class StatementPage:
     is_whole: bool
     has_postings: bool
     proves_settlement: bool
+    period: tuple[str, str] | None = None
 
 
 class LineTerms(NamedTuple):

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 from zoneinfo import ZoneInfo
 
 from lxml import etree
@@ -22,6 +22,9 @@ from adapters.formats.iso20022.format import PAYLOAD, WRAPPER, Iso20022Format
 from adapters.formats.iso20022.sample_wrapper import draft_wrapper
 from adapters.formats.iso20022.tree import EDITIONS, NAME_LENGTH, NAMESPACE, TREES
 from canonical.problems import Rule
+
+if TYPE_CHECKING:
+    from adapters.statement import StatementLine
 
 _WRITTEN = ("setr.044.", "sese.020.", "sese.023.", "sese.030.", "head.001.001.03", "head.001.001.04")
 SENT = tuple(one for one in TREES if one.startswith(_WRITTEN))
@@ -87,9 +90,19 @@ class Iso20022Settings(FormatSettings):
 
     @override
     def read_statement(self, message: NativeMessage, zone: ZoneInfo) -> NativeStatement | None:
-        """Keep a semt message unread, unless it has a fault, such as a wrong signature."""
+        """Keep a statement or allegement unread, unless it has a fault, such as a wrong signature."""
         is_sound = all(one.rule is Rule.UNSUPPORTED for one in message.problems)
-        return NativeStatement() if message.message.startswith("semt.") and is_sound else None
+        return (
+            NativeStatement()
+            if message.message.startswith(("semt.", "sese.028", "sese.029")) and is_sound
+            else None
+        )
+
+    @override
+    def read_answer_line(self, message: NativeMessage) -> "StatementLine":
+        from adapters.formats.iso20022.answer_line import read_answer_line  # noqa: PLC0415 - slow to import
+
+        return read_answer_line(message)
 
     @override
     def with_versions(self, versions: Sequence[str]) -> Self:

@@ -17,6 +17,7 @@ from adapters.formats.swift_mt import conditions
 if TYPE_CHECKING:
     from zoneinfo import ZoneInfo
 
+    from adapters.statement import StatementLine
     from canonical.settlement.statement import ReportTime
 
 _MESSAGE_END = re.compile(rb"\r\n-\}(?!\{5:)")
@@ -97,6 +98,12 @@ class SwiftMtSettings(FormatSettings):
         from adapters.formats.swift_mt.statement_pages import read_statement  # noqa: PLC0415 - slow to import
 
         return read_statement(message, zone)
+
+    @override
+    def read_answer_line(self, message: NativeMessage) -> "StatementLine":
+        from adapters.formats.swift_mt.statement_pages import read_answer_line  # noqa: PLC0415 - as above
+
+        return read_answer_line(message)
 
     @override
     def read_preparation(self, message: NativeMessage, zone: "ZoneInfo") -> "ReportTime | None":

@@ -16,17 +16,14 @@ from zoneinfo import ZoneInfo
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage, NativeStatement
-from adapters.statement import LineTerms, StatementLine, StatementPage
+from adapters.statement import MOVEMENTS, NO_REFERENCE, LineTerms, StatementLine, StatementPage
 from canonical.problems import Problem, Rule
-from canonical.settlement.instruction import Movement
 from canonical.settlement.statement import ReportTime
 
 PENDING: Final = "MT537"
 POSTINGS: Final = "MT536"
-NO_REFERENCE: Final = "NONREF"
 STRAY_LINE: Final = "text/16R"
 """The field of the doubt about transactions that belong to no line."""
-_MOVEMENTS: Final = {"RECE": Movement.RECEIVE, "DELI": Movement.DELIVER}
 _CUSTODIAN_REFERENCES: Final = ("20ASRF", "20MITI")
 _GROUP: Final = re.compile(r"(?:STAT|TRANS|SUBSAFE)\[[0-9]+\](?:/(?:FIN|TRAN)\[[0-9]+\])*")
 _READ_IN_LINE: Final = re.compile(
@@ -35,7 +32,9 @@ _READ_IN_LINE: Final = re.compile(
 )
 """The fields whose doubts make a line unreadable. A doubt about a whole field means that it occurs twice."""
 _READ_IN_PAGE: Final = re.compile(r"GENL(?:$|/(?:98STAT|97SAFE|22STBA|23)\b)")
-_KEPT: Final = ("MT535", "MT538", "MT578")
+_KEPT: Final = ("MT535", "MT538", "MT578", "MT586")
+_PERIOD: Final = re.compile(r"([0-9]{8})([0-9]{6})?/([0-9]{8})([0-9]{6})?")
+_DIRECTIONS: Final = {"MT544": "RECE", "MT545": "RECE", "MT546": "DELI", "MT547": "DELI"}
 _NO_BASIS: Final = Problem(
     field="GENL/22STBA",
     rule=Rule.REQUIRED,
@@ -97,8 +96,16 @@ def _read_page(decoded: NativeMessage, zone: ZoneInfo) -> tuple[StatementPage, t
         is_whole=is_complete and (paging == "ONLY" or "STAT" not in decoded.fields),
         has_postings=not is_pending,
         proves_settlement=_get_code(general, "22STBA") == "SETT",
+        period=_read_period(_get(general, "69STAT", "text")),
     )
     return page, tuple(problems)
+
+
+def _read_period(text: str) -> tuple[str, str] | None:
+    if (found := _PERIOD.fullmatch(text)) is None:
+        return None
+    start, end = found[1] + (found[2] or "000000"), found[3] + (found[4] or "235959")
+    return (start, end) if start < end else None
 
 
 def _read_as_of(general: _Tree, number: int | None, zone: ZoneInfo) -> ReportTime | None:
@@ -136,16 +143,7 @@ def _iter_lines(decoded: NativeMessage) -> Iterator[tuple[StatementLine, NativeM
             problems.append(_build(f"{one.places[0]}/LINK/20RELA", Rule.STRUCTURE, text, decoded))
         if decoded.message == PENDING and not any(name[:2] == "25" for each in one.statuses for name in each):
             problems.append(_report_missing(f"{one.places[0]}/STAT/25", "the line's status", decoded))
-        line = StatementLine(
-            place=one.places[0],
-            reference=references[0] if references else "",
-            custodian_references={
-                name: value for name in _CUSTODIAN_REFERENCES for value in _list_links(one.tree, name)
-            },
-            terms=None if problems else _read_terms(one),
-            is_settlement=_is_settlement(one),
-            problems=tuple(problems),
-        )
+        line = _build_line(one, tuple(problems))
         head = {
             "20SEME": general.get("20SEME") or {"option": "C", "reference": NO_REFERENCE},
             "23": {"option": "G", "function": "INST"},
@@ -158,6 +156,31 @@ def _iter_lines(decoded: NativeMessage) -> Iterator[tuple[StatementLine, NativeM
             f"MT{message}", {"header": {**header, "type": message}, **fields}, (), decoded.line
         )
         yield line, single, "mt/MT548" if decoded.message == PENDING else "mt/MT545"
+
+
+def _build_line(one: _Transaction, problems: tuple[Problem, ...]) -> StatementLine:
+    return StatementLine(
+        place=one.places[0],
+        reference=next(iter(_list_links(one.tree, "20RELA")), ""),
+        custodian_references={
+            name: value for name in _CUSTODIAN_REFERENCES for value in _list_links(one.tree, name)
+        },
+        terms=None if problems else _read_terms(one),
+        is_settlement=_is_settlement(one),
+        problems=problems,
+    )
+
+
+def read_answer_line(decoded: NativeMessage) -> StatementLine:
+    """Read an MT544 to MT548 as the line of a statement that says the same."""
+    top: _Tree = decoded.fields
+    sequences = (top.get(one, {}) for one in ("SETDET", "FIAC", "TRADDET", "SETTRAN"))
+    details = {name: value for one in sequences for name, value in one.items()}
+    details.setdefault("22REDE", {"code": _DIRECTIONS.get(decoded.message, "")})
+    if not any("/36" in one.field for one in decoded.doubts):
+        details["36PSTA"] = details.get("36ESTT") or details.get("36SETT", ())
+    tree = {"LINK": top.get("GENL", {}).get("LINK", ()), "TRANSDET": details}
+    return _build_line(_Transaction(("",), tree, details.get("97SAFE", {}), details.get("35", {})), ())
 
 
 def _iter_transactions(decoded: NativeMessage) -> Iterator[_Transaction]:
@@ -214,7 +237,7 @@ def _read_terms(one: _Transaction) -> LineTerms | None:
     details = one.tree.get("TRANSDET", {})
     quantities = sorted(details.get("36PSTA", ()), key=lambda each: each.get("type") != "FAMT")
     security = one.security.get("isin") or one.security.get("code")
-    movement = _MOVEMENTS.get(_get(details, "22REDE", "code"))
+    movement = MOVEMENTS.get(_get(details, "22REDE", "code"))
     if not (quantities and security and movement and one.account):
         return None
     traded, due = (read_time(details.get(name), ZoneInfo("UTC")) for name in ("98TRAD", "98SETT"))

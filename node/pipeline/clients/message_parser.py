@@ -16,6 +16,7 @@ from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.mapping.unread_content import UnreadRecords
 from adapters.sections import unpack_section
+from adapters.statement import StatementLine
 from canonical.contracts import NEWEST
 from canonical.message import Message, Role
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
@@ -133,6 +134,7 @@ class ParsedCustodianResponse:
     confirms: ConfirmedDetails | None = None
     quantity: Decimal | None = None
     is_claim: bool = False
+    line: StatementLine | None = None
 
 
 Item = (
@@ -461,9 +463,9 @@ def _from_custodian(client: Client, name: str, decoded: NativeMessage, source: s
     read = read_custodian(client.mapping(name), decoded, client.given(None, source))
     echo: dict[str, str] = {}
     if read.answer is not None:
-        echo = echo_answer(client, decoded, read.answer)
+        echo, line = echo_answer(client, decoded, read.answer), client.format.read_answer_line(decoded)
         return ParsedCustodianResponse(
-            name, source, echo, read.answer, read.before, read.confirms, read.quantity, read.is_claim
+            name, source, echo, read.answer, read.before, read.confirms, read.quantity, read.is_claim, line
         )
     mapped = MappingResult((), read.problems, read.reference, None, ())
     return build_rejection(client, name, mapped, source, echo, read.problems)

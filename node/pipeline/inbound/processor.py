@@ -75,7 +75,6 @@ from node.pipeline.inbound.unknown_codes.supersession import list_corrected_reje
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
-from node.pipeline.settlement.custodian_responses import queue_custodian_response
 from node.pipeline.settlement.network_reports import apply_report
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_market import note_uncovered_markets
@@ -371,8 +370,8 @@ class MessageProcessor:
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ParsedCustodianResponse
     ) -> str:
         """Queue a custodian's response for the ledger, or reject it."""
-        client, network = self._clients[raw.client], self._parser().directory.network
-        problem = queue_custodian_response(connection, self._deliveries, client, item, network)
+        client = self._clients[raw.client]
+        problem = self._statements.take_single(connection, client, raw.id, item)
         if problem is not None:
             reply = reject_custodian_response(client, item, problem)
             return self.process_item(connection, raw, number, reply)

@@ -17,7 +17,6 @@ from pydantic import TypeAdapter
 
 from canonical.amounts import total
 from canonical.encoding import canonical_bytes, from_canonical_bytes
-from canonical.problems import Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.cancellation_reasons import mark_replacement
 from canonical.settlement.cancelled_part import with_cancelled_part
@@ -61,7 +60,6 @@ from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.routine_answers import is_routine, keeps_plan
 
 _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
-_UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
 
 _ANSWERS_WITH_REFERENCE = """
     SELECT answer FROM custodian_answer
@@ -72,26 +70,19 @@ _ANSWERS_WITH_REFERENCE = """
 
 def queue_custodian_response(
     connection: sqlite3.Connection,
-    deliveries: DeliveryRouter,
     client: Client,
+    record: InstructionRecord,
     item: ParsedCustodianResponse,
     network: Network | None = None,
-) -> Problem | None:
-    """Queue a custodian's response for the ledger; return a problem if it has no such instruction.
+) -> None:
+    """Queue a custodian's single response about one of its instructions for the ledger.
 
     network: as it is now; needed only for a confirmation.
     """
-    # A market claim is a transaction of its own. Its cancellation must not end the instruction that it cites.
-    if item.is_claim:
-        return None
-    record = find_own_instruction(connection, deliveries, client, item.answer.about)
-    if record is None:
-        return Problem(field="about", value=item.answer.about, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
     answer = prepare_answer(connection, client, record, item, network)
     # A marked duplicate that changes nothing stays off the ledger: earlier releases would count it again.
     if not _is_known_duplicate(record, answer):
         queue_answer(connection, record.institution, answer)
-    return None
 
 
 def find_own_instruction(

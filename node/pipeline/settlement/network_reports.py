@@ -10,7 +10,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.clients.network_reports import ParsedNetworkReport
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.settlement.custodian_responses import queue_custodian_response
+from node.pipeline.settlement.custodian_responses import find_own_instruction, queue_custodian_response
 from node.pipeline.settlement.records import find_instruction
 
 
@@ -36,9 +36,10 @@ def apply_report(
         return
     answer = read_receipt(replace(report.receipt, reference=message.reference), report.source)
     # Only the instructed custodian's link can change the state. The alarm is raised either way.
-    queue_custodian_response(
-        connection, deliveries, client, ParsedCustodianResponse("", report.source, {}, answer)
-    )
+    if record := find_own_instruction(connection, deliveries, client, message.reference):
+        queue_custodian_response(
+            connection, client, record, ParsedCustodianResponse("", report.source, {}, answer)
+        )
 
 
 def _is_conclusive(status: ReportStatus, message: swift_table.SwiftMessage) -> bool:

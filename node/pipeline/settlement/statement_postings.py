@@ -1,8 +1,9 @@
 """Count each posting of a custodian's statements once.
 
 A posting need not have a reference of its own, and comes again in a resent, intraday or overlapping
-statement. Yet two equal parts may settle on one day. So equal postings count as often as one statement lists
-them, or as they have different references at the custodian or the depository, whichever is more.
+statement. Yet two equal parts may settle on one day. So equal postings count as often as statements of
+separate periods list them, or as they have different references at the custodian or the depository, whichever
+is more.
 """
 
 import json
@@ -60,11 +61,22 @@ def _count_listed(records: StatementRecords, item: ParsedStatementLine, key: tup
     place = digest_key(item.page.number, item.line.place)[:12]
     known["statements"][statement] = places = sorted({place, *known["statements"].get(statement, ())})
     known["statements"] = dict(list(known["statements"].items())[-_STATEMENTS_MAX:])
+    periods = known.get("periods", {}) | ({statement: item.page.period} if item.page.period else {})
+    known["periods"] = {name: one for name, one in periods.items() if name in known["statements"]}
     for name, value in item.line.custodian_references.items():
         known["references"][name] = sorted({value, *known["references"].get(name, ())})
     if (text := json.dumps(known)) != stored:
         records.save(text, *key)
-    return max(map(len, (places, *known["references"].values())))
+    counts = [(start, end, len(known["statements"][name])) for name, (start, end) in known["periods"].items()]
+    return max(_add_separate_periods(counts), *map(len, (places, *known["references"].values())))
+
+
+def _add_separate_periods(counts: Sequence[tuple[str, str, int]]) -> int:
+    """Return the most postings in periods that do not overlap. counts: each period's start, end and count."""
+    totals = list[tuple[str, int]]()
+    for start, end, count in sorted(counts):
+        totals.append((end, count + max((one for last, one in totals if last <= start), default=0)))
+    return max((one for _, one in totals), default=0)
 
 
 def find_edition(records: StatementRecords, page: StatementPage) -> int:

@@ -1,41 +1,50 @@
-"""Process the lines of custodians' statements. A statement is a list of answers.
+"""Process the lines of custodians' statements. A single answer is a statement of one line.
 
 A line about one of our instructions goes on the ledger like a single answer, if it says anything new. Other
 lines stay in the received bytes, which only this provider has. A line that is absent means nothing, so each
 page is processed as it comes.
 """
 
+import re
 import sqlite3
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 from zoneinfo import ZoneInfo
 
 import structlog
 
 from adapters.bounded_problem import build_problem
 from adapters.clock import current_time
+from adapters.statement import NO_REFERENCE, StatementLine
 from canonical.amounts import plain
+from canonical.problems import Problem, Rule
 from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.cancellation_reasons import reports_replacement
 from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.lifecycle import State
-from canonical.settlement.statement import has_ended
+from canonical.settlement.statement import ReportTime, has_ended
 from node.core.store.store import fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
 from node.pipeline.clients.statement_lines import (
+    PREPARED,
     ParsedStatement,
     ParsedStatementLine,
     reject_in_statement,
 )
 from node.pipeline.history.message_state import MessageState, record_message
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.settlement.custodian_responses import find_own_instruction, prepare_answer, queue_answer
+from node.pipeline.settlement.custodian_responses import (
+    find_own_instruction,
+    prepare_answer,
+    queue_answer,
+    queue_custodian_response,
+)
 from node.pipeline.settlement.notes import CustodianResponseNote
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.statement_doubles import (
@@ -49,9 +58,20 @@ from node.pipeline.settlement.statement_postings import find_edition, take_posti
 from node.pipeline.settlement.statement_records import StatementRecords
 from node.pipeline.settlement.statement_statuses import PendingLine
 
-_UNNAMED: Final = "NONREF"
+_OWN_FORM: Final = re.compile(r"Y[A-Z0-9]{15}", re.IGNORECASE)  # of the references that the nodes give
+_UNKNOWN: Final = "no instruction of yours has this reference: name the one that your answer is about"
 
 log = structlog.get_logger(__name__)
+
+
+class _ReportedLine(NamedTuple):
+    """A line with its answer, if that is readable. statement: the same for all lines of one."""
+
+    line: StatementLine
+    answer: CustodianAnswer | None
+    statement: str
+    as_of: ReportTime | None
+    is_posting: bool
 
 
 class StatementProcessor:
@@ -78,16 +98,15 @@ class StatementProcessor:
         if isinstance(item, ParsedStatement):
             self._record_page(records, client, item)
             return None
-        # A posting by trade date or contract proves no settlement, and a claim or corporate action may cite
-        # the trade that it follows from.
-        is_posting = item.page.has_postings
-        if not item.line.is_settlement or (is_posting and not item.page.proves_settlement):
+        page = item.page
+        # A posting by trade date or contract proves no settlement.
+        if page.has_postings and not page.proves_settlement:
             return None
-        reference = item.line.reference
-        record = find_own_instruction(connection, self._deliveries, client, reference) if reference else None
-        if record is None:
-            self._take_other_line(records, client, item)
-        elif is_posting and not client.settings.statements_only:
+        reported = _ReportedLine(item.line, item.read.answer, page.statement, page.as_of, page.has_postings)
+        record = self._identify(records, client, reported)
+        if not isinstance(record, InstructionRecord):
+            return reject_in_statement(client, page, item.source, [record], item.line) if record else None
+        if page.has_postings and not client.settings.statements_only:
             _review_settlement(records, record, item)
         elif item.read.answer is None:
             problems = [
@@ -99,6 +118,44 @@ class StatementProcessor:
             return reject_in_statement(client, item.page, item.source, problems, item.line)
         else:
             self._take_own_line(records, client, record, item)
+        return None
+
+    def take_single(
+        self, connection: sqlite3.Connection, client: Client, raw: int, item: ParsedCustodianResponse
+    ) -> Problem | None:
+        """Process a single answer; return a problem if it names an instruction that is not its sender's."""
+        answer, line = (
+            item.answer,
+            item.line or StatementLine("", "", {}, None, is_settlement=True, problems=()),
+        )
+        line = replace(
+            line,
+            reference="" if answer.about.upper() == NO_REFERENCE else answer.about,
+            is_settlement=line.is_settlement and not item.is_claim,
+        )
+        is_posting = answer.settled is not None
+        as_of = None if is_posting else ReportTime.parse(item.echo.get(PREPARED, ""))
+        reported = _ReportedLine(line, answer, f"{raw} {item.source}", as_of, is_posting)
+        record = self._identify(StatementRecords(connection, client.name, raw), client, reported)
+        if not isinstance(record, InstructionRecord):
+            return record
+        queue_custodian_response(connection, client, record, item, self._parser().directory.network)
+        return None
+
+    def _identify(
+        self, records: StatementRecords, client: Client, reported: _ReportedLine
+    ) -> InstructionRecord | Problem | None:
+        """Return the instruction that a line is about. None means other business, which may be a double."""
+        connection, reference = records.connection, reported.line.reference
+        # A claim or corporate action may cite the instruction that it follows from, and must not change it.
+        if not reported.line.is_settlement:
+            return None
+        if reference and (record := find_own_instruction(connection, self._deliveries, client, reference)):
+            return record
+        self._take_other_line(records, client, reported)
+        # The answer may be mistyped, or be about an instruction that was lost or went to another bank.
+        if _OWN_FORM.fullmatch(reference) or (reference and find_instruction(connection, reference)):
+            return Problem(field="about", value=reference, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
         return None
 
     def _record_page(self, records: StatementRecords, client: Client, item: ParsedStatement) -> None:
@@ -132,9 +189,9 @@ class StatementProcessor:
         if answer is not None:
             queue_answer(connection, record.institution, answer)
 
-    def _take_other_line(self, records: StatementRecords, client: Client, item: ParsedStatementLine) -> None:
+    def _take_other_line(self, records: StatementRecords, client: Client, item: _ReportedLine) -> None:
         """Record a line of other origin if it equals one of our instructions, or has ended."""
-        line, answer, terms = item.line, item.read.answer, item.line.terms
+        line, answer, terms = item.line, item.answer, item.line.terms
         reference = line.reference or next(iter(line.custodian_references.values()), "")
         if not reference and terms is None:
             return
@@ -142,7 +199,7 @@ class StatementProcessor:
         name = f"other {next(iter(line.custodian_references.values()), reference)}"
         if not reference and terms is not None:
             name += " ".join(plain(one) if isinstance(one, Decimal) else str(one) for one in terms)
-        double = PossibleDouble((), reference or _UNNAMED, item.page.has_postings, 0, item.page.as_of)
+        double = PossibleDouble((), reference or NO_REFERENCE, item.is_posting, 0, item.as_of)
         # The successors of a replaced line can double our instruction as the line itself could.
         if answer and (answer.takes_back or has_ended(answer.statuses)) and not reports_replacement(answer):
             record_double(records, name, double)
@@ -152,16 +209,16 @@ class StatementProcessor:
                 record_double(records, name, PossibleDouble((), double.other_reference))
 
     def _iter_doubled(
-        self, connection: sqlite3.Connection, client: Client, item: ParsedStatementLine
+        self, connection: sqlite3.Connection, client: Client, item: _ReportedLine
     ) -> Iterator[str]:
         """Yield the instructions that equal a line, and have settled or still can."""
         if item.line.terms is None:
             return
-        statement = (item.page.statement, item.page.as_of)
+        statement = (item.statement, item.as_of)
         if client.name not in self._finders or self._finders[client.name][0] != statement:
             counterparties = self._parser().partners(client.institution)
             self._finders[client.name] = statement, InstructionFinder(client.institution.lei, counterparties)
-        day = item.page.as_of.day if item.page.as_of else current_time(self._get_zone()).date()
+        day = item.as_of.day if item.as_of else current_time(self._get_zone()).date()
         for reference in self._finders[client.name][1].iter_equal(connection, item.line.terms, day):
             if (record := find_instruction(connection, reference)) is not None and can_be_doubled(record):
                 yield reference

@@ -446,10 +446,10 @@ async def test_other_statements_are_kept_without_an_alarm(bank: Bank):
     [empty] = write_mt537(bank.header(24), [])
     penalty = f":16R:PENA\r\n:16R:RELTRAN\r\n:20C::RELA//{bank.reference}\r\n:16S:RELTRAN\r\n:16S:PENA\r\n-}}"
     penalties = empty.replace(b"STST//TRAN", b"STST//PENA").replace(b"-}", penalty.encode())
-    others = [empty.replace(b"{2:O537", b"{2:O%d" % number) for number in (535, 538, 578)]
+    others = [empty.replace(b"{2:O537", b"{2:O%d" % number) for number in (535, 538, 578, 586)]
     assert (await bank.send(penalties, *others), bank.rejections) == (0, [])
     kept = bank.node.rows("""SELECT echo ->> '$."@message"' FROM submission WHERE client = 'custodian'""")
-    assert sorted(kept) == [("MT535",), ("MT537",), ("MT538",), ("MT578",)]
+    assert sorted(kept) == [("MT535",), ("MT537",), ("MT538",), ("MT578",), ("MT586",)]
     await bank.send(empty.replace(b"{2:O537", b"{2:O564"))
     assert bank.has_alarm()
 
@@ -491,3 +491,64 @@ async def test_a_claim_with_the_same_references_is_a_line_of_its_own(bank: Bank)
     [page] = write_mt537(bank.header(23), lines)
     await bank.send(b"SETR//CLAI".join(page.rsplit(b"SETR//TRAD", 1)))
     assert bank.fund.state == "matched"
+
+
+def detailed(advice: bytes) -> bytes:
+    fields = ("35B:ISIN JP3633400001", "36B::SETT//UNIT/20000,", "97A::SAFE//F1", "22H::REDE//RECE")
+    lines = ("16R:SETTRAN", *fields, "22H::PAYM//APMT", "98A::SETT//20261125", "16S:SETTRAN")
+    return advice.replace(b"-}", "".join(f":{one}\r\n" for one in lines).encode() + b"-}")
+
+
+async def test_a_single_answer_about_other_business_is_kept_quietly(bank: Bank):
+    claim = confirmation(bank.reference, 100, 0).replace(b"SETR//TRAD", b"SETR//CLAI")
+    others = status("NONREF", "IPRC//PACK"), confirmation("REF2026112500001", 300, 15_000)
+    assert await bank.send(claim, *others) == 0
+    assert (bank.rejections, bank.doubles(), bank.fund.settled) == ([], [], 0)
+
+
+async def test_a_single_answer_that_equals_our_instruction_is_a_possible_double(bank: Bank):
+    await bank.send(detailed(status("FAX1", "MTCH//MACH")))
+    assert ["pending transaction of other origin (FAX1)" in one for one in bank.doubles()] == [True]
+    await bank.send(status("FAX1", "IPRC//CAND"))
+    assert bank.doubles() == []
+    await bank.send(confirmation("FAX2", 20_000, 1).replace(b":35B:", b":98A::SETT//20261125\r\n:35B:"))
+    assert ["settled transaction of other origin (FAX2)" in one for one in bank.doubles()] == [True]
+    assert not bank.has_alarm()
+
+
+@pytest.mark.parametrize("is_single", [True, False])
+async def test_an_unknown_reference_of_our_own_form_raises_the_alarm(bank: Bank, is_single):
+    wrong = "YMISTYPED0000001"
+    await bank.send(
+        status(wrong, "MTCH//MACH") if is_single else bank.pending(24, MATCHED, of=bank.copy(wrong))
+    )
+    assert bank.has_alarm()
+
+
+def test_an_iso_20022_answer_has_the_terms_of_a_line():
+    raw = (Path(__file__).parents[4] / "docs/reference/conversations/settlement/whole.xml").read_bytes()
+    client = custodian_of("iso", {"sese.025.002.11": "sese.025"})
+    trade, claim = (
+        client.format.read_answer_line(*client.decode(one)) for one in (raw, raw.replace(b"TRAD", b"CLAI"))
+    )
+    assert trade.terms == ("7654321", "JP3633400001", "deliver", 1000, None, date(2026, 11, 17))
+    assert (trade.is_settlement, claim.is_settlement) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("periods", "parts"),
+    [
+        ("25/25 26/26", 2),
+        ("26/26 25/25 26/26", 2),
+        ("25080000/25120000 25120000/25160000", 2),
+        ("25080000/25120000 25080000/25160000", 1),
+        ("25/25 25/26", 1),
+        ("25/25 25120000/25160000", 1),
+        ("25120000/25120000 25120000/25120000", 1),
+    ],
+)
+async def test_equal_postings_of_separate_periods_add_up(bank: Bank, periods: str, parts: int):
+    for number, (start, end) in enumerate(one.split("/") for one in periods.split()):
+        field = f":69{'B' if start[2:] else 'A'}::STAT//202611{start}/202611{end}".encode()
+        await bank.send(re.sub(rb":69A:\S+", field, *bank.postings(bank.part(5_000), day=25 + number)))
+    assert bank.fund.settled == parts * 5_000
