@@ -1,5 +1,7 @@
 """Corrections that firms send fund by fund reach the custodians, in whichever order they arrive."""
 
+import re
+
 import pytest
 import pytest_asyncio
 from fund_by_fund import Deal, Firm, book, build_scene
@@ -171,3 +173,24 @@ async def test_an_allocation_that_repeats_affirmed_corrections_asks_for_nothing(
     deal.check(REPRICED)
     query = "SELECT status FROM outcome WHERE kind = 'result' ORDER BY position DESC LIMIT 1"
     assert scene.sp2.rows(query) == [("MAGR",)]
+
+
+def numbered(message, number: int):
+    count = b"<CurInstrNb>%03d</CurInstrNb><TtlOfLkdInstrs>002</TtlOfLkdInstrs>" % number
+    return *message[:2], message[2].replace(b"<Refs>", b"<NbCnt><TtlNb>%s</TtlNb></NbCnt><Refs>" % count)
+
+
+@pytest.mark.parametrize("order", ["A c n", "A cn", "cn A", "c n A"])
+@pytest.mark.parametrize("fund", ["F2", "F3"])
+async def test_one_numbered_fund_is_rebooked_without_the_rest_of_its_block(scene, order, fund):
+    """order: bursts of the new Allocation, and the fund's cancellation and new confirmation."""
+    deal = Deal(scene, "J-n", "iso-b")
+    [(*client, whole)] = Firm(deal.isin, "sp1", "iso-b").state(book(F1=1000))
+    block = (*client, re.sub(b"<SttlmAmt>.*</OthrBizPties>", b"", whole))
+    await deal.send([block, *map(numbered, deal.broker.state(FIRST), (1, 2))], deal.manager.state(FIRST))
+    deal.check(FIRST)
+    moved = {"F1": FIRST["F1"], fund: FIRST["F2"]._replace(commission=900)}
+    cancellation, new = deal.broker.state(moved)
+    messages = {"A": deal.manager.state(moved)[0], "c": cancellation, "n": numbered(new, 2)}
+    await deal.send(*([messages[one] for one in burst] for burst in order.split()))
+    deal.check(moved)
