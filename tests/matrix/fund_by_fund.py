@@ -138,6 +138,17 @@ class Firm:
         text += f"|{self._describe(first)}|38={size}|32={size}|31={first.price}|{totals}"
         return [("sp1", "broker", _encode_fix(text))]
 
+    def advise(self, lines: dict[str, Line], name: str = ""):
+        """Advise the block's execution by MT513. name: its MAST."""
+        first, size = next(iter(lines.values())), sum(one.quantity for one in lines.values())
+        text = self._write_mt({"F1": first._replace(quantity=size)}, NEW, f"N{next(_NUMBERS)}", None).decode()
+        unused = "SETDET" if name else "SETDET|LINK"
+        text = re.sub(rf"(?s):16R:({unused}).*:16S:\1\r\n|:97A::SAFE//F1\r\n", "", text)
+        changes = {"I515": "I513", "CONFDET": "ORDRDET", "CONF//": "ADVI//", f"//{self._order}": f"//{name}"}
+        for old, new in changes.items():
+            text = text.replace(old, new)
+        return [("sp1", "mt-broker", text.encode())]
+
     def _write(self, key: str, lines: dict[str, Line], action: int):
         earlier, _ = self.live.pop(key, (None, None))
         reference = f"{'B' if self._is_broker else 'M'}{next(_NUMBERS)}"

@@ -91,6 +91,20 @@ def find_similar_notices(connection: sqlite3.Connection, notice: ExecutionNotice
     )
 
 
+def find_notices_at_price(
+    connection: sqlite3.Connection, like: ExecutionNotice, *, is_implied: bool = False
+) -> Iterator[ExecutionNotice]:
+    """Yield the pending unnamed advices of a deal and price, or the blocks that come with a confirmation."""
+    name = _name_deal(like, is_implied=is_implied)
+    found = find_pending_by_name(connection, like.broker.lei or "", name)
+    return (first for first, *_ in found if isinstance(first, ExecutionNotice))
+
+
+def is_unnamed_advice(messages: tuple[Message, ...]) -> bool:
+    """Tell whether a submission is a notice with neither funds nor links, as an MT513 without MAST is."""
+    return len(messages) == 1 and isinstance(messages[0], ExecutionNotice) and not messages[0].links
+
+
 def find_similar_unnumbered(
     connection: sqlite3.Connection, sender: str, isin: str, price: Decimal | None, order: str
 ) -> Iterator[tuple[Message, ...]]:
@@ -129,7 +143,16 @@ def _names_in(submission: Submission) -> set[str]:
             names.add(_ANY_CANCELLATION)
         elif isinstance(message, ExecutionNotice) and len(submission.messages) == 1:
             names.add(_what_is_traded(message))
+    first, *others = submission.messages
+    if isinstance(first, ExecutionNotice) and (others or not first.links):
+        names.add(_name_deal(first, is_implied=bool(others)))
     return {name for name in names if name}
+
+
+def _name_deal(notice: ExecutionNotice, *, is_implied: bool) -> str:
+    terms, price = notice.terms, plain(notice.block.price.value)
+    deal = (notice.investor.lei, terms.trade_date, terms.settlement_date, terms.side, terms.instrument.isin)
+    return "\n".join(map(str, (notice.kind.value, *deal, price, is_implied)))
 
 
 def _what_is_traded(notice: ExecutionNotice) -> str:

@@ -101,6 +101,15 @@ def with_remaining_block(connection: sqlite3.Connection, submission: Submission)
     return submission.model_copy(update={"messages": (first, whole)})
 
 
+def list_confirmed_funds(
+    connection: sqlite3.Connection, like: ExecutionNotice, block: Link
+) -> list[ConfirmedFund]:
+    """List the funds that the broker has confirmed under a block's name, on the ledger or on the way."""
+    halves = find_sides_by_block(connection, pair_key(like), block)
+    known = [fund for half in halves for fund in _on_ledger(connection, half)]
+    return _with_those_on_the_way(connection, like, block, known)
+
+
 def _sides_of_trade(
     connection: sqlite3.Connection, notice: ExecutionNotice, block: Link, earlier: str | None
 ) -> list[Half]:

@@ -8,16 +8,17 @@ names no block needs no total, since it is paired by its line.
 import sqlite3
 
 from canonical.contracts.facade import Feature, Half, block_of, has_feature, link_in, links_of
-from canonical.identifiers import Link, LinkKind
-from canonical.message import Confirmation, ExecutionNotice, Kind, Message, Role
+from canonical.identifiers import LINKS_MAX, Link, LinkKind
+from canonical.message import Confirmation, ExecutionNotice, Kind, Role
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
-from node.pipeline.history.by_reference import find_pending_submissions, pair_key
-from node.pipeline.history.pending_submissions import find_similar_notices
+from node.pipeline.history.by_reference import pair_key
+from node.pipeline.history.pending_submissions import find_similar_notices, is_unnamed_advice
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import find_linked_sides, find_similar_sides
 from node.pipeline.inbound.steps.block_names import find_sides_by_block
 from node.pipeline.inbound.steps.block_totals import with_summed_block
+from node.pipeline.inbound.steps.unnamed_advice import find_advice, find_confirmed_block, has_pending_advice
 
 
 def with_implied_block(
@@ -25,6 +26,9 @@ def with_implied_block(
 ) -> Submission:
     """Add the implied block to a one-fund confirmation for which the broker sent no execution notice."""
     confirmation = submission.messages[0]
+    if isinstance(confirmation, ExecutionNotice) and is_unnamed_advice(submission.messages):
+        names = () if confirmation.replaces else find_confirmed_block(connection, confirmation)
+        return _add_links(submission, names) if has_feature(contract, Feature.LINES) else submission
     if (
         not isinstance(confirmation, Confirmation)
         or confirmation.block
@@ -47,13 +51,24 @@ def with_implied_block(
         as_stated=confirmation.as_stated,
     )
     if not confirmation.links and (names := _names_in_notice(connection, notice)):
-        named = confirmation.model_copy(update={"links": names})
-        return submission.model_copy(update={"messages": (named,)})
+        return _add_links(submission, names)
+    if (
+        block
+        and not confirmation.replaces
+        and (names := find_advice(connection, confirmation, notice, block))
+    ):
+        return _add_links(submission, names)
     if block is None and has_feature(contract, Feature.LINES) and not _had_notice(connection, confirmation):
         return submission
     return with_summed_block(
         connection, submission.model_copy(update={"messages": (notice, confirmation)}), contract
     )
+
+
+def _add_links(submission: Submission, links: tuple[Link, ...]) -> Submission:
+    [message] = submission.messages
+    named = message.model_copy(update={"links": tuple(dict.fromkeys((*message.links, *links)))[:LINKS_MAX]})
+    return submission.model_copy(update={"messages": (named,)})
 
 
 def _names_in_notice(connection: sqlite3.Connection, block: ExecutionNotice) -> tuple[Link, ...]:
@@ -73,13 +88,12 @@ def _needs_block(connection: sqlite3.Connection, confirmation: Confirmation, blo
     """Return whether only a block quantity can pair a confirmation. If one fund adds it, all do."""
     if block is None:
         return not confirmation.links and (not confirmation.replaces or _had_notice(connection, confirmation))
+    if has_pending_advice(connection, confirmation, block):
+        return False
     between = pair_key(confirmation)
     halves = find_sides_by_block(connection, between, block)
     if any(block_of(half) is not None for half in halves):
         return all(_is_block_implied_by_funds(connection, half, confirmation) for half in halves)
-    waiting = find_pending_submissions(connection, block.value, confirmation.broker.lei or "", confirmation)
-    if any(_is_notice(messages, block) for messages in waiting):
-        return False
     linked = (find_linked_sides(connection, between, link.kind, link.value) for link in confirmation.links)
     return all(half.role is Role.BROKER for found in linked for half in found)
 
@@ -101,9 +115,3 @@ def _had_notice(connection: sqlite3.Connection, confirmation: Confirmation) -> b
         confirmation
     )
     return any(isinstance(one, ExecutionNotice) and one.reference == confirmation.replaces for one in before)
-
-
-def _is_notice(messages: tuple[Message, ...], block: Link) -> bool:
-    first = messages[0]
-    is_named = block in first.links or first.reference == block.value
-    return isinstance(first, ExecutionNotice) and len(messages) == 1 and is_named
