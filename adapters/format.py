@@ -92,6 +92,28 @@ class NetworkReceipt:
 
 
 @dataclass(frozen=True, slots=True)
+class ClientReject:
+    """A client's reject of a message that it got. message, reference: the type and id that it names, if any.
+
+    reason: made of codes alone, so that it may be logged. text: the client's own words.
+    """
+
+    message: str
+    reference: str
+    reason: str
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class SentReferences:
+    """A sent message's own reference, and that of the message that it replaces or `cancels`."""
+
+    own: str = ""
+    cited: str = ""
+    cancels: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class NativeMessage:
     """One message in a client's own format: its type, its fields, and any decoding problems.
 
@@ -231,6 +253,32 @@ class FormatSettings(BaseModel):
     def read_order(self, message: NativeMessage) -> tuple[str, dict[str, str]] | None:  # noqa: ARG002 - most have none
         """Return an order-handling message's id, and the fields that its rejection repeats; else None."""
         return None
+
+    def read_reject(self, message: NativeMessage) -> ClientReject | None:  # noqa: ARG002 - most have none
+        """Read a client's reject of a message from the node; None for any other message."""
+        return None
+
+    def read_references(self, message: NativeMessage) -> SentReferences:  # noqa: ARG002 - as above
+        """Read the references of a message from the node, in a format whose clients can reject one."""
+        return SentReferences()
+
+    def take_place_of(self, message: NativeMessage, missed: NativeMessage) -> NativeMessage:  # noqa: ARG002 - as above
+        """Make a message cite what a predecessor cited, which the client has rejected."""
+        return message
+
+    def fit_written(self, message: NativeMessage) -> NativeMessage:
+        """Fit an answer or copy that a mapping has written to what the client's software accepts."""
+        return message
+
+    @property
+    def takes_price_type(self) -> bool:
+        """Whether the client accepts the field that marks a price as one in percent."""
+        return True
+
+    @property
+    def takes_differences(self) -> bool:
+        """Whether the client accepts the fields in which a confirmation's copy lists differences."""
+        return True
 
     @property
     def lacks_price_type(self) -> bool:

@@ -4,7 +4,7 @@ from decimal import Decimal, InvalidOperation
 from functools import cached_property
 
 from adapters.mapping.paths import Getter, Tree, compile_getter, parse_path
-from adapters.mapping.rule_base import MappingModel, Place
+from adapters.mapping.rule_base import MappingModel, Place, Places
 
 NOTHING = Decimal(0)
 
@@ -16,14 +16,14 @@ class FillsRule(MappingModel):
     this message, and the quantity still open.
     """
 
-    done: Place
+    done: Places
     ordered: Place
     before: Place
     left: Place
 
     @cached_property
     def _getters(self) -> tuple[Getter, ...]:
-        places = (self.done, self.ordered, self.before, self.left)
+        places = (*self.done, self.ordered, self.before, self.left)
         return tuple(compile_getter(parse_path(place)) for place in places)
 
     def is_fill(self, native: Tree) -> bool:
@@ -32,7 +32,8 @@ class FillsRule(MappingModel):
         It does if a quantity is still open or was executed earlier. Some senders include this message in
         `before`: the two then exceed the order.
         """
-        done, ordered, before, left = (_quantity(get(native)) for get in self._getters)
+        *stated, ordered, before, left = (_quantity(get(native)) for get in self._getters)
+        done = next(filter(None, stated), NOTHING)
         return left > NOTHING or (before > NOTHING and before + done <= ordered)
 
 

@@ -21,6 +21,8 @@ MINOR_UNITS_WANTED: Final = "@minor_units"
 """When writing: the codes of the minor units in which the client wants prices. The first that fits counts."""
 PERCENT_UNWANTED: Final = "@percent_unwanted"
 """When writing: the client has not asked for prices in percent, so its own layout keeps prices per unit."""
+NO_PRICE_TYPE: Final = "@no_price_type"
+"""When writing: the mapping's price type does not reach the client, so prices stay per unit."""
 
 _STANDARDS: Final = ("fix", "swift_mt", "iso20022")  # these prescribe percent for bonds
 _ISO_CODES_ONLY: Final = "swift_mt"  # SWIFT's network rejects any other currency code
@@ -38,7 +40,7 @@ def quote_prices(mapping: MappingFile, document: Tree) -> Tree:
 
     A mapping that cannot name the unit keeps canonical prices: its client would misread any other.
     """
-    if "bond" in document.get("terms", ()) and writes_price_type(mapping):
+    if "bond" in document.get("terms", ()) and writes_price_type(mapping) and not document.get(NO_PRICE_TYPE):
         if writes_percent(mapping, is_wanted=not document.get(PERCENT_UNWANTED)):
             return {**_quoted(document, ""), PRICE_BY: PERCENT}
         if "factor" in document["terms"]["bond"]:  # the amounts make no sense without it

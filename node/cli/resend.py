@@ -47,6 +47,8 @@ def resend(
 ) -> None:
     """Resend answers that a client has lost, in their original order.
 
+    If a FIX client has rejected messages, it gets only their current state, whenever they were sent.
+
     A delivery in doubt that waits for a person goes out only if --reference names it.
 
     `yakujo fix resend` resends from a FIX sequence number. The node must be running. Exit code 1: the resend

@@ -188,12 +188,15 @@ def _price(price: Price, bond: BondTerms | None) -> str:
 
 def _print_delivery(console: Console, delivery: TracedDelivery, clock: MarketClock) -> None:
     when = f"waiting since {clock.at(delivery.queued)}"
-    if delivery.delivered:
+    if delivery.rejected:
+        when = f"rejected by the client ({delivery.rejected})"
+    elif delivery.delivered:
         ready = clock.format_ready_since(delivery.queued, delivery.delivered)
         when = f"delivered {clock.at(delivery.delivered)}{ready}"
     elif delivery.held_back:
         when = "not sent: another provider answers this client"
-    style = "red" if delivery.kind == "refusal" else "green" if delivery.delivered else "yellow"
+    has_failed = delivery.kind == "refusal" or delivery.rejected
+    style = "red" if has_failed else "green" if delivery.delivered else "yellow"
     console.print(f"told     {delivery.client}: {delivery.kind} {delivery.status}, {when}", style=style)
     console.print(f"         {delivery.id}", style="dim", soft_wrap=True)
     _print_native(console, delivery.text)

@@ -162,6 +162,8 @@ def _course(message: TracedMessage, clock: MarketClock) -> Iterator[Event]:
 
 
 def _describe_undelivered(one: TracedDelivery) -> str:
+    if one.rejected:
+        return f", rejected by the client ({one.rejected})"
     if one.held_back:
         return ", not sent: another provider answers this client"
     return "" if one.delivered else ", waiting for the client"

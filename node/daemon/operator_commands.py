@@ -28,6 +28,8 @@ from node.daemon.move_service import COMPLETE_MOVE, PREPARE_MOVE, MoveService
 from node.daemon.reload import OperatorResult, SettingsReloader
 from node.daemon.retries import FailedWorkRetrier
 from node.operations.firm_move.channel import MoveChannel
+from node.pipeline.clients.client import Client
+from node.pipeline.contracts.rejected_resends import RejectedResender, RewriteError
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
@@ -101,7 +103,7 @@ def build_command_handler(
     retrying = FailedWorkRetrier(serving, handlers, replica, changed, settings.data_folder)
     channel = MoveChannel(settings.sp, handlers.network_state, ring, ledger)
     node = MoveContext(handlers.network_state, ring, serving, reloading, channel, changed, replica.caught_up)
-    redelivery, moving = Redelivery(serving.store, changed), MoveService(node, changed.add())
+    redelivery, moving = Redelivery(serving.store, handlers, changed), MoveService(node, changed.add())
     return OperatorCommandHandler(settings, reloading, serving, redelivery, retrying, moving=moving)
 
 
@@ -177,10 +179,15 @@ class OperatorCommandHandler:
         if order.client not in self._serving.clients:
             names = ", ".join(sorted(self._serving.clients))
             return OperatorResult(refused=(f"{about} is unknown: this node serves {names}",))
-        link = self._serving.clients[order.client].settings.link
+        client = self._serving.clients[order.client]
+        link = client.settings.link
         try:
+            rejected, count = await self._redelivery.rewrite_rejected(client, order.reference)
+            if rejected:
+                text = f"{about}: {rejected} rejected, {count} written anew with the current state"
+                return OperatorResult(done=(f"{text}. Repeat this only if it has also lost other answers",))
             count, left_out = await self._redelivery.queue(order, as_new=link.delivers_once)
-        except ArchivedDayError as error:
+        except (ArchivedDayError, RewriteError) as error:
             return OperatorResult(refused=(f"{about}: {error}",))
         notes = tuple(f"{about}: instruction {one} is cancelled or replaced: not resent" for one in left_out)
         if not count:
@@ -207,9 +214,19 @@ class OperatorCommandHandler:
 class Redelivery:
     """Queues past deliveries to be sent to a client again."""
 
-    def __init__(self, store: Store, changed: asyncio.Event) -> None:
+    def __init__(self, store: Store, handlers: EntryHandlers, changed: asyncio.Event) -> None:
         self._store = store
+        self._handlers = handlers
         self._changed = changed
+
+    async def rewrite_rejected(self, client: Client, reference: str) -> tuple[int, int]:
+        """Queue the current state of what a client has rejected. See `RejectedResender.resend`."""
+        deliveries, retry = self._handlers.deliveries, self._handlers.results.retry
+        found = await self._store.write(
+            lambda connection: RejectedResender(connection, deliveries, client, retry).resend(reference)
+        )
+        self._changed.set()
+        return found
 
     async def queue(self, order: OperatorCommand, *, as_new: bool) -> tuple[int, list[str]]:
         """Requeue the deliveries that a command selects. See `resend_current`."""

@@ -10,6 +10,7 @@ from functools import cache
 from pathlib import Path
 from unittest.mock import patch
 
+from scenes.messages.outside_standards import list_violations
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.running_node import CommandResult, yakujo
 from scenes.nodes.scene import Node
@@ -92,6 +93,8 @@ class Provider(Node):
         if self.task.done():
             await self.task
         deliveries, self.link.sent = self.link.sent, []
+        violations = list_violations(one.raw for one in deliveries)
+        assert not violations, violations
         return deliveries
 
     def skip_to(self, moment: datetime) -> None:

@@ -9,7 +9,8 @@ from typing import Any, ClassVar, Literal
 from typing_extensions import override
 
 from adapters.fix_checksum import checksum
-from adapters.format import Format, FormatSettings, NativeMessage
+from adapters.format import ClientReject, Fields, Format, FormatSettings, NativeMessage, SentReferences
+from adapters.formats.fix import rejects, stock_engines
 from adapters.formats.fix.dictionary import FixDictionary, get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.text import CHARSETS, DEFAULT_CHARSET, resolve_charset
@@ -36,7 +37,8 @@ class FixSettings(FormatSettings):
     in tag 8; FIXT.1.1 carries FIX 5.0 SP2. data_dictionary: the client's dialect as a QuickFIX XML file; None
     for the standard. charset: of incoming text (UTF-8 is also read) and outgoing Encoded text.
     trade_identifiers: answers also list the matched funds, each with its unique trade identifier (UTI).
-    in_session: the logon gave the application version; otherwise each message does (1128).
+    in_session: the logon gave the application version; otherwise each message does (1128). extension_tags:
+    the tags that may go beyond the plain version, by themselves or by their codes; None for all.
     """
 
     carried_alone: ClassVar[bool] = True
@@ -53,6 +55,7 @@ class FixSettings(FormatSettings):
     data_dictionary: Path | None = None
     charset: Literal["UTF-8", "Shift_JIS", "EUC-JP", "ISO-2022-JP"] = "UTF-8"
     trade_identifiers: bool = False
+    extension_tags: tuple[int, ...] | None = None
     in_session: bool = False
 
     @property
@@ -65,6 +68,50 @@ class FixSettings(FormatSettings):
     def lacks_price_type(self) -> bool:
         """Whether the version's trade messages have no tag 423."""
         return self.begin_string == "FIX.4.2"
+
+    @property
+    @override
+    def takes_price_type(self) -> bool:
+        return str(stock_engines.PRICE_TYPE) not in self.find_unwanted("J").tags
+
+    @property
+    @override
+    def takes_differences(self) -> bool:
+        return str(stock_engines.DIFFERENCES) not in self.find_unwanted("AK").tags
+
+    def find_unwanted(self, message: str) -> stock_engines.Extensions:
+        """Return the extensions of a message type that the client has not asked for."""
+        wanted = self.extension_tags
+        if wanted is not None and self.trade_identifiers:
+            wanted += stock_engines.TRADE_IDENTIFIERS
+        return stock_engines.find_unwanted(self.begin_string, message, wanted)
+
+    def list_required_groups(self, message: str) -> list[str]:
+        """List the groups that are written even without entries. The client's own dictionary may lack one."""
+        tags = stock_engines.REQUIRED_GROUPS.get((self.begin_string, message), ())
+        own = load(self.data_dictionary).message(message).members if tags and self.data_dictionary else tags
+        return [tag for tag in tags if tag in own]
+
+    @override
+    def fit_written(self, message: NativeMessage) -> NativeMessage:
+        fields = message.fields
+        if self.extension_tags is not None:
+            fields = stock_engines.remove_extensions(fields, self.find_unwanted(message.message))
+        empty: Fields = {tag: [] for tag in self.list_required_groups(message.message)}
+        return NativeMessage(message.message, empty | fields)
+
+    @override
+    def read_reject(self, message: NativeMessage) -> ClientReject | None:
+        version, _ = _APPLICATION.get(self.begin_string, (self.begin_string, ""))
+        return rejects.read_reject(message, load(get_installed_path(version)))
+
+    @override
+    def read_references(self, message: NativeMessage) -> SentReferences:
+        return rejects.read_references(message)
+
+    @override
+    def take_place_of(self, message: NativeMessage, missed: NativeMessage) -> NativeMessage:
+        return rejects.take_place_of(message, missed)
 
     @override
     def get_transport_fields(self, message: NativeMessage) -> Mapping[str, Any]:

@@ -31,6 +31,7 @@ from adapters.formats.iso20022.envelope import (
     get_message_type,
 )
 from adapters.formats.iso20022.fast_read import read_fields_fast
+from adapters.formats.iso20022.older_versions import fit_to_version
 from adapters.formats.iso20022.read import DocumentReader, IsoFindings, problem_at
 from adapters.formats.iso20022.schema import XsdSchemas
 from adapters.formats.iso20022.tree import (
@@ -231,6 +232,7 @@ class Iso20022Format:
             raise ValueError(f"{message.message}: not among {', '.join(MESSAGES)}")
         root_name = next(iter(get_group(load_tree(message.message)).members))
         version = self._versions.get(message.message[:NAME_LENGTH], message.message)
+        body = fit_to_version(version, body)
         elements = [self._element(version, {root_name: _move_uti(body) if version in WITH_UTI else body})]
         if header is not None and self._has_header:
             assert isinstance(header, dict)

@@ -1,5 +1,6 @@
 """Draft the settings that wrap a client's answers as its sample is wrapped."""
 
+import re
 from collections.abc import Collection, Sequence
 from typing import Any
 
@@ -7,8 +8,11 @@ from lxml import etree
 
 from adapters.charsets import xml_to_utf_8
 from adapters.formats.iso20022.envelope import BUSINESS_FILE, find_messages, get_message_type
+from adapters.formats.iso20022.tree import NAME_LENGTH, TRADE_EDITIONS, TREES
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem
+
+_TRADE_VERSION = re.compile(rb"xsd:(setr\.\d{3}\.001\.\d\d)")
 
 
 def draft_wrapper(samples: Sequence[bytes], versions: Collection[str]) -> tuple[dict[str, Any], list[str]]:
@@ -21,6 +25,25 @@ def draft_wrapper(samples: Sequence[bytes], versions: Collection[str]) -> tuple[
     if all(len(find_messages(one)) == 1 for one in roots.values()):
         found["one_in_file"] = True
     return found, remarks
+
+
+def draft_versions(samples: Sequence[bytes], versions: Collection[str]) -> tuple[list[str], list[str]]:
+    """Return the older versions of setr to send, and remarks. versions: those that can be sent.
+
+    A message type that the samples lack gets the version that goes with theirs.
+    """
+    stated = {one.decode() for raw in samples for one in _TRADE_VERSION.findall(xml_to_utf_8(raw))}
+    if not (seen := sorted(stated & TREES.keys())):
+        return [], []
+    own = {one[:NAME_LENGTH]: one for one in seen}  # the newest of each type
+    edition = next((one for one in TRADE_EDITIONS if next(iter(own.values())) in one), TRADE_EDITIONS[-1])
+    chosen = {one[:NAME_LENGTH]: one for one in (*edition, *own.values()) if one in versions}
+    remarks = [
+        f"the node cannot write {one}: the client gets {chosen[name]}"
+        for name, one in own.items()
+        if chosen[name] != one
+    ]
+    return [one for one in chosen.values() if one not in TRADE_EDITIONS[0]], remarks
 
 
 def _read_wrapper(

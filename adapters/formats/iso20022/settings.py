@@ -19,15 +19,15 @@ from adapters.file_errors import describe_read_error
 from adapters.format import Format, FormatSettings, NativeMessage, NativeStatement
 from adapters.formats.iso20022 import conditions
 from adapters.formats.iso20022.format import PAYLOAD, WRAPPER, Iso20022Format
-from adapters.formats.iso20022.sample_wrapper import draft_wrapper
-from adapters.formats.iso20022.tree import EDITIONS, NAME_LENGTH, NAMESPACE, TREES
+from adapters.formats.iso20022.sample_wrapper import draft_versions, draft_wrapper
+from adapters.formats.iso20022.tree import EDITIONS, NAME_LENGTH, NAMESPACE, TRADE_EDITIONS, TREES
 from canonical.problems import Rule
 
 if TYPE_CHECKING:
     from adapters.statement import StatementLine
 
 _WRITTEN = ("setr.044.", "sese.020.", "sese.023.", "sese.030.", "head.001.001.03", "head.001.001.04")
-SENT = tuple(one for one in TREES if one.startswith(_WRITTEN))
+SENT = tuple(one for one in TREES if one.startswith(_WRITTEN) or any(one in each for each in TRADE_EDITIONS))
 _HEADER = re.compile(rb"<AppHdr .*?</AppHdr>", re.DOTALL)
 
 
@@ -129,7 +129,10 @@ class Iso20022Settings(FormatSettings):
     @staticmethod
     @override
     def draft_settings(samples: Sequence[bytes]) -> tuple[dict[str, Any], list[str]]:
-        return draft_frame(samples[0]) or draft_wrapper(samples, SENT)
+        found, remarks = draft_frame(samples[0]) or draft_wrapper(samples, SENT)
+        older, unwritten = draft_versions(samples, SENT)
+        versions = {"versions": [*found.get("versions", ()), *older]} if older else {}
+        return found | versions, [*remarks, *unwritten]
 
     @override
     def mark_duplicates(self, raw: bytes) -> bytes:

@@ -27,6 +27,12 @@ EDITIONS = {
 """Each version of the instruction that can be written, with the cancellation and release of its edition."""
 WITH_UTI = ("sese.023.001.12", "sese.023.001.13")
 """The instructions that have an element for the unique trade identifier."""
+TRADE_EDITIONS = (
+    ("setr.027.001.05", "setr.029.001.02", "setr.030.001.03", "setr.044.001.04"),
+    ("setr.027.001.04", "setr.029.001.02", "setr.030.001.02", "setr.044.001.03"),
+    ("setr.027.001.03", "setr.029.001.01", "setr.030.001.01", "setr.044.001.02"),
+)
+"""The versions of the trade messages that go together, the newest first. Only those have UnqTxIdr."""
 UTI_PATTERN = "[A-Z0-9]{18}[0-9]{2}[A-Z0-9]{0,32}"
 
 TREES = {

@@ -4,6 +4,7 @@ Nothing is sent from here: quickfix holds its session's lock during a callback. 
 logged.
 """
 
+import re
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -26,8 +27,10 @@ from adapters.links.fix.store import (
     read_epoch,
     restore_epoch,
 )
-from adapters.origin_marks import RENUMBERED
+from adapters.origin_marks import REJECTS, RENUMBERED
 
+REJECT_TYPES = (b"3", b"j")
+_NUMBERED = re.compile(r"([0-9a-f]+)\.([0-9]{1,18})")
 _MAY_RESTART_NUMBERS = frozenset((b"A", b"4", b"5"))
 _EVENTS_WITHOUT_CONTENT = (
     "Allows connections",
@@ -195,6 +198,24 @@ class FixSessionState:
             self._given_up = lot
         return kind, reason
 
+    def build_origin(self, number: int, raw: bytes) -> str:
+        """Return the origin of an incoming message. A reject's names the delivery that its tag 45 cites."""
+        epoch = self.epoch()
+        origin = f"{self.settings.name}/{epoch}/{number}"
+        if self.move.is_renumbered_replay(raw, epoch):
+            return origin + RENUMBERED
+        if message_type(raw) not in REJECT_TYPES:
+            return origin
+        name = f"{epoch}.{tag_value(raw, 45)}"
+        while resent := _NUMBERED.fullmatch(name):  # a PossibleResend is named after its earlier number
+            name = self.sent.find_delivery(resent[1], int(resent[2])) or ""
+        return origin + REJECTS + name if name in self.sent else origin
+
+    def on_client_reject(self, raw: bytes) -> None:
+        """Record that the client has read up to the delivery that it rejects, so that no reset repeats it."""
+        number = int(tag_value(raw, 45))
+        self.taken.set(max(number, self.taken.number()))
+
     def record_sent(self, number: int, delivery: str) -> None:
         """Record a delivery's sequence number just before quickfix stores the message."""
         self.sent.record(SentNumber(self.epoch(), number, delivery))
@@ -228,10 +249,15 @@ class DaemonBridge:
     def on_business_message(self, book: FixSessionState, number: int, parsed: Callable[[], str]) -> None:
         """Pass an accepted business message to the daemon; on return the engine counts it as received."""
         raw = book.incoming.take(number) or unwrap_message(to_raw_bytes(parsed()))
-        epoch = book.epoch()
-        ending = RENUMBERED if book.move.is_renumbered_replay(raw, epoch) else ""
-        origin = f"{book.settings.name}/{epoch}/{number}{ending}"
+        origin = book.build_origin(number, raw)
+        if REJECTS in origin:
+            book.on_client_reject(raw)
         self.handover.send(book.received, number, raw, client=book.client, origin=origin)
+
+    def on_stray_reject(self, book: FixSessionState, number: int, raw: bytes) -> None:
+        """Have the daemon store a client's reject that is unparsable or out of sequence."""
+        origin = book.build_origin(number, raw)
+        self.handover.send_and_wait(FrameKind.ARRIVED, raw, client=book.client, origin=origin)
 
     def on_admin_message(self, book: FixSessionState, number: int, expected: int) -> None:
         """Advance the stored mark for an admin message, but not past a sequence gap."""

@@ -28,6 +28,7 @@ import quickfix as fix  # type: ignore[import-untyped]  # made by SWIG, without 
 
 from adapters.crash_report import format_traceback, install_exception_hooks
 from adapters.links.fix.callbacks import (
+    REJECT_TYPES,
     DaemonBridge,
     FixSessionState,
     NextSequenceNumbers,
@@ -150,7 +151,7 @@ class EngineProcess:
     def _unreadable(self, book: FixSessionState) -> None:
         """Reject the last message if it arrived intact but the engine could not parse it."""
         if raw := book.incoming.last_if_intact():
-            self._to_send.put(lambda: self._by_client[book.client].reject(raw))
+            self._to_send.put(lambda: self._by_client[book.client].reject(raw, self._bridge))
 
     def _logs_on(self, book: FixSessionState, raw: bytes) -> None:
         """Screen the peer and adjust sequence numbers before the engine validates a message."""
@@ -276,10 +277,14 @@ class QuickfixSession:
         request.setField(112, name)
         fix.Session.sendToTarget(request, self.id)
 
-    def reject(self, raw: bytes) -> None:
+    def reject(self, raw: bytes, bridge: DaemonBridge) -> None:
         """Reject an unparsable message and skip its number: quickfix would request it for ever."""
         number, live = sequence_number(raw), self.lookup()
         if number is None or live.getExpectedTargetNum() != number or not live.isLoggedOn():
+            return
+        if message_type(raw) in REJECT_TYPES:  # two engines could reject each other's rejects for ever
+            live.setNextTargetMsgSeqNum(number + 1)
+            bridge.on_stray_reject(self.book, number, raw)
             return
         reject = fix.Message()
         reject.getHeader().setField(35, "3")
@@ -326,11 +331,16 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     @exit_on_error
     def fromAdmin(self, arg0: Any, arg1: Any) -> None:
-        """Handle an incoming admin message; a Heartbeat or Logout may confirm sent messages."""
+        """Pass a Reject to the daemon; a Heartbeat or Logout may confirm sent messages."""
         book, live = self._books[arg1.toString()], fix.Session.lookupSession(arg1)
         kind = arg0.getHeader().getField(35)
         number, expected = int(arg0.getHeader().getField(34)), int(live.getExpectedTargetNum())
-        if kind == "0" and arg0.isSetField(112):
+        if kind == "3" and number == expected:
+            self._bridge.on_business_message(book, number, arg0.toString)
+            return
+        if kind == "3":
+            self._bridge.on_stray_reject(book, number, to_raw_bytes(arg0.toString()))
+        elif kind == "0" and arg0.isSetField(112):
             book.answered(arg0.getField(112))
         elif kind == "5":
             book.counting.on_logout(arg0.getField(58) if arg0.isSetField(58) else "")

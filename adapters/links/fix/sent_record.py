@@ -41,11 +41,11 @@ class SentDeliveryLog:
         self._descriptor = self._compact()
 
     def __contains__(self, delivery: str) -> bool:
-        return any(delivery in numbers for numbers in self._numbers.values())
+        return any(delivery in numbers for numbers in list(self._numbers.values()))
 
     def find_delivery(self, epoch: str, number: int) -> str | None:
         """Return the id of the delivery sent with this sequence number; None if there is none."""
-        numbers = self._numbers.get(epoch, {})
+        numbers = self._numbers.get(epoch, {}).copy()  # the sender's thread may add one
         return next((name for name, own in numbers.items() if own == number), None)
 
     def record(self, note: SentNumber) -> None:

@@ -29,14 +29,14 @@ HELD_BACK = "delivered IS queued - 1"
 REPEATED_UPTO = "told again"
 """The setting that names the last delivery that a client may have had from a lost node."""
 
-_AGAIN = "~"  # occurs in no other delivery id
+AGAIN = "~"  # occurs in no other delivery id
 _WAITING = f"""delivered IS NULL AND {attempt_table.NOT_HELD} AND (kind <> 'result'
     OR NOT EXISTS (SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL))"""  # noqa: S608 - a constant
 """SQL condition: the delivery can go out. Results wait while another node has signed another ledger."""
 _ANSWERS = (
     f"FROM delivery JOIN submission USING (source, client) WHERE client = ? AND kind <> 'copy' AND {_WAITING}"
 )
-_ABOUT = """source IN (
+ABOUT = """source IN (
     SELECT source FROM said JOIN reference USING (position) WHERE reference.reference = ?3
     UNION SELECT source FROM refused WHERE reference = ?3)
     OR status LIKE '% instruction' AND id > ?3 || '-' AND id < ?3 || '.'
@@ -195,19 +195,21 @@ def queue_again(
     copies with new ids, because the client already has the original ids. is_obsolete: by its reference,
     whether to leave an instruction out.
     """
-    _bring_back(connection, client, since, reference)
-    which = f"client = ?1 AND delivered >= ?2 AND NOT {HELD_BACK} AND (?3 = '' OR {_ABOUT})"
+    bring_back(connection, client, since, reference)
+    which = f"client = ?1 AND delivered >= ?2 AND NOT {HELD_BACK} AND (?3 = '' OR {ABOUT})"
     query = f"SELECT id FROM delivery WHERE {which} AND status = 'new instruction'"  # noqa: S608 - constants
     statement = declare(query, "delivery said reference", reference=3, text=3)
     instructions = fetch_all(connection, statement, client, since, reference)
     left_out = [name for (name,) in instructions if is_obsolete(name.partition("-")[0])]
     which += " AND id NOT IN (SELECT value FROM json_each(?4))"
+    # A delivery that the client has rejected was written anew, or is superseded.
+    which += " AND id NOT IN (SELECT reference FROM swift_message WHERE client = ?1)"
     values: tuple[object, ...] = (client, since, reference, json.dumps(left_out))
     if as_new:
         query = (
             "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued)"  # noqa: S608 - constants
-            f" SELECT id || '{_AGAIN}' || ?5, client, kind, outcome, status, source, bytes, ?5 FROM delivery"
-            f" WHERE {which} AND instr(id, '{_AGAIN}') = 0 ORDER BY number"
+            f" SELECT id || '{AGAIN}' || ?5, client, kind, outcome, status, source, bytes, ?5 FROM delivery"
+            f" WHERE {which} AND instr(id, '{AGAIN}') = 0 ORDER BY number"
         )
         values += (epoch_microseconds(),)
     else:
@@ -220,11 +222,11 @@ def queue_again(
     return len(numbers)
 
 
-def _bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
+def bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
     """Copy the deliveries' bytes back from archived days' files. Raises ArchivedDayError."""
     query = (
         "SELECT number, sealed_key FROM delivery WHERE client = ?1 AND delivered >= ?2"  # noqa: S608 - a constant
-        f" AND sealed_key IS NOT NULL AND (?3 = '' OR {_ABOUT}) ORDER BY number"
+        f" AND sealed_key IS NOT NULL AND (?3 = '' OR {ABOUT}) ORDER BY number"
     )
     if not reference:  # with one, the query itself recalls the trade
         recall_answers(connection, client, since)

@@ -1,18 +1,23 @@
 """Writes and queries the table `swift_message`: what was handed to SWIFT, and what SWIFT has reported.
 
+A FIX client's reject is such a report too. Its row has the delivery's id as `reference`, the trade's id as
+`network_reference`, the coded reason as `identifier`, and that with the client's text as `code`.
+
 Times are microseconds since 1970, UTC.
 """
 
 import sqlite3
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
 
 from adapters.clock import epoch_microseconds
-from adapters.format import NetworkReceipt, ReportStatus
+from adapters.format import ClientReject, NetworkReceipt, ReportStatus
 from node.core.store.store import fetch_all
 
 UNREPORTED: Final = ""
+CLIENT_REJECTED: Final = "client_rejected"
+UNNAMED: Final = "(unnamed)"  # the reference of a client's last reject that names no delivery
 FAULTS: Final = (
     ReportStatus.REJECTED,
     ReportStatus.ABORTED,
@@ -32,7 +37,7 @@ _REPLACES: Final[Mapping[ReportStatus, tuple[str, ...]]] = {
 }
 """The statuses that each report replaces. After any other it is late, or about another copy."""
 _COLUMNS: Final = "client, reference, identifier, attempts, status, code, changed"
-_IS_FAULT: Final = "status NOT IN ('', 'acknowledged', 'delivered')"  # as in the index
+IS_FAULT: Final = "status NOT IN ('', 'acknowledged', 'delivered')"  # as in the index
 
 
 class SwiftMessage(NamedTuple):
@@ -55,7 +60,7 @@ def record_attempt(connection: sqlite3.Connection, row: tuple[str, str, str, str
     query = f"""INSERT INTO swift_message (client, reference, identifier, source, attempts, changed)
         VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (client, reference) DO UPDATE SET
         identifier = excluded.identifier, attempts = MAX(attempts, 1) + 1, changed = excluded.changed,
-        status = IIF({_IS_FAULT}, '', status), code = '' RETURNING attempts"""  # noqa: S608 - a constant
+        status = IIF({IS_FAULT}, '', status), code = '' RETURNING attempts"""  # noqa: S608 - a constant
     return int(fetch_all(connection, query, *row, 2 if is_resend else 1, epoch_microseconds())[0][0])
 
 
@@ -116,9 +121,34 @@ def _network_names(receipt: NetworkReceipt) -> list[tuple[str, str]]:
     return [(column, value) for column, value in names.items() if value]
 
 
+def record_client_reject(
+    connection: sqlite3.Connection, client: str, about: tuple[str, str, str], reject: ClientReject
+) -> None:
+    """Record a delivery's first reject. about: its id or UNNAMED, its source, and its trade."""
+    if about[0] == UNNAMED:
+        connection.execute("DELETE FROM swift_message WHERE client = ? AND reference = ?", (client, UNNAMED))
+    query = """INSERT OR IGNORE INTO swift_message
+        (client, reference, source, network_reference, identifier, code, status, changed)
+        VALUES (?, ?, ?, ?, ?, ?, ?, ?)"""
+    text = reject.reason if reject.text in reject.reason else f"{reject.reason}: {reject.text}"
+    connection.execute(query, (client, *about, reject.reason, text, CLIENT_REJECTED, epoch_microseconds()))
+
+
+def close_client_rejects(connection: sqlite3.Connection, client: str, deliveries: Iterable[str]) -> None:
+    """End the faults of rejected deliveries after a resend. Their reasons stay, for the history."""
+    query = "UPDATE swift_message SET status = ? WHERE client = ? AND reference = ?"
+    connection.executemany(query, [(ReportStatus.ACKNOWLEDGED, client, one) for one in deliveries])
+
+
+def find_client_reject(connection: sqlite3.Connection, client: str, delivery: str) -> str | None:
+    """Return why a client has rejected a delivery; None if it has not."""
+    query = "SELECT code FROM swift_message WHERE client = ? AND reference = ?"
+    return next((code for (code,) in fetch_all(connection, query, client, delivery)), None)
+
+
 def list_faults(connection: sqlite3.Connection, since: int) -> list[SwiftMessage]:
     """List the messages with a fault that was reported since a time, the oldest first."""
-    query = f"SELECT {_COLUMNS} FROM swift_message WHERE {_IS_FAULT} AND changed >= ? ORDER BY changed"  # noqa: S608 - constants
+    query = f"SELECT {_COLUMNS} FROM swift_message WHERE {IS_FAULT} AND changed >= ? ORDER BY changed"  # noqa: S608 - constants
     return [SwiftMessage(*row) for row in fetch_all(connection, query, since)]
 
 
@@ -134,7 +164,7 @@ def list_unreported(
 def list_latest(connection: sqlite3.Connection, client: str, limit: int) -> list[SwiftMessage]:
     """List a client's messages: those with a fault first, and then the latest first."""
     query = f"""SELECT {_COLUMNS} FROM swift_message WHERE client = ?
-        ORDER BY {_IS_FAULT} DESC, changed DESC LIMIT ?"""  # noqa: S608 - constants
+        ORDER BY {IS_FAULT} DESC, changed DESC LIMIT ?"""  # noqa: S608 - constants
     return [SwiftMessage(*row) for row in fetch_all(connection, query, client, limit)]
 
 

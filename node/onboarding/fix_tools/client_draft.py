@@ -12,6 +12,7 @@ import tomli_w
 from pydantic import TypeAdapter, ValidationError
 
 from adapters.errors import YakujoError
+from adapters.formats.fix.stock_engines import FACTOR, LATER_TAGS, PRICE_TYPE
 from adapters.links.fix.settings import CompId, FixLinkSettings
 from adapters.mapping.file import load_mapping
 from canonical.message import Kind, Role
@@ -22,6 +23,10 @@ from node.onboarding.fix_tools.log_evidence import TYPES, LogParties, RecordedHe
 
 _UNKNOWN = "FILL IN"
 ADMINISTRATIVE = frozenset(("0", "1", "2", "3", "4", "5", "A"))
+_WITHOUT = {
+    PRICE_TYPE: "a bond's price per unit of face amount (0.995 for 99.5 %)",
+    FACTOR: "a bond's factor only in the text (58)",
+}
 _TABLES = ("", "reads", "copies", "counterparties", "link")
 
 
@@ -91,6 +96,7 @@ def draft_client_file(parties: LogParties, headers: Sequence[RecordedHeader]) ->
     )
     _put_messages(draft, parties, headers, example)
     _put_link(draft, parties, headers)
+    _put_extensions(draft, headers)
     return draft
 
 
@@ -172,6 +178,19 @@ def _put_link(draft: ClientDraft, parties: LogParties, headers: Sequence[Recorde
             f"The client logs on with a name and a password (553, 554, line {login.recorded.line}):"
             f" username = {json.dumps(login.value('553'))} and password_file"
             " belong under [link]. Without them, neither is checked"
+        )
+
+
+def _put_extensions(draft: ClientDraft, headers: Sequence[RecordedHeader]) -> None:
+    """Limit the client to its plain version and the later tags in its log, and note what they lack."""
+    if not (later := LATER_TAGS.get(headers[0].begin_string)):
+        return
+    used = [tag for tag in later if any(one.value(str(tag)) for one in headers)]
+    draft.put("link", "extension_tags", used, InferenceConfidence.LIKELY, "the later tags that the log has")
+    if lacking := [tag for tag in _WITHOUT if tag in later and tag not in used]:
+        draft.notes.append(
+            f"messages to the client have {' and '.join(_WITHOUT[tag] for tag in lacking)}."
+            f" For bonds, add {' and '.join(map(str, lacking))} to its dictionary and to extension_tags"
         )
 
 

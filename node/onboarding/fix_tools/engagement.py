@@ -9,6 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from adapters.clock import current_time
 from adapters.formats.fix.check import USER_DEFINED_FIRST
 from adapters.formats.fix.dictionary import DictionaryLevel, FixDictionary
+from adapters.formats.fix.settings import FixSettings
+from adapters.mapping.rules import MappingFile
 from canonical.message import Kind
 from node.consortium.network.network_file import Network
 from node.core.base.output_model import OutputModel
@@ -161,8 +163,21 @@ class _Rules:
                 name=self._dictionary.message_names.get(mapping.message, ""),
                 purpose="; ".join(purposes),
                 variants=(),
-                tags=tuple(self._tags(mapping.message, find_tags_written(mapping), ())),
+                tags=tuple(self._tags(mapping.message, self._find_sent_tags(mapping), ())),
             )
+
+    def _find_sent_tags(self, mapping: MappingFile) -> Vocabulary:
+        """Return a mapping's tags and codes, without the extensions that the client does not get."""
+        assert isinstance(self._client.format, FixSettings), "only FIX clients have rules of engagement"
+        unwanted, found = self._client.format.find_unwanted(mapping.message), find_tags_written(mapping)
+        for place, usage in list(found.items()):
+            tags = place.split("/")
+            if not unwanted.tags.isdisjoint(tags):
+                del found[place]
+            for later, plain in unwanted.codes.get(tags[-1], {}).items():
+                if later in usage.codes:
+                    usage.codes.setdefault(plain, usage.codes.pop(later))
+        return found
 
     def _purposes(self) -> dict[str, list[str]]:
         """Describe the purposes of each outbound mapping, by mapping name."""

@@ -25,6 +25,7 @@ from node.operations.monitoring.deadline_alarms import check_deadlines
 from node.operations.monitoring.doubtful_deliveries import check_doubtful_deliveries
 from node.operations.monitoring.encryption_alarms import EncryptionMonitor
 from node.operations.monitoring.guest_mail_alarm import check_guest_mail
+from node.operations.monitoring.reject_alarms import check_client_rejects
 from node.operations.monitoring.silent_clients import SilentClientDetector
 from node.operations.monitoring.swift_alarms import check_swift_reports
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -35,6 +36,7 @@ _KINDS: Final = (
     "custodian answer",
     "certificate",
     "swift",
+    "client reject",
     "in doubt",
     "guest mail",
 )
@@ -141,6 +143,7 @@ class AlarmMonitor:
             **check_deadlines(connection, self._handlers, now, before),
             **check_custodian_answers(connection, settings.clients, epoch_microseconds()),
             **check_swift_reports(connection, settings.clients, epoch_microseconds()),
+            **check_client_rejects(connection, settings.clients, epoch_microseconds()),
             **check_guest_mail(settings.data_folder),
             **check_doubtful_deliveries(connection),
         }

@@ -27,7 +27,7 @@ def check_swift_reports(
     """Return an alarm for each fault of the last 24 hours, up to a limit. now: in microseconds."""
     found, counts = dict[str, CodedText](), Counter[str]()
     since = now - ALARM_HOURS * 3_600_000_000
-    faults = swift_table.list_faults(connection, since)
+    faults = [one for one in swift_table.list_faults(connection, since) if one.status in swift_table.FAULTS]
     for client in clients:
         faults += islice(_find_unacknowledged(connection, client, since, now), ALARMS_PER_CLIENT_MAX + 1)
     for one in faults:

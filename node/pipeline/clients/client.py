@@ -31,7 +31,7 @@ from adapters.mapping.mapping import (
 )
 from adapters.mapping.objections import find_relevant_doubts
 from adapters.mapping.paths import get_first
-from adapters.mapping.price_units import PERCENT, writes_percent
+from adapters.mapping.price_units import NO_PRICE_TYPE, PERCENT, writes_percent
 from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
 from adapters.mapping.unread_content import UnreadContentGuard
@@ -395,7 +395,8 @@ class Client:
     def reports_differences(self) -> bool:
         """Whether the client's copy of a confirmation has fields for mismatches."""
         name = None if self.format.unmapped else self.settings.copies.get(Kind.CONFIRMATION)
-        return name is not None and any(group.to == DIFFERENCES for group in self.mapping(name).group)
+        groups = self.mapping(name).group if name is not None and self.format.takes_differences else ()
+        return any(group.to == DIFFERENCES for group in groups)
 
     def copy(
         self,
@@ -480,6 +481,7 @@ class Client:
         shown = prepare_copy(self.format.kind, value) if isinstance(value, Said) else value
         if self.format.lacks_price_type and isinstance(shown, Said):
             shown = unmark_units(shown, self._state.now if self._state else self._network)
+            beside[NO_PRICE_TYPE] = not self.format.takes_price_type
         tree = with_stated_values(self.format.kind, shown.model_dump(mode="python", exclude_none=True))
         tree = with_client_prices(tree, extra, self.settings.price_units)
         add_guest_names(tree, value, self.settings.counterparties)
@@ -497,9 +499,14 @@ class Client:
         if not messages:
             return []
         codec = self._codec(self.mapping(names[0]))
+        messages = [*map(self.format.fit_written, messages)]
         if self.format.sends_alone:
             return [codec.encode((message,)) for message in messages]
         return [codec.encode(messages)]
+
+    def encode(self, message: NativeMessage) -> bytes:
+        """Encode a native message again that the client has rejected."""
+        return self._reader.encode((self.format.fit_written(message),))
 
     def _codec(self, mapping: MappingFile) -> Format:
         """Return a mapping's cached codec. Raises MappingError for a bad layout, dictionary or schema."""

@@ -40,7 +40,12 @@ from node.pipeline.clients.direct_replies import (
     build_rejection,
 )
 from node.pipeline.clients.native_fields import find_native_field
-from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
+from node.pipeline.clients.network_reports import (
+    ParsedClientReject,
+    ParsedNetworkReport,
+    parse_report,
+    reject_unauthentic,
+)
 from node.pipeline.clients.open_orders import OpenOrder, read_open_order
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
@@ -143,6 +148,7 @@ Item = (
     | DirectReply
     | ParsedCustodianResponse
     | ParsedNetworkReport
+    | ParsedClientReject
     | OpenOrder
     | StatementItem
 )
@@ -254,7 +260,8 @@ class MessageParser:
         )
         # A message without fields cannot be mapped.
         if name is None or (decoded.problems and not decoded.fields):
-            return [self._unread(client, decoded, source)]
+            reject = client.format.read_reject(decoded)
+            return [ParsedClientReject(source, reject) if reject else self._unread(client, decoded, source)]
         if (item := _not_read_alone(client, name, decoded, source)) is not None:
             return [item]
         parts, given = (decoded,), client.given(None, source)

@@ -7,7 +7,7 @@ from typing import Final
 
 from adapters.alliance.frames import find_lau_fault
 from adapters.bounded_problem import build_problem
-from adapters.format import NativeMessage, NetworkReceipt, ReportStatus
+from adapters.format import ClientReject, NativeMessage, NetworkReceipt, ReportStatus
 from canonical.problems import Rule
 from node.pipeline.clients.client import Client
 
@@ -26,6 +26,14 @@ class ParsedNetworkReport:
 
     source: str
     receipt: NetworkReceipt
+
+
+@dataclass(frozen=True, slots=True)
+class ParsedClientReject:
+    """A client's reject of a message from the node. It is never answered."""
+
+    source: str
+    reject: ClientReject
 
 
 def reject_unauthentic(client: Client, digest: str, raw: bytes) -> list[tuple[NativeMessage, str]]:

@@ -29,6 +29,7 @@ from node.core.store.internal_errors import raise_error_alarm
 from node.pipeline.contracts.in_force import find_replacement, iter_messages_in_force
 from node.pipeline.contracts.open_change import with_open_change
 from node.pipeline.history.generations import find_uti_scope
+from node.pipeline.history.sides import find_trade_id
 from node.pipeline.outbound.after_consent import CONSENTS
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
 from node.pipeline.outbound.open_funds import add_open_funds
@@ -88,7 +89,7 @@ def _is_answered_again(connection: sqlite3.Connection, view: View, rejection: Re
     other = Role.BROKER if source.author is Role.INVESTOR else Role.INVESTOR
     named = view(messages_key(relationship(rejection.broker, rejection.investor), other, answered))
     halves = [record.half for record in named.messages] if isinstance(named, Messages) else []
-    trades = [*halves, *(_trade(view, half) for half in halves)]
+    trades = [*halves, *(find_trade_id(view, half) for half in halves)]
     earlier = decrypted_table.earlier_submissions(
         connection, submission.sender, trades, answered, rejection.position
     )
@@ -119,7 +120,7 @@ def _last_released_answer(
 ) -> Answer | None:
     """Return the last released answer to a message."""
     for stored, finality in outcome_table.released_naming(
-        connection, _trade(view, record.half), record.source.raw
+        connection, find_trade_id(view, record.half), record.source.raw
     ):
         outcome = drop_broken_diagnosis(stored, partial(raise_error_alarm, connection))
         result = with_open_change(view, outcome)
@@ -141,12 +142,3 @@ def _consent_since(view: View, record: MessageRecord) -> MessageRecord | None:
 
 def _same(source: Source) -> tuple[str, str, str]:
     return source.kind, source.reference, source.raw
-
-
-def _trade(view: View, name: str) -> str:
-    """Return the trade id for a side: the id of the earlier of the two paired sides."""
-    half = view(half_key(name))
-    other = view(half_key(half.other)) if isinstance(half, Half) and half.other is not None else None
-    if not isinstance(half, Half) or not isinstance(other, Half):
-        return name
-    return min((half.opened, half.id), (other.opened, other.id))[1]

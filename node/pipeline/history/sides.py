@@ -204,3 +204,12 @@ def _record(connection: sqlite3.Connection, key: str) -> str | None:
     query = "SELECT value FROM state WHERE key = ?"
     row = connection.execute(declare(query, "state", text=1), (key,)).fetchone()
     return row[0] if row is not None else None
+
+
+def find_trade_id(view: View, name: str) -> str:
+    """Return the trade id for a side: the id of the earlier of the two paired sides."""
+    half = view(half_key(name))
+    other = view(half_key(half.other)) if isinstance(half, Half) and half.other is not None else None
+    if not isinstance(half, Half) or not isinstance(other, Half):
+        return name
+    return min((half.opened, half.id), (other.opened, other.id))[1]

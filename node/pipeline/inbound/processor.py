@@ -26,7 +26,7 @@ from node.pipeline.clients.message_parser import (
     reject_custodian_response,
     reject_valid_message,
 )
-from node.pipeline.clients.network_reports import ParsedNetworkReport
+from node.pipeline.clients.network_reports import ParsedClientReject, ParsedNetworkReport
 from node.pipeline.clients.open_orders import OpenOrder
 from node.pipeline.clients.statement_lines import ParsedStatement, ParsedStatementLine
 from node.pipeline.history import waiting_messages
@@ -72,6 +72,7 @@ from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, mention_wait
 from node.pipeline.inbound.unknown_codes.supersession import list_corrected_rejections, retarget_assembled
+from node.pipeline.outbound.client_rejects import record_client_reject
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
@@ -353,8 +354,11 @@ class MessageProcessor:
                 return "answered"
             case UnresolvedMessage():
                 return self._resolve(connection, client, raw, number, item)
-            case ParsedNetworkReport():
-                apply_report(connection, self._deliveries, client, item)
+            case ParsedNetworkReport() | ParsedClientReject():
+                if isinstance(item, ParsedClientReject):
+                    record_client_reject(connection, self._deliveries, client, raw.id, item)
+                else:
+                    apply_report(connection, self._deliveries, client, item)
                 state = MessageState.RECORDED
                 record_message(connection, item.source, raw.client, state, mapping="", echo={}, raw=raw.id)
             case OpenOrder():

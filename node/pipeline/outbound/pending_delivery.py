@@ -41,6 +41,10 @@ class PendingDelivery:
                 self._written = error
         return self._written
 
+    def build_id(self, number: int) -> str:
+        """Return the id under which one of the encoded messages is queued. number: from 0."""
+        return f"{self.name}-{number}-{self.client}"
+
     def queue(self, connection: sqlite3.Connection) -> None:
         """Queue the delivery unless its id is already queued; set it aside if encoding fails."""
         now, written, (kind, outcome, _, _) = epoch_microseconds(), self.written, self.about
@@ -55,8 +59,7 @@ class PendingDelivery:
         delivered_at = now if self.is_past and (kind == COPY or outcome) else None
         delivered_at = delivery_table.held_back_at(now) if self.is_silent else delivered_at
         for number, raw in enumerate(written):
-            name = f"{self.name}-{number}-{self.client}"
-            row = (name, self.client, *self.about, raw, now, delivered_at)
+            row = (self.build_id(number), self.client, *self.about, raw, now, delivered_at)
             if self.repeats is not None and len(written) == 1 and (pattern := self.repeats(raw)):
                 delivery_table.insert_unless_repeated(connection, row, pattern)
             else:

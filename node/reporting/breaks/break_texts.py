@@ -38,6 +38,7 @@ _ENGLISH_NAMES, _JAPANESE_NAMES = (
 _THIRD_PARTIES = {
     Kind.TRUST_BANK: "party_trust_bank",
     Kind.PROCESSING: "party_provider",
+    Kind.UNDELIVERED: "party_provider",
     Kind.HELD: "party_held",
     Kind.DISPUTED: "party_disputed",
 }

@@ -5,6 +5,7 @@ from datetime import date, timedelta
 from typing import Final
 
 from canonical.amounts import plain
+from node.core.store import rejected_deliveries
 from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed_for
 from node.pipeline.history.trade_results import has_changed_since
 from node.reporting.breaks.bilingual_text import join_words, words
@@ -35,7 +36,16 @@ def list_delays(
         cause = _cause(view, institution, _BY_HAND, changed, rows_max)
         own = {"acts": Acts.YOU, "whose": words("party_you"), "step": words("delay_by-hand_step")}
         found.append(cause.model_copy(update=own))
-    return tuple(found)
+    return (*found, *_list_rejected(view, institution, rows_max, only))
+
+
+def _list_rejected(view: StoreReader, institution: str, rows_max: int, only: str) -> Iterator[OpenCause]:
+    """Yield one cause for all messages that an institution's systems have rejected, with the last reason."""
+    own = {one.name for one in view.settings.clients if one.institution == institution}
+    every = rejected_deliveries.list_open(view.connection)
+    if rejects := [one for one in every if one.client in own and only in ("", one.trade)]:
+        items = [WorkItem(WorkKind.ANSWER, one.id, "", institution, one.trade) for one in rejects]
+        yield _cause(view, institution, "rejected", items, rows_max, reason=rejects[-1].text)
 
 
 def describe_delay(view: StoreReader, institution: str, trade: str, counterparty: str) -> Words | None:
@@ -48,6 +58,8 @@ def describe_delay(view: StoreReader, institution: str, trade: str, counterparty
     texts = [
         words("delay_whole", title=words(f"delay_{one}"), text=words(f"delay_{one}_text")) for one in delays
     ]
+    rejected = _list_rejected(view, institution, 0, trade)
+    texts += [words("delay_whole", title=one.title, text=one.text) for one in rejected]
     return join_words("join_sentences", texts) if texts else None
 
 
@@ -63,7 +75,7 @@ def _changed_by_hand(view: StoreReader, institution: str, first_day: date, only:
 
 
 def _cause(
-    view: StoreReader, institution: str, delay: str, items: Sequence[WorkItem], rows_max: int
+    view: StoreReader, institution: str, delay: str, items: Sequence[WorkItem], rows_max: int, **values: str
 ) -> OpenCause:
     other = next((lei for lei in items[0].institution.split() if lei != institution), institution)
     trades = list(dict.fromkeys(item.trade for item in items if item.trade))
@@ -78,7 +90,7 @@ def _cause(
         counterparty_lei=other,
         count=len(trades) or len(items),
         title=words("delay_with", title=title, name=name) if name else title,
-        text=words(f"delay_{delay}_text"),
+        text=words(f"delay_{delay}_text", **values),
         step=None,
         amount=None,
         currency=None,

@@ -12,11 +12,12 @@ from typing import Any, TypeVar
 from pydantic_core import from_json
 
 from canonical.amounts import plain
+from canonical.answer import AnswerStatus
 from canonical.message import Role
 from canonical.result import ChangeState, FundState, Result, Status, TradeStatus
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.rules_history import RulesUnavailableError
-from node.core.store import outcome_table
+from node.core.store import outcome_table, rejected_deliveries
 from node.pipeline.history.trade_results import (
     ResultHeader,
     find_current_result,
@@ -45,6 +46,7 @@ Found = TypeVar("Found")
 
 NODES_NEED = timedelta(seconds=30)  # for two running nodes to attest a result
 
+_ASKING = (AnswerStatus.ALLEGED, AnswerStatus.AMEND_ASKED, AnswerStatus.CANCEL_ASKED)
 _MATCHED = [one.value for one in Status if one.is_matched]
 
 
@@ -107,7 +109,8 @@ class OpenTradeReader:
         equal = self.follows(listed, _group_equal_trades)
         crowded = {name for group in equal for name in find_crowded(view.connection, group)}
         in_process = dict(_list_in_process(view, listed))
-        changing = crowded.union(in_process, held, partners, refused, corrected, repeats)
+        undelivered = _find_undelivered(view, institution, listed)
+        changing = crowded.union(undelivered, in_process, held, partners, refused, corrected, repeats)
         return [
             trade
             if (name := trade.id) not in changing
@@ -120,6 +123,7 @@ class OpenTradeReader:
                 repeats=repeats.get(name, ()),
                 is_crowded=name in crowded,
                 in_process=in_process.get(name, frozenset()),
+                undelivered=tuple(undelivered.get(name, {}).items()),
             )
             for _, trade in found.values()
         ]
@@ -267,6 +271,22 @@ def _held(view: StoreReader, names: AbstractSet[str], at: datetime) -> Iterator[
                 held is UnreleasedReason.DISPUTED or at - from_microseconds(decided) > NODES_NEED
             ):
                 yield trade, held
+
+
+def _find_undelivered(
+    view: StoreReader, institution: str, listed: Sequence[IndexedTrade]
+) -> dict[str, dict[Role | None, str]]:
+    """Find by trade who has rejected a copy or a request. Only a client's own firm sees its reason."""
+    found = defaultdict[str, dict[Role | None, str]](dict)
+    rejects = rejected_deliveries.list_open(view.connection)
+    brokers = {one.id: one.broker for one in listed} if rejects else {}
+    clients = {one.name: one for one in view.settings.clients}
+    for one in (one for one in rejects if one.kind == "copy" or one.status in _ASKING):
+        if one.trade in brokers and (client := clients.get(one.client)):
+            role = Role.BROKER if client.institution == brokers[one.trade] else Role.INVESTOR
+            reason = one.text if client.institution == institution else ""
+            found[one.trade][None if client.drop_copy else role] = reason
+    return found
 
 
 def _list_in_process(

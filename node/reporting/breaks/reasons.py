@@ -44,6 +44,7 @@ class Kind(StrEnum):
     AMEND_ASKED = "amend_asked"
     BOTH_ASKED = "both_asked"  # each side has a pending change, and they differ
     PROCESSING = "processing"  # the missing message may be among those that the node is still processing
+    UNDELIVERED = "undelivered"  # the system that should answer has rejected the node's message
     HELD = "held"  # the nodes have not agreed on a result
     DISPUTED = "disputed"
 
@@ -90,6 +91,11 @@ NOBODY: frozenset[Role] = frozenset()
 def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify why a trade is open. reader: the viewing side, which alone knows its rejections."""
     reason = _classify_released(trade, reader)
+    # Nobody can answer a message that it does not have.
+    for role, text in trade.undelivered:
+        is_asked = reason.kind in (*UNSENT, Kind.CANCEL_ASKED, Kind.AMEND_ASKED) and role in reason.acts
+        if is_asked or (role is None and reason.kind is Kind.TRUST_BANK):
+            return BreakReason(Kind.UNDELIVERED, NOBODY, by=role or Role.INVESTOR, says=text, alike=(text,))
     # A near match may be chance, while the true counterpart is still unread.
     awaited = reason.acts if reason.kind in (*UNSENT, Kind.NEARLY) else NOBODY
     return BreakReason(Kind.PROCESSING, NOBODY) if awaited & trade.in_process else reason

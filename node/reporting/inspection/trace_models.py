@@ -63,7 +63,7 @@ class TracedDelivery(OutputModel):
     """An outbound answer or copy in a trace. delivered: when the link took it; None while queued.
 
     held_back: a backup node withholds it, as the institution uses another SP. lost: fields that the client's
-    format could not carry.
+    format could not carry. rejected: the client's reason, if it has rejected the message.
     """
 
     id: str
@@ -76,6 +76,7 @@ class TracedDelivery(OutputModel):
     text: str
     whole: bool
     held_back: bool = False
+    rejected: str | None = None
     lost: tuple[IgnoredField, ...] = ()
 
 

@@ -16,7 +16,7 @@ from canonical.submission import SUBMISSION
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.replay import list_corrections
 from node.core.ledger.block import parse_archived_block
-from node.core.store import decrypted_table, delivery_table, outcome_table
+from node.core.store import decrypted_table, delivery_table, outcome_table, swift_table
 from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -367,10 +367,12 @@ def _results(view: StoreReader, trade: str) -> list[Result]:
 
 
 def _deliveries(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedDelivery, ...]:
-    return tuple(_delivered(row, words) for row in delivery_table.list_for_message(view.connection, source))
+    return tuple(
+        _delivered(view, row, words) for row in delivery_table.list_for_message(view.connection, source)
+    )
 
 
-def _delivered(row: Any, words: tuple[str, ...]) -> TracedDelivery:
+def _delivered(view: StoreReader, row: Any, words: tuple[str, ...]) -> TracedDelivery:
     text, whole = excerpt(row[6], words)
     return TracedDelivery(
         id=row[0],
@@ -380,6 +382,7 @@ def _delivered(row: Any, words: tuple[str, ...]) -> TracedDelivery:
         queued=from_microseconds(row[4]),
         delivered=from_microseconds(row[5]) if row[5] and not row[7] else None,
         held_back=row[7],
+        rejected=swift_table.find_client_reject(view.connection, row[1], row[0]),
         bytes=len(row[6]),
         text=text,
         whole=whole,

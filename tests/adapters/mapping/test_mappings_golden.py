@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from scenes.messages.golden_mappings import GOLDEN, WRITE, name_of, pieces_of, written
 from scenes.messages.mapping_scene import codec, native_bytes, read_with_mapping, settings_of
+from scenes.messages.outside_standards import as_for_new_link, list_violations
 
 from adapters.format import merge_files
 from canonical.problems import Rule
@@ -71,6 +72,7 @@ def test_object_is_written_so(case: Path) -> None:
     [file] = case.glob("written.*")
     name = name_of(case)
     assert written(case) == file.read_bytes()
+    assert list_violations(map(as_for_new_link, pieces_of(case))) == []
     for piece in pieces_of(case):
         assert [
             fault for one in codec(name).decode(piece) for fault in (*one.problems, *one.objections)

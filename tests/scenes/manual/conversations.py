@@ -32,6 +32,7 @@ from aiomqtt import Client, MqttError
 from lxml import etree
 
 from node.consortium.setup.package_data import shared_folder
+from scenes.messages.outside_standards import list_violations
 from scenes.nodes.running_node import Daemon, as_data, free_ports, yakujo
 from scenes.peers.fix_peers import fix_text
 from scenes.tooling.waits import StallDetector, until
@@ -86,7 +87,7 @@ class FixParty:
     async def _listen(self) -> None:
         while True:
             raw = await self.reader.readuntil(b"\x0110=") + await self.reader.readuntil(b"\x01")
-            self.heard.append(shown_fix(raw))
+            self.heard.append("\n".join([shown_fix(raw), *list_violations([raw])]))  # no page shows one
 
 
 @dataclass
@@ -124,8 +125,9 @@ class FolderParty:
 
     def _shown(self, path: Path) -> str:
         raw = path.read_bytes()
+        violations = list_violations([raw]) if path.parent.name == "out" else []
         text = shown_xml(raw) if path.suffix == ".xml" else raw.decode(encoding_of(path.name))
-        return "\n".join([str(path.relative_to(self.folder)), *text.splitlines()])
+        return "\n".join([str(path.relative_to(self.folder)), *text.splitlines(), *violations])
 
 
 @dataclass

@@ -16,6 +16,7 @@ from node.core.store.store import STORE_FILE
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import list_trades
 from scenes.messages.mapping_scene import fix_bytes
+from scenes.messages.outside_standards import list_violations
 from scenes.nodes.network_setup import BROKER
 from scenes.nodes.scene import Scene
 
@@ -93,6 +94,8 @@ async def failures_of(
         who: [one for d in scene.nodes[sp].link.to(name) for one in _messages(d.raw.decode())]
         for who, (sp, name) in clients.items()
     }
+    violations = list_violations(one.raw for node in scene.nodes.values() for one in node.link.sent)
+    assert not violations, violations
     trades = trades_of(scene)
     return {talk.path.stem: found for talk in talks if (found := talk.failures(heard, trades))}
 
