@@ -124,9 +124,10 @@ class RejectedResender:
         if missed is not None and copy.references.cancels and not missed.references.cited:
             return  # the client holds nothing that could be cancelled
         message = self._map_again(copy.sent) or copy.message
-        self._keep(
-            copy.sent, self._client.format.take_place_of(message, missed.message) if missed else message
-        )
+        # The rejected copy may itself have taken the place of an earlier one.
+        if self._client.format.read_references(message).cited:
+            message = self._client.format.take_place_of(message, (missed or copy).message)
+        self._keep(copy.sent, message)
 
     def _has_ended(self, copy: "_Copy") -> bool:
         """Return whether the matching's state shows that a copy is no longer true."""

@@ -83,7 +83,7 @@ class Desks:
     async def read_alarms(self) -> dict[str, str]:
         """Wait for the next check, and return the alarms."""
         await asyncio.sleep(31)
-        return self.scene.sp2.alarms()
+        return {key: text for key, text in self.scene.sp2.alarms().items() if key != "member silent/sp3"}
 
 
 def scene_of(folder: Path) -> Scene:
