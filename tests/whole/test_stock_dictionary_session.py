@@ -74,7 +74,7 @@ async def test_a_trade_is_confirmed_corrected_and_cancelled_without_a_reject(tmp
         await broker.gets("|35=AU|", "|664=X|")
         await manager.send(ALLOCATION.replace("70=J1|71=0", "70=J2|71=2|72=J1|796=1"))
         await manager.gets("|35=P|", "|70=J2|", "|87=0|")
-        await broker.gets("|35=AU|", "|664=X|", "|940=3|")
+        await broker.gets("|35=AU|", "|664=X|", "CANA")
         await broker.send(f"35=AS|755=B|71=0|794=3|87=3|857=0|{TO_MANAGER}|{TERMS}|53=500")
         await manager.gets("|35=AS|", "|755=B|", "|78=0|")
     assert "|35=3|" not in broker.output.read_text("utf-8") + manager.output.read_text("utf-8")

@@ -31,7 +31,7 @@ from adapters.formats.iso20022.envelope import (
     get_message_type,
 )
 from adapters.formats.iso20022.fast_read import read_fields_fast
-from adapters.formats.iso20022.older_versions import fit_to_version
+from adapters.formats.iso20022.older_versions import fit_to_version, rename_elements
 from adapters.formats.iso20022.read import DocumentReader, IsoFindings, problem_at
 from adapters.formats.iso20022.schema import XsdSchemas
 from adapters.formats.iso20022.tree import (
@@ -234,6 +234,7 @@ class Iso20022Format:
         version = self._versions.get(message.message[:NAME_LENGTH], message.message)
         body = fit_to_version(version, body)
         elements = [self._element(version, {root_name: _move_uti(body) if version in WITH_UTI else body})]
+        rename_elements(version, elements[0])
         if header is not None and self._has_header:
             assert isinstance(header, dict)
             edition = self._versions.get(HEADER[:NAME_LENGTH], HEADER)

@@ -2,8 +2,10 @@
 
 from typing import Any
 
+from lxml import etree
+
 from adapters.format import Fields
-from adapters.formats.iso20022.tree import TRADE_EDITIONS
+from adapters.formats.iso20022.tree import NAMESPACE, TRADE_EDITIONS
 
 
 def fit_to_version(version: str, body: Fields) -> Fields:
@@ -12,3 +14,10 @@ def fit_to_version(version: str, body: Fields) -> Fields:
         return body
     links: Any = body.get("Refs", [])
     return body | {"Refs": [one for one in links if "UnqTxIdr" not in one["Ref"]]}
+
+
+def rename_elements(version: str, document: etree._Element) -> None:
+    """Give a validated Document the names of its version. The oldest edition has BIC for AnyBIC."""
+    if version in TRADE_EDITIONS[-1]:
+        for element in list(document.iter(f"{{{NAMESPACE}{version}}}AnyBIC")):
+            element.tag = f"{{{NAMESPACE}{version}}}BIC"

@@ -30,7 +30,7 @@ from adapters.links.fix.store import (
 from adapters.origin_marks import REJECTS, RENUMBERED
 
 REJECT_TYPES = (b"3", b"j")
-_NUMBERED = re.compile(r"([0-9a-f]+)\.([0-9]{1,18})")
+_NUMBERED = re.compile(r"([0-9a-f]+)\.([0-9]{1,18})(\.[0-9a-f]{8})?")  # an operator's resend has a third part
 _MAY_RESTART_NUMBERS = frozenset((b"A", b"4", b"5"))
 _EVENTS_WITHOUT_CONTENT = (
     "Allows connections",
@@ -204,7 +204,7 @@ class FixSessionState:
         origin = f"{self.settings.name}/{epoch}/{number}"
         if self.move.is_renumbered_replay(raw, epoch):
             return origin + RENUMBERED
-        if message_type(raw) not in REJECT_TYPES:
+        if message_type(raw) not in REJECT_TYPES or not tag_value(raw, 45).isdecimal():
             return origin
         name = f"{epoch}.{tag_value(raw, 45)}"
         while resent := _NUMBERED.fullmatch(name):  # a PossibleResend is named after its earlier number
@@ -256,6 +256,7 @@ class DaemonBridge:
 
     def on_stray_reject(self, book: FixSessionState, number: int, raw: bytes) -> None:
         """Have the daemon store a client's reject that is unparsable or out of sequence."""
+        raw = unwrap_message(raw)
         origin = book.build_origin(number, raw)
         self.handover.send_and_wait(FrameKind.ARRIVED, raw, client=book.client, origin=origin)
 

@@ -7,7 +7,7 @@ can part the two, however the engine queues, drops or asks again for them.
 
     8, 9, 35 and other fields of the header | 99999=the message, its separators written as other bytes | 10
 
-Administrative messages stay as they are, and so does what is not whole: the engine has it sent again.
+Administrative messages but Reject stay as they are, and so does what is not whole: the engine has it resent.
 """
 
 import re
@@ -23,16 +23,17 @@ from adapters.links.fix.field_scanner import (
 )
 
 _HEAD = re.compile(rb"8=[^\x01]+\x019=0*(\d{1,12})\x0135=([^\x01]+)\x01")
+_FOR_THE_ENGINE = ADMINISTRATIVE - {b"3"}  # the engine would answer a faulty Reject with another
 _HELD = b"\x0199999="
 
 
 def wrap_message(message: bytes, data: DataFields = SESSION_DATA_FIELDS) -> bytes:
     """Wrap a client's business message in an envelope for the engine. data: its data field tags.
 
-    Admin messages and garbled messages are not wrapped: only the engine reads them.
+    Admin messages but Reject, and garbled messages, are not wrapped: only the engine reads them.
     """
     head = _HEAD.match(message)
-    if head is not None and head[2] in ADMINISTRATIVE:
+    if head is not None and head[2] in _FOR_THE_ENGINE:
         return message
     if head is None or not _is_whole(message, head):
         return message if _HELD not in message else b""  # only we may write envelopes
@@ -48,7 +49,7 @@ def wrap_message(message: bytes, data: DataFields = SESSION_DATA_FIELDS) -> byte
 def unwrap_message(raw: bytes) -> bytes:
     """Return the original FIX message from an envelope, byte for byte; other input is unchanged."""
     _, held, rest = raw.partition(_HELD)
-    if not held or message_type(raw) in ADMINISTRATIVE:
+    if not held or message_type(raw) in _FOR_THE_ENGINE:
         return raw
     return _read(rest.partition(b"\x01")[0])
 

@@ -68,6 +68,8 @@ def relax_dictionary(dictionary: bytes) -> bytes:
     kept = _names_of_the_session_layer(root)
     for definition in root.iterfind("fields/field"):
         _relax(definition, kept)
+    for field in root.iterfind("messages/message[@msgtype='3']/field"):  # a Reject comes in an envelope
+        field.set("required", "N")
     messages = root.find("messages")
     business = [m for m in root.iterfind("messages/message") if m.get("msgcat") != "admin"]
     groups = RelaxedMessageWriter(root)
