@@ -79,8 +79,6 @@ class FixLinkSettings(FixAccessSettings):
     charset: of the Encoded text that the client is sent, and of its own texts, which may be in UTF-8 as well.
     trade_identifiers: answers in FIX 5.0 SP2 list the funds that match, too, with the unique trade identifier
         (UTI) of each.
-    extension_tags: the tags that may go beyond the plain version, by themselves or by their codes; None for
-        all.
     start_time, end_time: clock times "HH:MM:SS", between which the session is open; sequence numbers restart
         at the start. None: always open.
     time_zone: whose clock, such as "Asia/Tokyo"; None for UTC.
@@ -107,7 +105,6 @@ class FixLinkSettings(FixAccessSettings):
     data_dictionary: Path | None = None
     charset: Literal["UTF-8", "Shift_JIS", "EUC-JP", "ISO-2022-JP"] = "UTF-8"
     trade_identifiers: bool = False
-    extension_tags: tuple[int, ...] | None = None
     start_time: ClockTime | None = None
     end_time: ClockTime | None = None
     time_zone: TimeZone | None = None
@@ -210,7 +207,6 @@ class FixLinkSettings(FixAccessSettings):
             "data_dictionary": self.data_dictionary,
             "charset": self.charset,
             "trade_identifiers": self.trade_identifiers,
-            "extension_tags": self.extension_tags,
             "in_session": True,
         }
 

@@ -152,6 +152,7 @@ class ClientSettings(SettingsModel):
     party that a trade is agreed, or no longer is. instructions: the mappings that write a settlement
     instruction per fund of an agreed trade; only with drop_copy = "agreed". securities: which of them such a
     custodian settles by face amount, and which in units. price_units: the units of prices in copies.
+    extension_tags: the FIX tags that may go beyond the plain version; None for all.
     bic: such a custodian's, the receiver of its instructions. profiles: its own settlement profiles.
     confirms_cancellations: if false, a delivered cancellation counts as confirmed; by default, whether it has
     a mapping for status messages or reports by statement. statements_only: such a custodian sends no single
@@ -201,6 +202,7 @@ class ClientSettings(SettingsModel):
     cut_offs: CutOffs = {}
     blotter: BlotterSettings | None = None
     price_units: tuple[Literal["GBX", "GBp", "ZAC", "ZAc", "ILA", "percent"], ...] = ()
+    extension_tags: tuple[int, ...] | None = None
     link: Annotated[LinkSettings, OneOf({kind: row.settings for kind, row in LINKS.items()})]
 
     @model_validator(mode="before")
@@ -224,6 +226,8 @@ class ClientSettings(SettingsModel):
             raise ValueError(
                 f'link kind "{link.kind}" carries only format "{link.carries[0]}": set that format'
             )
+        if self.extension_tags is not None and kind != "fix":
+            raise ValueError(f'extension_tags: format "{kind}" has no tags: remove this setting')
         if twice := self.format.model_fields_set & link.format_overrides.keys():
             raise ValueError(f"{' and '.join(sorted(twice))}: give that under [link], not with the format")
         named = {self.mappings, *self.reads.values(), *self.copies.values(), *self.staff.values()}
@@ -298,8 +302,9 @@ class ClientSettings(SettingsModel):
 
     @property
     def whole_format(self) -> FormatSettings:
-        """The format's settings, merged with `xsd_folder` and the format options that the link sets."""
-        elsewhere = {"xsd_folder": self.xsd_folder, **self.link.format_overrides}
+        """The format's settings, merged with those at the top level and those that the link sets."""
+        top = {"xsd_folder": self.xsd_folder, "extension_tags": self.extension_tags}
+        elsewhere = {**top, **self.link.format_overrides}
         own = type(self.format).model_fields
         found = {name: value for name, value in elsewhere.items() if name in own and value is not None}
         return self.format.model_copy(update=found)

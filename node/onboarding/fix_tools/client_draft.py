@@ -186,7 +186,7 @@ def _put_extensions(draft: ClientDraft, headers: Sequence[RecordedHeader]) -> No
     if not (later := LATER_TAGS.get(headers[0].begin_string)):
         return
     used = [tag for tag in later if any(one.value(str(tag)) for one in headers)]
-    draft.put("link", "extension_tags", used, InferenceConfidence.LIKELY, "the later tags that the log has")
+    draft.put("", "extension_tags", used, InferenceConfidence.LIKELY, "the later tags that the log has")
     if lacking := [tag for tag in _WITHOUT if tag in later and tag not in used]:
         draft.notes.append(
             f"messages to the client have {' and '.join(_WITHOUT[tag] for tag in lacking)}."

@@ -97,7 +97,7 @@ def _use_folders(settings: dict[str, Any]) -> None:
     """Replace a FIX client's session by folders."""
     session = settings["link"]
     settings["format"] = {"kind": "fix"} | {
-        one: session[one] for one in ("begin_string", "charset", "extension_tags") if one in session
+        one: session[one] for one in ("begin_string", "charset") if one in session
     }
     settings["link"] = {
         "kind": "folder",

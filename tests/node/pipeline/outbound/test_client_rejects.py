@@ -124,7 +124,9 @@ async def test_a_reject_is_shown_and_blames_nobody_until_the_resend(tmp_path: Pa
         assert (day.causes[0].acts, day.delayed, await desks.read_alarms()) == ("you", (), {})
         with viewed(scene.sp2) as view:
             sent = [one for message in trace(view, "J1").messages for one in message.deliveries]
-        assert [(one.status, one.rejected) for one in sent if one.rejected] == [("confirmation", f"{REASON}: fund F1")]
+        assert [(one.status, one.rejected) for one in sent if one.rejected] == [
+            ("confirmation", f"{REASON}: fund F1")
+        ]
 
 
 @pytest.mark.parametrize(

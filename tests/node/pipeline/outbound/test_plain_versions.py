@@ -28,8 +28,10 @@ BOND = MESSAGE.validate_json(
 
 
 def build_broker(version: str, tags: list[int] | None, **copies: str):
-    form = {"kind": "fix", "begin_string": FIX_VERSIONS[version], "extension_tags": tags}
-    settings = client("broker", format=form, mappings=version, reads={"J": "J"}, copies=copies)
+    form = {"kind": "fix", "begin_string": FIX_VERSIONS[version]}
+    settings = client(
+        "broker", format=form, mappings=version, reads={"J": "J"}, copies=copies, extension_tags=tags
+    )
     return build_client(settings, network(), "YKJOJPJT")
 
 
@@ -49,6 +51,11 @@ def test_a_bond_in_fix42_keeps_its_value(tags, expected):
     assert fields["58"].startswith("Factor 0.5") is (tags is not None)
     assert fields["73"] == [{"11": "MANUAL"}]
     assert bool(list_violations([raw])) is (tags != [])
+
+
+def test_only_fix_has_extension_tags():
+    with pytest.raises(ValueError, match="has no tags"):
+        client("iso", extension_tags=[])
 
 
 def test_a_price_in_percent_never_loses_its_mark():
@@ -100,7 +107,7 @@ def test_a_draft_is_plain_and_says_what_that_lacks(tmp_path: Path, link, version
     )
     (log := tmp_path / "log").write_bytes(fix_bytes(text, version))
     draft = draft_fix_client("new", INVESTOR, log, "AM", link, BROKER)
-    assert draft.settings["format" if link is None else "link"].get("extension_tags") == tags
+    assert draft.settings.get("extension_tags") == tags
     assert [remark in one for one in draft.remarks if "extension_tags" in one] == ([True] if remark else [])
 
 
