@@ -75,6 +75,8 @@ def test_an_engine_takes_the_whole_conversation(node: Path, tmp_path: Path, clie
 
 
 def test_fix_5_has_a_dictionary_for_the_session_too(node: Path, tmp_path: Path):
+    file = node / "clients" / "broker-fix50sp2.toml"
+    file.write_text(file.read_text().replace("extension_tags = []", "extension_tags = [573]"))
     done = yakujo("fix", "spec", "broker-fix50sp2", node, "--output", tmp_path, "--json")
     assert done.returncode == 0, done.stderr
     names = ("broker-fix50sp2-session.xml", "broker-fix50sp2.xml")
@@ -83,6 +85,7 @@ def test_fix_5_has_a_dictionary_for_the_session_too(node: Path, tmp_path: Path):
     for raw in (message["raw"].replace("|", "\x01") for scene in scenes for message in scene["messages"]):
         quickfix.Message(raw, session, application, True)  # noqa: FBT003 - as below
     assert "573=3" in done.stdout, "mismatched, which only this version has a code for"
+    assert '"2772' not in done.stdout, "an extension that the client has not asked for"
 
 
 def test_required_tags_are_documented_and_enforced(node: Path, tmp_path: Path):
