@@ -44,6 +44,7 @@ READERS = {
     "node/core/store/outcome_table.py": "owner",
     "node/core/store/decrypted_table.py": "owner",
     "node/core/store/delivery_table.py": "owner",
+    "node/core/store/rejected_deliveries.py": "joins deliveries with the rejects in swift_message",
     "node/core/store/decided_table.py": "joins with its own table",
     "node/core/store/instruction_table.py": "the same",
     "node/core/store/journal_table.py": "the same",

@@ -226,7 +226,7 @@ class ClientSettings(SettingsModel):
             raise ValueError(
                 f'link kind "{link.kind}" carries only format "{link.carries[0]}": set that format'
             )
-        if self.extension_tags is not None and kind != "fix":
+        if self.extension_tags is not None and "extension_tags" not in type(self.format).model_fields:
             raise ValueError(f'extension_tags: format "{kind}" has no tags: remove this setting')
         if twice := self.format.model_fields_set & link.format_overrides.keys():
             raise ValueError(f"{' and '.join(sorted(twice))}: give that under [link], not with the format")

@@ -16,6 +16,7 @@ KINDS = (
     "unmatched",
     "internal error",
     "client silent",
+    "client reject",
     "custodian silent",
     "in transit",
     "custodian answer",
