@@ -24,6 +24,7 @@ KNOWN_CAUSES = {"the firms round the SEC fee differently": r"WREN sells .* \| HA
 @pytest.mark.timeout(1800)
 @pytest.mark.starts_at("2027-07-12T07:00")
 async def test_only_known_causes_touch_a_sound_trade_between_two_providers(tmp_path, monkeypatch):
+    monkeypatch.setattr("week_provider.Provider.validates_output", True)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setitem(PLACES_BY_BIC, "JJSDJPJ1XXX", PLACES_BY_BIC["JJSDJPJTXXX"])  # the week's JASDEC
     rules = {f"{broker} {manager}": write_rules(broker, manager) for broker, manager, _ in RATES}
