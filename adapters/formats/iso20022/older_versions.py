@@ -13,7 +13,7 @@ def fit_to_version(version: str, body: Fields) -> Fields:
     if not version.startswith("setr.") or version in TRADE_EDITIONS[0]:
         return body
     links: Any = body.get("Refs", [])
-    return body | {"Refs": [one for one in links if "UnqTxIdr" not in one["Ref"]]}
+    return {**body, "Refs": [one for one in links if "UnqTxIdr" not in one["Ref"]]}
 
 
 def rename_elements(version: str, document: etree._Element) -> None:
