@@ -25,34 +25,42 @@ class MappingError(YakujoError):
     """A mapping file is wrong: the message says which file and what to change."""
 
 
-def load_mapping(path: Path, shipped: Path | None = None) -> MappingFile:
+def load_mapping(path: Path, shipped: Path | None = None, fallback: Path | None = None) -> MappingFile:
     """Load and validate a mapping file. Raises MappingError if it is unreadable or invalid.
 
-    shipped: the folder searched for a base file that is not beside `path`.
+    shipped: the folder searched for a base file that is not beside `path`. fallback: a folder whose files
+    count as if they were beside `path`, unless one of that name is.
     """
-    mapping, found = load_mapping_leniently(path, shipped)
+    mapping, found = load_mapping_leniently(path, shipped, fallback)
     if mapping is None or found:
         raise MappingError("\n".join(f"{path}: {mistake.summary}" for mistake in found[:_SHOWN_MAX]))
     return mapping
 
 
 def load_mapping_leniently(
-    path: Path, shipped: Path | None = None
+    path: Path, shipped: Path | None = None, fallback: Path | None = None
 ) -> tuple[MappingFile | None, list[MappingDiagnostic]]:
     """Load as much of a mapping file as is valid, and return it with all errors found.
 
     Raises MappingError if the file cannot be read at all.
     """
-    mapping, found, unfilled = parse_leniently(_table(path, shipped, _DEPTH_MAX))
+    mapping, found, unfilled = parse_leniently(_table(path, shipped, fallback, _DEPTH_MAX))
     if mapping is not None:
         found += [one for one in validate_mapping(mapping) if one.at or one.to not in unfilled]
-    return mapping, add_line_numbers(decode_text(path.read_bytes()), found)
+    return mapping, add_line_numbers(decode_text(_locate(path, fallback).read_bytes()), found)
 
 
-def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
+def _locate(path: Path, fallback: Path | None) -> Path:
+    """Return the file that stands for a path. A broken link is an error, and is not replaced."""
+    if fallback is None or os.path.lexists(path) or not os.path.lexists(fallback / path.name):
+        return path
+    return fallback / path.name
+
+
+def _table(path: Path, shipped: Path | None, fallback: Path | None, depth: int) -> dict[str, Any]:
     """Load a mapping's TOML table, merged with the files that it extends."""
     try:
-        own = parse_toml(path.read_bytes())
+        own = parse_toml(_locate(path, fallback).read_bytes())
     except OSError as error:
         raise MappingError(describe_read_error(path, error)) from error
     except ValueError as error:
@@ -65,9 +73,11 @@ def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
             f'{path}: {EXTENDS} must name one file, as in "fix44/AS", and must not form a cycle'
         )
     base = path.parent / f"{name}.toml"
-    if shipped is not None and not os.path.isfile(base):  # noqa: PTH113 - Path.is_file raises for a long name
+    fallback = fallback if base.parent == path.parent else None
+    is_beside = os.path.isfile(_locate(base, fallback))  # noqa: PTH113 - Path.is_file raises for a long name
+    if shipped is not None and not is_beside:
         base = shipped / f"{name}.toml"
-    other = _table(base, shipped, depth - 1)
+    other = _table(base, shipped, fallback, depth - 1)
     for file, table in ((base, other), (path, own)):
         if fault := next(_find_type_faults(table), ""):
             raise MappingError(f"{file}: {fault}")

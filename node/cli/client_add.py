@@ -45,6 +45,7 @@ from node.onboarding.new_client.redraft_keys import find_key_problems
 from node.onboarding.new_client.sample_check import find_draft_problems
 from node.onboarding.new_client.sample_dialect import draft_table_dialect
 from node.onboarding.new_client.sample_files import collect_samples
+from node.onboarding.new_client.standard_questions import ask_about_custodian
 from node.onboarding.new_client.table_mapping import render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample
 from node.operations.enrolment.first_data import propose_first_data
@@ -70,7 +71,7 @@ _BIC_OF_BANK = 8  # characters before the branch code
 _COUNTERPARTY_HELP = "A firm it trades with, and the client's code for it. Repeatable."
 _SAMPLE_HELP = "A file as the client sends it, its FIX log, or a folder of them. Repeatable."
 _CUSTODIAN_HELP = (
-    "Instead of --sample: a custodian that gets MT files. Repeat it for its BIC in each market."
+    "Instead of --sample: a custodian that gets files. Repeat it for its BIC in each market."
     " If CLIENT exists, the firm is added to it."
 )
 
@@ -98,7 +99,9 @@ def add(
     prepared_by: Annotated[str, _option("NAME", "The firm's person who prepared these lists.")] = "",
     fields: Annotated[Path | None, _option("LIST", "The field list of a fixed-width sample.")] = None,
     column: Columns = None,
-    answer: Annotated[list[str] | None, _option("QUESTION=VALUE", "For a table's files. Repeatable.")] = None,
+    answer: Annotated[
+        list[str] | None, _option("QUESTION=VALUE", "To a printed question. Repeatable.")
+    ] = None,
     sender: Annotated[str, _option("COMPID", "FIX: the client's CompID, if the log has several.")] = "",
     host: Annotated[str, _option("ADDRESS", "FIX: the session's address. By default 127.0.0.1.")] = "",
     port: Annotated[int | None, _option("NUMBER", "FIX: its port. By default 9876.")] = None,
@@ -131,6 +134,8 @@ def add(
     options = DraftOptions(choices[""], partner, answers=answers, is_blotter=blotter)
     with collect_samples(sample or ()) as samples:
         draft = _draft(client, new.firm, samples, fields, banks, session, options=options)
+    if banks:
+        draft = ask_about_custodian(draft, answers, new.list_places())
     if securities:
         run_import(securities, folder, ImportOptions())
     new.save(mark_as_blotter(draft) if blotter else draft, proposals)
@@ -188,6 +193,11 @@ class _Addition:
                 )
         return banks
 
+    def list_places(self) -> set[str]:
+        """List the places of settlement in the firm's SSIs."""
+        ssis = () if self._needs_request else self._plan().list_ssis(self.firm.lei)
+        return {one.place for one in ssis if one.place}
+
     def print_ssi_gaps(self, proposals: Sequence[SsiProposal]) -> None:
         """Say what the firm's first SSIs lack."""
         ssis = (ssi for one in proposals for ssi in one.details)
@@ -236,6 +246,8 @@ class _Addition:
         """Try the sample, and print the rehearsal and the next step."""
         for remark in draft.remarks:
             print_prose(f"Check: {escape_controls(remark)}")
+        for question in draft.questions:
+            print_prose(f"Question: {question}")
         problems = find_draft_problems(
             self.files, self.firm, self._state, self._settings.provider_bic, self._plan().try_table
         )
@@ -385,13 +397,19 @@ def _draft(
         raise SetupError("give either --sample FILE or --custodian BIC")
     link = {key: value for key, value in session.items() if value}
     if sample and not fields and is_fix_log(sample):
-        if options.columns or options.answers:
-            raise SetupError("--column and --answer need a table as the sample: leave them out")
+        if options.columns:
+            raise SetupError("--column needs a table as the sample: leave it out")
         sender, has_files = link.pop("sender", ""), link.pop("files", False)
         if has_files and link:
             raise SetupError("--host, --port and --allow are for a session: leave them or --files out")
         return draft_fix_client(
-            name, firm.lei, sample, sender, None if has_files else link, options.counterparty
+            name,
+            firm.lei,
+            sample,
+            sender,
+            None if has_files else link,
+            options.counterparty,
+            answers=options.answers,
         )
     link.pop("files", None)  # every other client exchanges files anyway
     if link:

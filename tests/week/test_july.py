@@ -1,19 +1,24 @@
 """A week of ISO 20022, MT and bonds between two providers. `-n 0 -s` prints its report."""
 
 import re
-import shutil
-from pathlib import Path
 
 import july
 import pytest
 from july.firms import MINIMUM_YEN, RATES, SSIS
 from scenes.market_practice.instruction_rules import PLACES_BY_BIC
 from week_player import Practice, play_week
-from week_setup import add_settings, edit
 
-from node.consortium.setup.package_data import shared_folder
-
-OPTIONS = {"YUNA": ("--column=allocation_id=約定番号", "--column=reference=注文番号")}
+OPTIONS = {
+    "YUNA": ("--column=allocation_id=約定番号", "--column=reference=注文番号"),
+    "TACH": ("--answer=lone_local_commission=commission",),
+    # The MT513 has its parties in a sequence that the standard lacks there.
+    "HALD": ("--answer=informs=MT513",),
+    # The broker is its own agent in Tokyo, and has another in New York.
+    "HALD-custodian": ("--answer=receiver=HLRWJPJTXXX",),
+    # These asset managers also affirm, which their samples do not show.
+    "ASAG": ("--answer=copies=confirmation",),
+    "WREN": ("--answer=copies=confirmation",),
+}
 # One broker names each fund by its account at the trust bank.
 ALIASES = {fund: ssi.account for (_, fund, country), ssi in SSIS.items() if fund and country == "JP"}
 SEC_FEE = 'fees = [{ kind = "regulatory", side = "sell", currency = "USD", rate = 2.06e-5, rounding = "up" }]'
@@ -28,7 +33,7 @@ async def test_only_known_causes_touch_a_sound_trade_between_two_providers(tmp_p
     monkeypatch.chdir(tmp_path)
     monkeypatch.setitem(PLACES_BY_BIC, "JJSDJPJ1XXX", PLACES_BY_BIC["JJSDJPJTXXX"])  # the week's JASDEC
     rules = {f"{broker} {manager}": write_rules(broker, manager) for broker, manager, _ in RATES}
-    practice = Practice(edit_drafts=correct_drafts, aliases=ALIASES)
+    practice = Practice(aliases=ALIASES)
     outcome = await play_week(july.build(), OPTIONS, rules, practice=practice)
     print(f"\n{outcome.format(KNOWN_CAUSES)}")
     assert (outcome.wrong, outcome.objections, outcome.unsettled) == ([], {}, {})
@@ -37,39 +42,6 @@ async def test_only_known_causes_touch_a_sound_trade_between_two_providers(tmp_p
     assert {name: len(touches) for name, touches in causes.items()} == dict.fromkeys(KNOWN_CAUSES, 1)
     # The two real breaks that a firm corrects are instructed too.
     assert [str(one) for one in outcome.touches if re.search("instruction is (missing|live)", one.text)] == []
-
-
-def correct_drafts(_):
-    """Do what the providers must do by hand, from the samples and the firms' notes."""
-    # The fund is the trade's beneficiary.
-    folder = copy_mappings("KIRI", "iso20022")
-    edit(folder / "setr.027.toml", "OthrBizPties/Invstr/SfkpgAcct", "ConfPties/TradBnfcryPty/SfkpgAcct/Id")
-    for name in ("setr.027.toml", "setr.027.broker.toml"):
-        edit(folder / name, 'OthrBizPties/Invstr"', 'ConfPties/TradBnfcryPty"')
-
-    # Only INVE names the asset manager, and the commission is LOCO.
-    path = copy_mappings("TACH", "mt") / "MT515.toml"
-    edit(path, 'header/receiver"\nto = "investor', 'CONFDET/CONFPRTY/95INVE/bic"\nto = "investor')
-    edit(path, r'\[\[group]]\nat = "SETDET/AMT\[19LOCO(.+\n)+', "")
-    edit(path, "19EXEC", "19LOCO")
-
-    # The MT513 has its parties in a sequence that the standard lacks there, so it is only acknowledged.
-    path = copy_mappings("HALD", "mt") / "MT513.toml"
-    edit(path, "informs = .*", 'informs = { "GENL/23/function" = ["NEWM", "CANC"] }')
-
-    # The broker is its own agent in Tokyo, and has another in New York, so no single `bic` fits.
-    path = copy_mappings("HALD-custodian", "mt") / "MT541.toml"
-    edit(path, r"\Z", '[[constant]]\nat = "header/receiver"\nvalue = "HLRWJPJTXXX"\n')
-
-    # These asset managers also affirm, which their samples do not show.
-    for client, mapping in (("ASAG", "setr.027"), ("WREN", "MT515")):
-        add_settings(Path(f"sp2/onboarding/{client}.toml"), "copies", {"confirmation": mapping})
-
-
-def copy_mappings(client, shipped):
-    """Give a broker's draft its own copy of some shipped mappings, and return their folder."""
-    edit(Path(f"sp1/onboarding/{client}.toml"), 'mappings = ".*"', f'mappings = "../mappings/{client}"')
-    return shutil.copytree(shared_folder("mappings") / shipped, Path("sp1/mappings", client))
 
 
 def write_rules(broker, manager):

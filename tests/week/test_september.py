@@ -3,8 +3,8 @@
 import pytest
 import september
 from scenes.messages.fix_standard import assert_valid
-from week_player import Practice, play_week
-from week_setup import HOME, Setup, edit, name_custodian
+from week_player import play_week
+from week_setup import name_custodian
 
 OPTIONS = {
     "ROTH": (
@@ -63,16 +63,6 @@ commission.tariffs = [{ currency = "USD", bands = [{ per_share = 0.0225 }] }]
 fees = [{ kind = "regulatory", side = "sell", currency = "USD", rate = 0.0000206, rounding = "up" }]
 """
 RULES = {"HALB QUIN": AFFIRMED + EUROPE, "WEST QUIN": AFFIRMED + US}
-OFF_EXCHANGE = """
-[[constant]]
-at = "TRADDET/94TRAD/code"
-value = "EXCH"
-where = { place = ["CRSTGB22XXX"], "terms/venue" = [""] }
-[[constant]]
-at = "TRADDET/94TRAD/text"
-value = "XOFF"
-where = { place = ["CRSTGB22XXX"], "terms/venue" = [""] }
-"""
 KNOWN_CAUSES = {"euro SSIs have no cash details, which holds nothing": r"^no trade .* SSIs lack details"}
 
 
@@ -80,8 +70,10 @@ KNOWN_CAUSES = {"euro SSIs have no cash details, which holds nothing": r"^no tra
 @pytest.mark.starts_at("2027-09-13T07:00")
 async def test_all_sound_trades_of_september_go_straight_through(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    practice = Practice(edit_drafts=supply_place_of_trade)
-    outcome = await play_week(september.build(), OPTIONS, RULES, practice=practice)
+    week = september.build()
+    # CREST needs a place of trade, and no firm states one.
+    vouched = {name_custodian(firm.code): ("--answer=place_of_trade=XOFF",) for firm in week.firms}
+    outcome = await play_week(week, OPTIONS | vouched, RULES)
     print(f"\n{outcome.format(KNOWN_CAUSES)}")
     assert (outcome.wrong, outcome.objections, outcome.unsettled) == ([], {}, {})
     assert outcome.list_unnoticed_breaks() == []
@@ -96,13 +88,3 @@ def test_a_stock_fix_engine_accepts_the_traffic_of_september():
     for message in week.messages:
         if message.sender in versions:
             assert_valid(versions[message.sender], message.content)
-
-
-def supply_place_of_trade(setup: Setup) -> None:
-    """Assume XOFF in the custodians' mappings: CREST needs a place of trade, and no firm states one."""
-    (folder := HOME / "mappings" / "custodians").mkdir()
-    for kind in ("MT541", "MT543", "MT545", "MT548"):
-        constants = OFF_EXCHANGE if kind in ("MT541", "MT543") else ""
-        (folder / f"{kind}.toml").write_text(f'extends = "mt/{kind}"\n{constants}', encoding="utf-8")
-    for firm in setup.members:
-        edit(HOME / "onboarding" / f"{name_custodian(firm.code)}.toml", '"mt"', '"../mappings/custodians"')

@@ -59,7 +59,6 @@ class Practice(NamedTuple):
     accepts_terms: bool = True
     meanings: Mapping[str, str] = {}
     late_ssis: Collection[tuple[str, str]] = ()
-    edit_drafts: Callable[[Setup], None] | None = None
     aliases: Mapping[str, str] = {}
 
 
@@ -79,7 +78,6 @@ async def play_week(
     mandate = (f"--mandate={one}={5 if one == 'JPY' else 0.05}" for one in currencies)
     setup.signing = [*mandate, *["--accept=terms"] * practice.accepts_terms]
     setup.late_ssis, setup.aliases = practice.late_ssis, practice.aliases
-    setup.edit_drafts = practice.edit_drafts
     with tuned(), patch.dict(CUSTODIANS, {name_custodian(firm.code): firm.lei for firm in setup.members}):
         await setup.found_network()
         async with run_network(MemoryLedger(), setup.firms) as network:

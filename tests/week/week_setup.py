@@ -5,7 +5,7 @@ import re
 import secrets
 import shutil
 import tomllib
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from scenes.nodes.running_node import CommandResult, free_ports
@@ -33,7 +33,7 @@ STATEMENT_SETTINGS = "statements_only = true\nconfirms_cancellations = false\n"
 
 
 class Setup:
-    """A provider's set-up. options: further ones of `client add`, by firm.
+    """A provider's set-up. options: further ones of `client add`, by client.
 
     by_statement: the firms whose custodians report only by statement.
     """
@@ -48,7 +48,6 @@ class Setup:
         self.homes = list_homes(week.firms)
         self.signing: Sequence[str] = ()  # further options of `client sign`
         self.late_ssis: Collection[tuple[str, str]] = ()  # the firms and countries whose SSIs are not given
-        self.edit_drafts: Callable[[Setup], None] | None = None  # the provider's corrections
         self.aliases: Mapping[str, str] = {}  # by fund: another code in its manager's list
 
     async def found_network(self) -> None:
@@ -102,12 +101,10 @@ class Setup:
             self._receive_terms(firm)
             await self._draft_client("client", "add", firm.code, home, *options)
             name, agents = name_custodian(firm.code), sorted({ssi.agent for ssi in self._list_ssis(firm)})
-            banks = (f"--custodian={agent}" for agent in agents)
+            banks = (*(f"--custodian={agent}" for agent in agents), *self.options.get(name, ()))
             await type_command("client", "add", name, home, *banks, "--institution", firm.lei)
             if firm.code in self.by_statement:
                 edit(home / "onboarding" / f"{name}.toml", r"\A", STATEMENT_SETTINGS)
-        if self.edit_drafts:
-            self.edit_drafts(self)
         for firm in self.members:
             request = self.get_home(firm) / "onboarding" / f"{firm.code}.request.json"
             await type_command(
@@ -120,7 +117,7 @@ class Setup:
         done = await log_command(*command)
         if asked := re.search(r"column: \w*order\|reference\|allocation_id=(.+)", done.stderr):
             done = await log_command(*command, "--replace", f"--column=reference={asked[1]}")
-        assert not done.returncode or self.edit_drafts, done.stdout + done.stderr  # activation checks an edit
+        assert not done.returncode, done.stdout + done.stderr
 
     def _receive_terms(self, firm: Firm) -> None:
         """Give a firm's provider the terms that another provider has proposed to the firm."""

@@ -192,6 +192,12 @@ def find_profile(own: tuple[SettlementProfile, ...], place: str | None) -> Settl
     return reduce(SettlementProfile.overlay, layers, SettlementProfile())
 
 
+def list_places_needing(need: Need) -> list[str]:
+    """List the depositories whose shipped profile has a need, by their BICs with and without XXX."""
+    places = (bic[:8] for one in _load_shipped() if need in one.needs for bic in one.places)
+    return [one for bic in places for one in (bic, f"{bic}XXX")]
+
+
 @cache
 def _load_shipped() -> tuple[SettlementProfile, ...]:
     files = sorted((shared_folder("conf") / "profiles").glob("*.toml"))

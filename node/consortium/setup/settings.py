@@ -36,6 +36,7 @@ from node.consortium.setup.dialect_settings import DialectSettings
 from node.consortium.setup.monitoring_settings import AlarmSettings, MetricsSettings, TelemetrySettings
 from node.consortium.setup.page_settings import CLOSED, PageSettings, Port
 from node.consortium.setup.profiles import SettlementProfile
+from node.consortium.setup.reading_settings import ReadingSettings
 from node.consortium.setup.relative_paths import anchor_mappings, anchor_paths
 from node.consortium.setup.security_list import SecurityList
 from node.consortium.setup.standby_settings import StandbySettings
@@ -165,7 +166,7 @@ class ClientSettings(SettingsModel):
     counterparties: the LEI or BIC for each code by which this client names a counterparty.
     affirmations: whether affirming another price, quantity, split or date than the firm's own holds the trade
     ("automatic") or accepts them ("deliberate"). Without it they are accepted, and the work queue says so.
-    dialect: its own codes and statuses in answers and copies.
+    dialect: its own codes and statuses in answers and copies. reading: what its standard messages mean.
     blotter: its files are the firm's books, which are compared with its trades and never booked.
     further_firms: a custodian settles for these too, through the same link. safekeeping_accounts: the firm's
     at that custodian, which route a message that is not only about this node's instructions.
@@ -180,6 +181,7 @@ class ClientSettings(SettingsModel):
     staff: dict[Kind, str] = {}
     counterparties: Annotated[dict[str, str], AfterValidator(_check_counterparties)] = {}
     dialect: DialectSettings | None = None
+    reading: Annotated[ReadingSettings | None, Field(exclude_if=lambda one: one is None)] = None
     xsd_folder: Path | None = None
     missing_after_seconds: Annotated[float, Field(gt=0, le=86_400)] = 300.0
     unknown_code_wait_seconds: Annotated[float, Field(ge=0, le=604_800)] | None = None

@@ -14,8 +14,10 @@ from adapters.format import Format, FormatSettings, NativeMessage
 from adapters.mapping.file import MappingError, load_mapping
 from adapters.mapping.rules import MappingFile
 from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.reading_settings import ReadingSettings
 from node.consortium.setup.settings import ClientSettings, load_client_settings
 from node.onboarding.mapping_tools.stated_table import read_stated_table
+from node.pipeline.clients.settings_files import find_fallback_folder
 
 
 class NoMappingError(YakujoError):
@@ -26,13 +28,14 @@ class NoMappingError(YakujoError):
 class LoadedMapping:
     """A mapping with the codec for its message. name: "fix44/AS", or a file path.
 
-    settings: the format's settings, which a mapping does not fully determine.
+    settings: the format's settings, which a mapping does not fully determine. reading: the client's.
     """
 
     name: str
     mapping: MappingFile
     settings: FormatSettings
     codec: Format
+    reading: ReadingSettings | None = None
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode `raw` into native messages. A table's are trades that are already read."""
@@ -119,9 +122,11 @@ def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
     dialect = own if own.is_absolute() else shared_folder("mappings") / own
     found = {}
     for native, name in client.reads.items():
-        mapping = load_mapping(dialect / f"{name}.toml", shared_folder("mappings"))
+        mapping = load_mapping(
+            dialect / f"{name}.toml", shared_folder("mappings"), find_fallback_folder(client)
+        )
         codec = build_mapping_codec(mapping, settings, name)
-        found[native] = LoadedMapping(f"{client.mappings}/{name}", mapping, settings, codec)
+        found[native] = LoadedMapping(f"{client.mappings}/{name}", mapping, settings, codec, client.reading)
     if not found:
         raise NoMappingError(
             f"{given}: this client sends nothing: it has no [reads]. Name another client, or give --mapping"

@@ -44,6 +44,7 @@ from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingErro
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_decoded
 from node.pipeline.terms.scale import is_scale_problem
 from node.pipeline.terms.self_check import check_consistency
 from node.pipeline.terms.trade_reader import read_trade
@@ -102,7 +103,12 @@ def try_mappings(
     one, *_ = mappings.values()
     messages = []
     guard = UnreadContentGuard(one.codec, {native: each.mapping for native, each in mappings.items()})
-    for parts in _together(guard.decode(raw), mappings):
+    shipped = [each for each in mappings.values() if has_shipped_party_rules(each.mapping)]
+    decoded = [
+        restate_decoded(each, one.reading, has_shipped_rules=any(own.reads(each.message) for own in shipped))
+        for each in guard.decode(raw)
+    ]
+    for parts in _together(decoded, mappings):
         head = parts[0]
         own = mappings.get(one.settings.resolve_message_type(head.message, mappings))
         if own is None or (head.problems and not head.fields):

@@ -22,6 +22,7 @@ class NewClient:
     """A drafted client. settings: its file's tables. mappings: texts by file name. remarks: to be checked.
 
     further_samples: the files after the first, by name. source: how they become tables.
+    questions: those without an answer, for which the draft has a default.
     """
 
     settings: dict[str, Any]
@@ -30,6 +31,7 @@ class NewClient:
     sample: bytes = b""
     further_samples: dict[str, bytes] = field(default_factory=dict[str, bytes])
     source: TableSource | None = None
+    questions: tuple[str, ...] = ()
 
 
 class ClientFiles:

@@ -29,8 +29,10 @@ from node.onboarding.new_client.answer_mappings import draft_answer_mappings, na
 from node.onboarding.new_client.client_files import NewClient
 from node.onboarding.new_client.sample_dialect import draft_fix_dialect, draft_mapped_dialect
 from node.onboarding.new_client.sample_source import detect_source
-from node.onboarding.new_client.wanted_copies import choose_fix_copies, choose_swift_copies
+from node.onboarding.new_client.standard_questions import ask_about_sender
+from node.onboarding.new_client.wanted_copies import choose_fix_copies, choose_swift_copies, list_swift_copies
 from node.pipeline.tables.source import TableSource
+from node.pipeline.terms.party_fields import has_lone_local_commission
 
 _INBOUND = "trades"
 INBOUND_FILE = f"{_INBOUND}.toml"
@@ -51,7 +53,14 @@ def is_fix_log(sample: Path) -> bool:
 
 
 def draft_fix_client(
-    name: str, lei: str, log: Path, sender: str, link: Mapping[str, Any] | None, counterparty: str
+    name: str,
+    lei: str,
+    log: Path,
+    sender: str,
+    link: Mapping[str, Any] | None,
+    counterparty: str,
+    *,
+    answers: Sequence[tuple[str, str]] = (),
 ) -> NewClient:
     """Draft a FIX client. sender: its CompID, if known.
 
@@ -61,6 +70,7 @@ def draft_fix_client(
     settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name}
     logged = [*map(RecordedHeader.of, read_fix_log(log).messages)]
     _, *notes = re.findall(r"^# (.*)$", found.file, re.MULTILINE)  # the first comment is a heading
+    possible = settings.get("copies", {})
     unwanted = _learn_from_log(settings, logged, found.client)
     if link is None:
         _use_folders(settings)
@@ -78,7 +88,9 @@ def draft_fix_client(
     mappings = {one.name: one.text for one in found.dialect}
     for path in (shared_folder("mappings") / str(settings["mappings"])).glob("*.toml") if mappings else ():
         mappings.setdefault(path.name, f'extends = "{path.parent.name}/{path.stem}"\n')
-    return NewClient(settings, mappings, (connection, *notes, *guesses, *unwanted), _copy_log(logged))
+    draft = NewClient(settings, mappings, (connection, *notes, *guesses, *unwanted), _copy_log(logged))
+    sent = {one.type for one in logged if one.sender == found.client}
+    return ask_about_sender(draft, answers, possible, sent)
 
 
 def _learn_from_log(settings: dict[str, Any], logged: Sequence[RecordedHeader], client: str) -> list[str]:
@@ -131,10 +143,10 @@ def draft_file_client(
         is_declared = options.columns or options.answers or options.is_blotter
         shipped = None if is_declared else _find_shipped(known, source.format, every)
         client = _draft_layout(source, shipped, raw, firm.role)
-    elif options.columns or options.answers:
-        raise SampleError("--column and --answer need a table as the sample: leave them out")
+    elif options.columns:
+        raise SampleError("--column needs a table as the sample: leave it out")
     elif form in _EXAMPLES:
-        client = _draft_swift(form, every, firm.role)
+        client = _draft_swift(form, every, firm.role, options.answers)
     else:
         raise SampleError(f"no client can be drafted for the format {form}: copy an example's file")
     client.settings.update(name=name, institution=firm.lei, affirmations="automatic")
@@ -153,7 +165,9 @@ def draft_custodian(name: str, lei: str, bics: Sequence[str]) -> NewClient:
     return NewClient(settings, remarks=(remark,))
 
 
-def _draft_swift(form: str, samples: Sequence[bytes], role: Role) -> NewClient:
+def _draft_swift(
+    form: str, samples: Sequence[bytes], role: Role, answers: Sequence[tuple[str, str]]
+) -> NewClient:
     """Adapt the example of an MT or ISO 20022 client to its samples."""
     example = f"{'broker' if role is Role.BROKER else 'manager'}-{_EXAMPLES[form]}"
     settings, folder = _read_example(example), shared_folder("conf") / "clients"
@@ -161,9 +175,13 @@ def _draft_swift(form: str, samples: Sequence[bytes], role: Role) -> NewClient:
     messages = [one for raw in samples for one in try_mappings(raw, mappings).messages]
     wrapper, remarks = FORMATS[form].draft_settings(samples)
     settings["format"] = {"kind": form, **wrapper}
+    possible = list_swift_copies(form, role, settings.get("copies", {}))
     copies, unwanted = choose_swift_copies(form, role, settings.get("copies", {}), messages, samples)
     settings.update(copies=copies, dialect={"pending_as_accepted": True, **draft_mapped_dialect(messages)})
-    return NewClient(settings, remarks=(*remarks, *unwanted), sample=samples[0])
+    draft = NewClient(settings, remarks=(*remarks, *unwanted), sample=samples[0])
+    decoded = [one for raw in samples for one in next(iter(mappings.values())).decode(raw)]
+    sent, is_lone = {one.message for one in decoded}, any(map(has_lone_local_commission, decoded))
+    return ask_about_sender(draft, answers, possible, sent, has_lone_commission=is_lone)
 
 
 def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes, role: Role) -> NewClient:

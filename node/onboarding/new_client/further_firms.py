@@ -14,6 +14,8 @@ from node.consortium.setup.cards import SetupError
 from node.consortium.setup.settings import ClientSettings, load_client_settings, load_settings_file
 from node.core.base.private_file import make_private_folder, write_private
 from node.onboarding.new_client.client_files import ClientFiles
+from node.onboarding.new_client.standard_questions import VOUCHED
+from node.pipeline.clients.settings_files import mappings_folder
 
 _BIC_OF_BANK: Final = 8  # characters before the branch code
 _STEM_MAX: Final = 43  # characters of a client's name that leave room for an LEI
@@ -48,6 +50,8 @@ def draft_further_firm(
         if path == files.active:
             raise SetupError(f"{path} already has {lei}: edit it, and run `yakujo reload`")
         return own
+    if any(VOUCHED.encode() in one.read_bytes() for one in mappings_folder(before).glob("*.toml")):
+        raise SetupError(f"{path} has a place of trade for which only one firm vouches: choose another name")
     text = re.sub(rf"(?m)^{_FIRMS} *= *\[\].*\n", "", path.read_text(encoding="utf-8-sig"))
     if _ACCOUNTS not in before.model_fields_set:
         line = re.search(r"(?m)^institution *=.*\n", text)

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 
+from adapters.catalog import LAYOUTS
 from adapters.errors import YakujoError
 from adapters.messages import code_of
 from canonical.message import Kind, Role
@@ -60,18 +61,22 @@ def find_draft_problems(
                 one.rejected or one.silent for trial in trials.values() for one in trial.messages
             )
             return list(dict.fromkeys(_list_causes(trials, () if is_unread else _UNKNOWN)))
-        return _try_file(files, firm.role, state)
+        return _try_file(files, firm.role, state, has_layout=settings.format.kind in LAYOUTS)
     except YakujoError as error:
         return str(error).splitlines()
 
 
-def _try_file(files: ClientFiles, role: Role, state: NetworkState) -> list[str]:
+def _try_file(files: ClientFiles, role: Role, state: NetworkState, *, has_layout: bool) -> list[str]:
     mappings = load_client_mappings(str(files.draft), files.draft.parent)
     trials = {path: try_mappings(path.read_bytes(), mappings, state) for path in files.list_samples()}
     messages = [one for trial in trials.values() for one in trial.messages]
+    has_trades = not _TRADES[role].isdisjoint(kind for message in messages for kind in message.kinds)
+    # A standard message may depend on other files and on master data, so the rehearsal judges it.
+    if has_trades and not has_layout:
+        return []
     if rejected := sum(one.rejected for one in trials.values()):
         return [f"{rejected} of the sample's {len(messages)} messages are rejected", *_list_causes(trials)]
-    if _TRADES[role].isdisjoint(kind for message in messages for kind in message.kinds):
+    if not has_trades:
         return [f"the sample has no trade of the role {role.value}: give another sample or --role"]
     return []
 

@@ -48,6 +48,11 @@ def choose_swift_copies(
     )
 
 
+def list_swift_copies(form: str, role: Role, usual: Mapping[str, str]) -> Mapping[str, str]:
+    """Return all copies that an MT or ISO 20022 client can get. usual: those of the example's file."""
+    return _ALL_OR_NONE.get((form, role), usual)
+
+
 def choose_fix_copies(
     usual: Mapping[str, str], sent: Collection[str], received: Collection[str]
 ) -> tuple[dict[str, str], list[str]]:

@@ -38,7 +38,7 @@ class PlannedNode:
     """A node with its open signing requests applied, as far as one firm trades in it.
 
     firms: that firm and its counterparties. absent: those that are neither admitted nor requested.
-    remote: those that other providers serve. drafts: their drafted clients. unusable: drafts with errors.
+    remote: those that other providers serve. drafts: their drafted clients. unusable: errors, by draft.
     senders: the drafts whose samples have trades.
     """
 
@@ -70,7 +70,7 @@ class PlannedNode:
         self._partners = {lei: one for lei, one in known.items() if lei in partners}
         self.is_sponsor = lei in settings.guests.sponsors
         self.network = self._build_network()
-        self.unusable: list[str] = []
+        self.unusable: dict[str, str] = {}
         self.drafts = list(self._load_drafts())
         sampled = (one for one in self.drafts if ClientFiles(folder, one.name).sample.exists())
         self.senders = [one for one in sampled if one.blotter is None]
@@ -188,5 +188,5 @@ class PlannedNode:
                     if client.institution in self.firms and client.name not in active:
                         build_client(client, self.network, self.settings.provider_bic)
                         yield client
-            except YakujoError:
-                self.unusable.append(path.stem)
+            except YakujoError as error:
+                self.unusable[path.stem] = "; ".join(str(error).splitlines())

@@ -120,7 +120,9 @@ def _apply(assumed: Assumptions, lei: str, cure: RuleCure) -> Rules | None:
 
 
 def _list_obstacles(plan: PlannedNode, run: SampleRun, played: PlayedCases) -> Iterator[str]:
-    yield from (f"the draft {name} has errors, and takes no part" for name in plan.unusable)
+    yield from (
+        f"the draft {name} has errors, and takes no part: {text}" for name, text in plan.unusable.items()
+    )
     yield from run.obstacles
     yield from (
         f"made-up case, {one.name}: {one.outcome}"

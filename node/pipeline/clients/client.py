@@ -52,11 +52,13 @@ from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.header_bics import check_bics
+from node.pipeline.clients.settings_files import find_fallback_folder
 from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
 from node.pipeline.history.own_references import with_own_references
 from node.pipeline.history.withdrawal_copies import ID_CHARACTERS, name_dropped_funds
 from node.pipeline.terms.as_stated import with_stated_values
 from node.pipeline.terms.counterparty_codes import get_addressee, with_counterparty_codes
+from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_decoded
 from node.pipeline.terms.security_kind import unmark_units
 from node.pipeline.writers.answer_prices import dump_differences, with_client_prices
 from node.pipeline.writers.client_dialect import ClientDialect
@@ -75,6 +77,8 @@ _PROVIDER = "this is your service provider: name the counterparty by its BIC, am
 
 class Client:
     """A system connected to this provider: parses and encodes its messages by its format and mappings."""
+
+    with_shipped_parties: frozenset[str] = frozenset()  # the mappings that read parties by the shipped rules
 
     def __init__(self, settings: ClientSettings, network: Network, provider_bic: str | None) -> None:
         self.settings = settings
@@ -137,6 +141,9 @@ class Client:
             text = f"there is no folder of mappings {self._folder}. The shipped ones are: {', '.join(there)}"
             raise MappingError(f"client {settings.name}: {text}")
         self.reads = {native: self.mapping(name) for native, name in settings.reads.items()}
+        self.with_shipped_parties = frozenset(
+            name for name in settings.reads.values() if has_shipped_party_rules(self.mapping(name))
+        )
         self.copies = {kind: self.mapping(name) for kind, name in settings.copies.items()}
         self.instructions = tuple(self.mapping(name) for name in settings.instructions)
         check_profiles(settings)
@@ -172,13 +179,13 @@ class Client:
     def mapping(self, name: str) -> MappingFile:
         """Load and cache this client's mapping `name`. Raises MappingError if missing or invalid."""
         if name not in self._mappings:
-            path = self._folder / f"{name}.toml"
-            if not path.exists():
+            path, fallback = self._folder / f"{name}.toml", find_fallback_folder(self.settings)
+            if not path.exists() and not (fallback and (fallback / path.name).exists()):
                 there = ", ".join(sorted(file.stem for file in self._folder.glob("*.toml"))) or "none"
                 raise MappingError(
                     f"client {self.name}: there is no mapping {name} in {self._folder}. There are: {there}"
                 )
-            mapping = _loaded(path)
+            mapping = _loaded(path, fallback)
             if mapping.format != self.format.kind:
                 raise MappingError(
                     f"mapping {name} of {self.name} is for {mapping.format}, not {self.format.kind}"
@@ -197,6 +204,8 @@ class Client:
 
     def is_information(self, name: str, decoded: NativeMessage) -> bool:
         """Whether a message is a copy for information, which changes nothing."""
+        if self.settings.reading and decoded.message in self.settings.reading.informs:
+            return True
         return self.mapping(name).is_information(decoded.fields)
 
     def is_fill(self, name: str, decoded: NativeMessage) -> bool:
@@ -250,8 +259,17 @@ class Client:
         """Split and decode `raw` into native messages."""
         section, body = unpack_section(raw)
         if section is not None and isinstance(self._reader, SectionedFormat):
-            return self._guard.check(self._reader.decode_section(section, body))
-        return self._guard.decode(raw)
+            return self._restate(self._guard.check(self._reader.decode_section(section, body)))
+        return self._restate(self._guard.decode(raw))
+
+    def _restate(self, messages: tuple[NativeMessage, ...]) -> tuple[NativeMessage, ...]:
+        reading, shipped = self.settings.reading, self.with_shipped_parties
+        if not reading and not shipped:
+            return messages
+        return tuple(
+            restate_decoded(one, reading, has_shipped_rules=self.mapping_name(one.message) in shipped)
+            for one in messages
+        )
 
     def survey(self, file: BinaryIO) -> FileSurvey:
         """Return the sections into which a large file can be split; none if its format is read whole."""
@@ -520,8 +538,8 @@ class Client:
 
 
 @cache
-def _loaded(path: Path) -> MappingFile:
-    return load_mapping(path, shared_folder("mappings"))
+def _loaded(path: Path, fallback: Path | None) -> MappingFile:
+    return load_mapping(path, shared_folder("mappings"), fallback)
 
 
 def clear_mapping_cache() -> None:

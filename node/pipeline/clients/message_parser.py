@@ -10,6 +10,7 @@ from adapters.mapping.capacities import read_capacities
 from adapters.mapping.carried_fields import read_carried_fields
 from adapters.mapping.custodian import read_custodian
 from adapters.mapping.mapping import MappingResult
+from adapters.mapping.material_fields import WITH_TRADE
 from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
 from adapters.mapping.rules import MappingFile
 from adapters.mapping.security_codes import OWN_CODE
@@ -64,6 +65,7 @@ from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.bonds import WAS_PERCENT
 from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.further_parties import FurtherParties
 from node.pipeline.terms.minor_units import with_minor_unit_advice
 from node.pipeline.terms.order_formats import find_priced_formats
 from node.pipeline.terms.security_kind import KIND, detect_security_kind, mark_units
@@ -265,9 +267,9 @@ class MessageParser:
         if (item := _not_read_alone(client, name, decoded, source)) is not None:
             return [item]
         parts, given = (decoded,), client.given(None, source)
-        mapped = self._read(client, name, parts, given)
+        mapped, restated = self._read_all_parties(client, name, parts, given)
         yield
-        checked = CheckedMessage(mapped, *self._in_ledger_words(client, name, parts, given, mapped))
+        checked = CheckedMessage(mapped, *self._in_ledger_words(client, name, restated, given, mapped))
         yield
         found = list(self.build_item(client, name, parts, source, checked))
         if client.cites_own_message(name, decoded) and any(isinstance(item, DirectReply) for item in found):
@@ -322,8 +324,24 @@ class MessageParser:
         head: when checking a single part, the head message that governs all parts, if known.
         """
         given = client.given(counterparty, source)
+        mapped, restated = self._read_all_parties(client, name, parts, given, head)
+        return CheckedMessage(mapped, *self._in_ledger_words(client, name, restated, given, mapped))
+
+    def _read_all_parties(
+        self,
+        client: Client,
+        name: str,
+        parts: Sequence[NativeMessage],
+        given: Mapping[str, str],
+        head: NativeMessage | None = None,
+    ) -> tuple[MappingResult, Sequence[NativeMessage]]:
+        """Map a message, and again if further fields name its parties. Also return the parts as read."""
         mapped = self._read(client, name, parts, given, head)
-        return CheckedMessage(mapped, *self._in_ledger_words(client, name, parts, given, mapped))
+        if name not in client.with_shipped_parties or WITH_TRADE.isdisjoint(mapped.kinds):
+            return mapped, parts
+        index = self._directory.for_firm(client.institution.lei, mapped.trade_date)
+        restated = FurtherParties(index, client.settings, mapped.document).restate(parts)
+        return mapped if restated == [*parts] else self._read(client, name, restated, given, head), restated
 
     def _read(
         self,

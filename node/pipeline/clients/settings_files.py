@@ -15,6 +15,14 @@ from node.core.base.private_file import write_private
 
 KNOWN_FILE = "settings.json"
 
+_SHIPPED = {
+    "swift_mt": "mt",
+    "iso20022": "iso20022",
+    "FIX.4.2": "fix42",
+    "FIX.4.4": "fix44",
+    "FIXT.1.1": "fix50sp2",
+}
+
 
 class LoadedSettings(BaseModel):
     """Record of the configuration files that a running node has loaded.
@@ -99,3 +107,10 @@ def mappings_folder(settings: ClientSettings) -> Path:
     """Return the folder of a client's mappings: the operator's own, or a shipped one."""
     own = Path(settings.mappings)
     return own if own.is_absolute() else shared_folder("mappings") / settings.mappings
+
+
+def find_fallback_folder(settings: ClientSettings) -> Path | None:
+    """Return the shipped mappings that complete a client's own folder. Only a standard has such."""
+    form = settings.whole_format
+    name = _SHIPPED.get(getattr(form, "begin_string", form.kind))
+    return shared_folder("mappings") / name if name and Path(settings.mappings).is_absolute() else None

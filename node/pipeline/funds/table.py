@@ -8,7 +8,7 @@ from typing_extensions import override
 
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import FundAccount
-from node.consortium.network_state.fund_rows import FundRows
+from node.consortium.network_state.fund_rows import AccountUse, FundRows
 from node.core.store.store import fetch_all
 from node.pipeline.funds.records import FundRecord, build_key, fold_code
 
@@ -22,6 +22,13 @@ _STORE: Final = """
 _SEARCH: Final = """
     SELECT record, code, scheme FROM fund WHERE owner = ? AND investor = ? AND (code, scheme) > (?, ?)
     AND instr(keys, ?) ORDER BY code, scheme LIMIT ?
+"""
+_SAFEKEEPING: Final = """
+    SELECT json_extract(detail, '$.own.account'), account, json_extract(detail, '$.since'),
+        LEAD(json_extract(detail, '$.since'), 1, '9999-12-31') OVER (
+            PARTITION BY account, json_extract(detail, '$.market', '$.currency', '$.security')
+            ORDER BY json_extract(detail, '$.since'))
+    FROM standing_detail WHERE institution = ?
 """
 
 
@@ -73,6 +80,17 @@ def refresh_rows(connection: sqlite3.Connection, rows: FundRows) -> None:
     """Bring the index in memory up to date with the store."""
     query = "SELECT id, owner, investor, keys, record, position FROM fund WHERE position > ?"
     rows.add(fetch_all(connection, query, rows.revision))
+    query = "SELECT institution, rowid FROM standing_change WHERE rowid > ? ORDER BY rowid"
+    changed = {owner: int(row) for owner, row in fetch_all(connection, query, rows.ssi_revision)}
+    rows.safekeeping |= {owner: _read_safekeeping(connection, owner) for owner in changed}
+    rows.ssi_revision = max(changed.values(), default=rows.ssi_revision)
+
+
+def _read_safekeeping(connection: sqlite3.Connection, owner: str) -> dict[str, list[AccountUse]]:
+    found: dict[str, list[AccountUse]] = {}
+    for account, fund, since, until in fetch_all(connection, _SAFEKEEPING, owner):
+        found.setdefault(account, []).append((fund, since, until))
+    return found
 
 
 class StoredFundRows(FundRows):
@@ -91,6 +109,11 @@ class StoredFundRows(FundRows):
         query = """SELECT record FROM fund_key CROSS JOIN fund ON id = fund
             WHERE key = ? AND owner = ? AND investor = ?"""
         return [text for (text,) in fetch_all(self._connection, query, key, owner, investor)]
+
+    @override
+    def find_safekeeping(self, owner: str, account: str) -> Sequence[AccountUse]:
+        """Return the uses of a safekeeping account in a firm's approved SSIs."""
+        return _read_safekeeping(self._connection, owner).get(account, ())
 
     @override
     def search(self, owner: str, investor: str, text: str) -> Iterator[str]:

@@ -176,11 +176,11 @@ class SsiListReader:
                 choices.append((field, column.name))
 
         # An account name may stand for a fund, and then stops the import. But one name throughout a broker's
-        # list is the broker's own, unless a fund has that name.
+        # list is the broker's own, unless a fund has that name. So are several under the field's own name.
         if self.is_broker and "account_name" not in chosen_fields:
             for column, field in table.columns:
-                is_one_name = field == "account_name" and len(set(column.values)) == 1
-                if is_one_name and not self.find_fund(column.values[0]):
+                is_own = field == "account_name" and (len(set(column.values)) == 1 or column.name == field)
+                if is_own and not any(map(self.find_fund, set(column.values))):
                     choices.append((field, column.name))
 
         if (bare := self._find_bare_safekeeping(table, choices)) is not None:

@@ -21,11 +21,11 @@ def with_counterparty_codes(
 
     def complete_named(document: Tree) -> Sequence[Problem]:
         own, party = document.get(role.value, {}), document.get(other, {})
-        if _find_firm(own, known) == own.get("lei"):
+        if find_firm(own, known) == own.get("lei"):
             del own["local"]
         if addressee and not party and addressee in known:
             document[other] = name_party(known[addressee])
-        elif firm := _find_firm(party, known):
+        elif firm := find_firm(party, known):
             [field] = name_party(firm)
             if party.setdefault(field, firm).removesuffix("XXX") == firm.removesuffix("XXX"):
                 del party["local"]
@@ -39,7 +39,8 @@ def get_addressee(fields: Mapping[str, object]) -> str:
     return str(fields.get("109") or fields.get("128") or fields.get("56") or "")
 
 
-def _find_firm(party: Tree, known: Mapping[str, str]) -> str:
+def find_firm(party: Tree, known: Mapping[str, str]) -> str:
+    """Return the LEI or BIC that a client's `counterparties` give a party's code, or ""."""
     code = party.get("local", {}).get("code", "")
     similar = (firm for own, firm in known.items() if code and fold_code(own) == fold_code(code))
     firms = {known[code]} if code and code in known else set(similar)

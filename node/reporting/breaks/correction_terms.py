@@ -6,7 +6,7 @@ from pathlib import Path
 
 from adapters.mapping.file import MappingError, load_mapping
 from canonical.message import Kind
-from node.pipeline.clients.settings_files import mappings_folder
+from node.pipeline.clients.settings_files import find_fallback_folder, mappings_folder
 from node.reporting.inspection.store_reader import StoreReader
 
 MAPPINGS_MAX = 100  # cached
@@ -24,6 +24,8 @@ def _words(view: StoreReader, institution: str) -> Iterator[str]:
         if client.institution == institution and not client.drop_copy and not client.whole_format.unmapped:
             for name in client.reads.values():
                 path = mappings_folder(client) / f"{name}.toml"
+                if not path.exists() and (fallback := find_fallback_folder(client)):
+                    path = fallback / path.name
                 yield from _word_in(path, path.stat().st_mtime_ns if path.exists() else 0)
 
 

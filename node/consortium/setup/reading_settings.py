@@ -1,0 +1,23 @@
+"""The table [reading] of a client's file."""
+
+from typing import Literal, TypeAlias
+
+from pydantic import BaseModel, ConfigDict
+
+NoticeType: TypeAlias = Literal["MT513", "8", "AE"]
+"""The types that may only inform. Any other could be the correction or cancellation of an agreed trade."""
+
+
+class ReadingSettings(BaseModel):
+    """What a client means by its standard messages.
+
+    all_parties: read every MT or ISO 20022 field that names the fund or the asset manager, even if the usual
+    one does. lone_local_commission: what a local broker's commission is in a message with no other
+    commission. informs: the types that are only recorded.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    all_parties: bool = False
+    lone_local_commission: Literal["fee", "commission"] = "fee"
+    informs: tuple[NoticeType, ...] = ()
