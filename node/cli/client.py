@@ -66,6 +66,8 @@ def activate(
     except EnrolmentPendingError as error:
         print_remark(f"{error}\nThen repeat this command.")
         raise typer.Exit(FOUND) from error
+    held = _list_held(drafts, outcome.stopped)
+    every, drafts = ([one for one in each if one not in held] for each in (every, drafts))
     drafted = (each for one in drafts for each in load_client_settings(one.draft).list_per_firm())
     firms = sorted({one.institution for one in drafted if one.name not in {c.name for c in settings.clients}})
     reports = {lei: load_summary(folder, lei) for lei in firms}
@@ -74,11 +76,27 @@ def activate(
     for lei, report in reports.items():
         print_prose(report.describe() if report else f"{lei} has no readiness report.")
     has_obstacles = any(one.obstacles for one in reports.values() if one)
-    caveat = ", but not every trade will go through yet" if outcome.remaining or has_obstacles else ""
+    caveat = (
+        ", but not every trade will go through yet"
+        if outcome.remaining or outcome.waiting or has_obstacles
+        else ""
+    )
     last = f"Active{caveat}: {', '.join(one.name for one in every)}" if every else f"Done{caveat}."
-    print_prose("\n".join([*outcome.done, *outcome.remaining, last]))
+    if lines := [*outcome.done, *outcome.remaining, *([last] if every or not outcome.waiting else [])]:
+        print_prose("\n".join(lines))
     for files in drafts:
         print_guest_step(files)
+    if outcome.waiting:
+        print_remark("\n".join([*outcome.waiting, "Then repeat this command."]))
+        raise typer.Exit(FOUND)
+
+
+def _list_held(drafts: Sequence[ClientFiles], stopped: set[str]) -> list[ClientFiles]:
+    """List the drafts of stopped firms. A firm that shares a custodian's draft with one must wait too."""
+    firms = {one: {c.institution for c in load_client_settings(one.draft).list_per_firm()} for one in drafts}
+    held = [one for one in drafts if firms[one] & stopped]
+    affected = stopped.union(*(firms[one] for one in held))
+    return held if affected == stopped else _list_held(drafts, affected)
 
 
 def _load_enrolment(node: ProviderNode, signed: str, consent: EnrolmentConsent) -> Enrolment:

@@ -343,7 +343,10 @@ def _choose_counterparties(
                 f"--counterparty {lei} has the role {firm.role.value} too: name a firm with the opposite role"
             )
     related = {lei for sides in state.now.first_rules if firm.lei in sides for lei in sides}
-    return tuple(sorted(set(leis) - related))
+    # The firm's statements count in this order, so those that may have to wait come last.
+    return tuple(
+        sorted(set(leis) - related, key=lambda one: (one not in state.now.by_lei, one not in known, one))
+    )
 
 
 def _sort_choices(column: list[str] | None) -> dict[str, list[tuple[str, str]]]:

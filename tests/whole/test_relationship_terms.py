@@ -293,3 +293,33 @@ def test_a_new_draft_takes_outdated_terms_out_of_both_requests():
     broker, investor = draft_pair()
     assert "needs a tariff" in investor.draft(RuleCure(agreeing=("auto_affirm",)), broker)
     assert not any("terms" in json.loads(one.request.read_text()) for one in (broker, investor))
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_a_counterparty_that_is_not_admitted_stops_no_other(*, is_known: bool):
+    broker, late, ready = Firm("broker"), Firm("investor"), Firm("investor")
+    if is_known:
+        ready.add(broker)
+    broker.add(late, ready)
+    ready.add(broker)
+    broker.sign()
+    ready.sign()
+    done = yakujo("client", "activate", NODE, broker.signed, ready.signed)
+    assert (done.returncode, late.lei in done.stderr) == (1, True)
+    assert all((NODE / "clients" / f"{one.name}.toml").exists() for one in (broker, ready))
+    assert load_state().is_relationship(broker.lei, ready.lei) is is_known
+    assert ("network approve" in done.stdout) is not is_known
+    late.add(broker)
+    late.sign()
+    activate(broker, late)
+    assert all(load_state().is_relationship(broker.lei, one.lei) for one in (late, ready))
+
+
+def test_a_firm_whose_ssis_wait_is_not_started_and_stops_no_other():
+    broker, late, other = Firm("broker"), Firm("investor"), Firm("investor")
+    broker.add(late, options="--custodian CUSTJPJT --prepared-by Sato --ssis manager-ssis.csv")
+    other.add()
+    broker.sign()
+    other.sign()
+    assert "SSIs wait" in yakujo("client", "activate", NODE, broker.signed, other.signed).stderr
+    assert [(NODE / "clients" / f"{one.name}.toml").exists() for one in (broker, other)] == [False, True]

@@ -30,6 +30,7 @@ _ISO_CUSTODIAN: Final = {
         "sese.025.002.11": "sese.025",
         "sese.026.001.12": "sese.026",
         "sese.027.001.09": "sese.027",
+        "sese.031.002.09": "sese.031",
     },
 }
 _RECEIVER: Final = {"mt": "header/receiver", "iso20022": "AppHdr/To/FIId/FinInstnId/BICFI"}

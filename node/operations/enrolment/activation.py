@@ -10,9 +10,7 @@ from canonical.message import Role
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import (
     AdmitInstitution,
-    Delegate,
     GovernanceAct,
-    StartRelationship,
     proposal_id,
 )
 from node.consortium.network.act_descriptions import SHORT_DIGITS
@@ -62,10 +60,15 @@ class EnrolmentPendingError(YakujoError):
 
 
 class EnrolmentOutcome(NamedTuple):
-    """The lines for the operator. done: the firms' choices. remaining: the open steps."""
+    """The lines for the operator. done: the firms' choices. remaining: the open steps.
+
+    waiting: the steps for which the command must be repeated. stopped: the firms whose clients wait too.
+    """
 
     done: list[str]
     remaining: list[str]
+    waiting: list[str]
+    stopped: set[str]
 
 
 def enrol_all(
@@ -75,21 +78,26 @@ def enrol_all(
 
     Raises EnrolmentPendingError, SetupError, ActSubmissionError.
     """
-    if votes := [text for one in enrolments if (text := one.admit())]:
-        raise EnrolmentPendingError("\n".join(votes))
-    for one in enrolments:
-        one.submit_statements()
+    votes = {one.request.firm.lei: text for one in enrolments if (text := one.admit())}
+    enrolments = [one for one in enrolments if one.request.firm.lei not in votes]
+    unfinished = {one.consent.client: text for one in enrolments if (text := one.submit_statements())}
+    outcome = EnrolmentOutcome([], [], [*votes.values(), *unfinished.values()], set(votes))
     for consent in countersigned:
         node.submit_countersignatures(consent)
-    consents, outcome = [*(one.consent for one in enrolments), *countersigned], EnrolmentOutcome([], [])
+    consents = [*(one.consent for one in enrolments), *countersigned]
     for consent in consents:
         keep_terms(node.folder, consent)
-        if consent.mandate is not None:
+        if consent.mandate is not None and consent.client not in unfinished:
             node.submit_mandate(consent.mandate, outcome)
-    starts = [act for consent in consents for act in consent.relationships]
+    admitted = load_current_state(node.settings).now.by_lei.keys()
+    starts = [act for one in consents for act in one.relationships if {act.broker, act.investor} <= admitted]
     node.submit_terms({(act.broker, act.investor) for act in starts}, outcome)
     for one in sorted(enrolments, key=lambda one: one.request.firm.role is Role.BROKER):
-        one.submit_first_data()  # a broker's SSIs may name the asset manager's funds
+        try:
+            one.submit_first_data()  # a broker's SSIs may name the asset manager's funds
+        except EnrolmentPendingError as error:  # a firm must not trade on a part of its SSIs
+            outcome.waiting.append(str(error))
+            outcome.stopped.add(one.request.firm.lei)
     firms = {*(act.institution for act in starts), *(one.request.firm.lei for one in enrolments)}
     state = load_current_state(node.settings)
     outcome.done.extend(text for one in enrolments for text in one.list_refused_terms())
@@ -189,22 +197,28 @@ class Enrolment:
             )
         return None
 
-    def submit_statements(self) -> None:
-        """Submit the delegation, and the firm's side of each relationship."""
+    def submit_statements(self) -> str | None:
+        """Submit the delegation, and the firm's side of each relationship. Return a text if one waits."""
         firm, state = self.request.firm, load_current_state(self.settings)
-        if absent := [lei for lei in self.request.counterparties if lei not in state.now.by_lei]:
-            raise EnrolmentPendingError(
-                f"{firm.name} waits for the admission of {', '.join(absent)}: see `yakujo network decisions`."
-                " If you serve that firm too, activate its signed file first"
-            )
+        absent = [lei for lei in self.request.counterparties if lei not in state.now.by_lei]
         assert self.consent.delegation is not None, "a countersignature is no enrolment"
-        acts: list[Delegate | StartRelationship] = [self.consent.delegation, *self.consent.relationships]
-        for act in acts:
-            if act.number >= state.next_number(firm.lei):
+        if self.consent.delegation.number >= state.next_number(firm.lei):
+            state = self.node.submit(self.consent.delegation)
+        # Statements count only in their signed order. The firm is asked to countersign any that are left.
+        for act in self.consent.relationships:
+            sides = act.broker, act.investor
+            can_begin = set(sides).isdisjoint(absent) and not state.is_relationship(*sides)
+            if can_begin and act.number == state.next_number(firm.lei):
                 state = self.node.submit(act)
         if firm.lei not in state.served_by(self.settings.sp):
             text = f"{firm.name} has signed other statements since this request"
             raise SetupError(f"{text}: write a new one with `yakujo client add --replace`")
+        if not absent:
+            return None
+        return (
+            f"{firm.name} waits for the admission of {', '.join(absent)}: see `yakujo network decisions`."
+            " If you serve that firm too, activate its signed file first. Its terms and mandate wait as well"
+        )
 
     def submit_first_data(self) -> None:
         """Submit the right to manage funds, then each list with its approval."""

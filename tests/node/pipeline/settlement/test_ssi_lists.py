@@ -215,3 +215,12 @@ def test_a_title_in_small_letters_may_name_a_market(tmp_path, title):
     with pytest.raises(SetupError, match="may name a market"):
         read(write(tmp_path, f"{title},|Agent,Safekeeping Account|@,7"))
     assert read(write(tmp_path, "SSIs that are in use,|Agent,Safekeeping Account|@,7"))
+
+
+def test_a_broker_may_have_several_holders_under_the_fields_own_name(tmp_path):
+    reader, rows = SsiListReader(FUNDS.get, TODAY, is_broker=True), "|FR,@,Minato Paris|DE,@,"
+    found = reader.read_details(write(tmp_path, f"market,agent,account_name{rows}Minato AG"))
+    assert {one.own.account_name for one in found} == {"Minato Paris", "Minato AG"}
+    for rest in (f"account_name{rows}Global Growth", f"Account Name{rows}Minato AG"):
+        with pytest.raises(SetupError, match="every fund"):
+            reader.read_details(write(tmp_path, f"market,agent,{rest}"))
