@@ -215,7 +215,7 @@ def preload() -> None:
     dictionary.load(dictionary.get_installed_path())
     for folder in ("fix44", "delimited", "iso20022"):
         for path in Path(ROOT, "mappings", folder).glob("*.toml"):
-            import_module("node.pipeline.clients.client")._loaded(path)
+            import_module("node.pipeline.clients.client")._loaded(path, None)
     gc.freeze()
     gc.unfreeze = lambda: None  # a stopping node would scan, and so copy, all that it shares with this one
 
