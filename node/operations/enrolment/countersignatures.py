@@ -9,6 +9,7 @@ from node.operations.enrolment.request import (
     FINGERPRINT_DIGITS,
     EnrolmentRequest,
     ProposedTerms,
+    order_sides,
     read_request,
     write_request,
 )
@@ -23,7 +24,8 @@ def request_signatures(folder: Path, sp: str, state: NetworkState, firms: Collec
     A firm for which terms wait gets a request, so that it signs them together with the relationship.
     """
     served, paths = state.served_by(sp), sorted((folder / DRAFTS_FOLDER).glob(f"*{REQUEST_SUFFIX}"))
-    drafted = {one.firm.lei: one for one, _ in map(read_request, paths) if one.firm.lei not in served}
+    requests = (one for one, _ in map(read_request, paths))
+    drafted = {one.firm.lei: one for one in requests if one.firm.lei not in served or _can_resume(one, state)}
     missing = [one for one in list_missing_signatures(state) if one.other in served]
     for lei in sorted({one.signer for one in missing if one.other in firms or one.signer in firms}):
         signer, own = state.now.by_lei[lei], [one for one in missing if one.signer == lei]
@@ -46,6 +48,13 @@ def request_signatures(folder: Path, sp: str, state: NetworkState, firms: Collec
                 approve = f"yakujo network approve {one.proposal} {folder} --identity IDENTITY"
                 yield f"  `{approve} --output {file}`"
                 yield f"  `yakujo firm submit {file} {folder}`"
+
+
+def _can_resume(request: EnrolmentRequest, state: NetworkState) -> bool:
+    """Return whether a firm's next statement is in its signed file, and no longer waits for an admission."""
+    lei, numbered = request.firm.lei, dict(enumerate(request.counterparties, start=request.number + 1))
+    other = numbered.get(state.next_number(lei), "")
+    return other in state.now.by_lei and not state.is_relationship(*order_sides(request.firm, other))
 
 
 def _list_waiting_terms(folder: Path, state: NetworkState, lei: str) -> dict[str, ProposedTerms]:

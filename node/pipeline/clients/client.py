@@ -142,7 +142,11 @@ class Client:
             raise MappingError(f"client {settings.name}: {text}")
         self.reads = {native: self.mapping(name) for native, name in settings.reads.items()}
         self.with_shipped_parties = frozenset(
-            name for name in settings.reads.values() if has_shipped_party_rules(self.mapping(name))
+            name
+            for name in settings.reads.values()
+            if has_shipped_party_rules(
+                self.mapping(name), is_shipped=not Path(settings.mappings).is_absolute()
+            )
         )
         self.copies = {kind: self.mapping(name) for kind, name in settings.copies.items()}
         self.instructions = tuple(self.mapping(name) for name in settings.instructions)

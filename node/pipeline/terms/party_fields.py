@@ -145,10 +145,10 @@ class IsoParties:
             yield PartyField(place, firms, _build_account(code, _get(entry, "Id/PrtryId/Issr")), account)
 
 
-def has_shipped_party_rules(mapping: MappingFile) -> bool:
+def has_shipped_party_rules(mapping: MappingFile, *, is_shipped: bool = False) -> bool:
     """Return whether a mapping reads funds and parties as a shipped one does. Own rules always prevail."""
     names = _SHIPPED.get(mapping.message[: len("setr.027")], ())
-    return any([*_iter_party_rules(mapping)] == _load_party_rules(name) for name in names)
+    return any(is_shipped or [*_iter_party_rules(mapping)] == _load_party_rules(name) for name in names)
 
 
 @cache
