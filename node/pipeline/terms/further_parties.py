@@ -25,6 +25,7 @@ class FurtherParties:
     def __init__(self, index: MasterDataIndex, client: ClientSettings, document: Tree) -> None:
         self._index, self._client, self._document = index, client, document
         self._read = MtParties if client.format.kind == "swift_mt" else IsoParties
+        self._matches: dict[tuple[str, FundAccount], list[FundAccount]] = {}
         self._read_funds: set[FundAccount] | None = None
 
     def restate(self, parts: Sequence[NativeMessage]) -> list[NativeMessage]:
@@ -78,14 +79,14 @@ class FurtherParties:
     ) -> NativeMessage:
         codes = [one.code for one in parties if one.code and not self._is_code_of(manager, one)]
         accounts = [one.account for one in parties if one.account]
-        matches = [self._match(manager, one) for one in (*codes, *accounts)]
-        by_code = {fund for found in matches for fund in found}
+        by_code = {fund for one in (*codes, *accounts) for fund in self._match(manager, one)}
         unknown = (one["code"] for one in accounts if not self._match(manager, one))
-        by_ssi = {fund for one in unknown for fund in self._find_by_ssi(manager, one)}
-        funds = by_code | by_ssi
+        by_ssi = [code for one in unknown for code in self._find_by_ssi(one)]
+        funds = by_code.union(*(self._match(manager, one) for one in by_ssi))
+        naming = [one for one in (*codes, *accounts, *by_ssi) if len(self._match(manager, one)) == 1]
 
         # No field names exactly one fund. The usual field's unknown or ambiguous code is reported.
-        if not by_ssi and all(len(found) != 1 for found in matches):
+        if not naming:
             return part
         # An unknown code may be a new fund that shares another's account, so the account must not decide.
         if codes and not by_code:
@@ -97,7 +98,7 @@ class FurtherParties:
         # The usual field names it too.
         if self._has_read(manager, funds):
             return part
-        return replace(part, fields=self._read(part.fields).with_fund(funds.pop().model_dump(mode="json")))
+        return replace(part, fields=self._read(part.fields).with_fund(naming[0]))
 
     def _has_read(self, manager: Institution, funds: set[FundAccount]) -> bool:
         if self._read_funds is None:
@@ -112,18 +113,20 @@ class FurtherParties:
         coded = (self._find_firm(one) for one in party.firms if "local" in one)
         return fold_code(party.code["code"]) in names or manager in coded
 
-    def _find_by_ssi(self, manager: Institution, account: str) -> Iterator[FundAccount]:
-        """Yield the fund of a safekeeping account, if the sender's SSIs in force give it to no other."""
+    def _find_by_ssi(self, account: str) -> Iterator[Tree]:
+        """Yield a safekeeping account's fund code, if the sender's SSIs in force give it to no other."""
         if isinstance(day := self._document.get("terms", {}).get("settlement_date"), date):
             rows = self._index.state.fund_rows.find_safekeeping(self._index.sender, account)
             codes = {code for code, since, until in rows if since <= day.isoformat() < until}
             if len(codes) == 1:  # an SSI for all funds has an empty code, which names none
-                yield from self._match(manager, {"code": codes.pop()})
+                yield {"code": codes.pop(), "scheme": "proprietary"}
 
     def _match(self, manager: Institution, stated: Tree) -> list[FundAccount]:
-        account = try_validate(FundAccount, stated) if stated else None
-        found = self._index.funds.match(manager.lei, account, self._index.sender) if account else ()
-        return [one.account for one in found]
+        if (account := try_validate(FundAccount, stated)) is None:
+            return []
+        if (key := (manager.lei, account)) not in self._matches:
+            self._matches[key] = [one.account for one in self._index.funds.match(*key, self._index.sender)]
+        return self._matches[key]
 
     def _find_firm(self, stated: Tree) -> Institution | None:
         own = find_firm(stated, self._client.counterparties)

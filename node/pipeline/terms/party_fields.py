@@ -100,8 +100,8 @@ class MtParties:
             yield PartyField(
                 f"{self._sequence}/CONFPRTY/{tag}",
                 [{kind: name} for kind, name in names.items() if name],
-                _build_account(code or _get(entry, f"{tag}/name"), issuer),
-                _build_account(_get(entry, "97SAFE/account"), _get(entry, "97SAFE/issuer")),
+                _build_mt_account(code or _get(entry, f"{tag}/name"), issuer),
+                _build_mt_account(_get(entry, "97SAFE/account"), _get(entry, "97SAFE/issuer")),
             )
 
 
@@ -176,7 +176,7 @@ def restate_decoded(
             for amounts in (one for one in _list(message.fields, at) if local in one):
                 amounts[usual] = amounts.pop(local)
     if has_shipped_rules and (fund := _find_beneficiary_fund(message.fields, reading)):
-        others = {**message.fields.get("OthrBizPties", {}), "Invstr": fund}
+        others = {**(_get(message.fields, "OthrBizPties") or {}), "Invstr": fund}
         return replace(message, fields={**message.fields, "OthrBizPties": others})
     return message
 
@@ -203,6 +203,11 @@ def _find_beneficiary_fund(fields: Tree, reading: ReadingSettings | None) -> lis
         for one in beneficiaries
         if (account := _get(one, "SfkpgAcct/Id")) or _get(one, "Id/PrtryId") not in firms
     ]
+
+
+def _build_mt_account(code: object, issuer: object) -> Tree:
+    """Build an account as the MT mappings do, which know only one issuer."""
+    return _build_account(code, issuer if issuer == "JASDEC" else None)
 
 
 def _build_account(code: object, issuer: object = None) -> Tree:
