@@ -131,14 +131,11 @@ def ask_about_custodian(
                 raise SetupError(f"--answer version={version}: {error}") from error
             settings["format"] = {"kind": "iso20022", "versions": [version]}
 
-    text = "Does one BIC receive all instructions, whichever agent an SSI names?"
-    if receiver := questions.ask("receiver", "BIC", text, is_shown="bic" not in settings):
+    text = "Which BIC receives an instruction whose SSI names no other bank? The draft holds it."
+    if receiver := "" if "bic" in settings else questions.ask("receiver", "BIC", text):
         if not is_bic(receiver):
             raise SetupError(f"--answer receiver={receiver}: give a BIC of 8 or 11 characters")
-        settings.update(
-            bic=receiver, instructions=[*settings["instructions"], _RELEASE[settings["mappings"]]]
-        )
-        draft = replace(draft, remarks=())
+        settings.update(instructions=[*settings["instructions"], _RELEASE[settings["mappings"]]])
 
     needing = sorted(one for one in list_places_needing("venue") if one in places)
     text = (
@@ -159,7 +156,6 @@ def _draft_mappings(settings: Mapping[str, Any], receiver: str, venue: str) -> I
     for name in dict.fromkeys((*settings["instructions"], _RELEASE[shipped])):
         table: dict[str, Any] = {"extends": f"{shipped}/{name}", "constant": []}
         if receiver:
-            table["leaves_out"] = [_RECEIVER[shipped]]
             table["constant"].append({"at": _RECEIVER[shipped], "value": receiver})
         if has_venue := bool(venue) and name in _VENUE:
             values = zip(_VENUE[name], ("EXCH", venue), strict=True)

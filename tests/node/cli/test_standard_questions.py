@@ -14,12 +14,14 @@ from scenes.nodes.running_node import yakujo
 from canonical.conditions import Conditions
 from canonical.settlement.instruction import Movement
 from canonical.settlement.next_step import build_release, taking_back
+from canonical.trade import SettlementSide
 from node.consortium.setup.settings import load_client_settings
 from node.pipeline.clients.client import Client
 
 pytestmark = pytest.mark.heavy
 
-DRAFT, BANK = Path("sp1/onboarding/new.toml"), "--custodian=CUSTJPJT"
+DRAFT, BANK = Path("sp1/onboarding/new.toml"), "--custodian=CUSTJPJT --custodian=GLOBGB2L"
+NO_AGENT = SettlementSide(account="1")
 
 
 @pytest.fixture(autouse=True)
@@ -31,7 +33,11 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def add(source: str, answers: str = "", code: int = 0) -> str:
-    options = (source, "--institution=YAKUJOTRIALBROKER023", *(f"--answer={one}" for one in answers.split()))
+    options = (
+        *source.split(),
+        "--institution=YAKUJOTRIALBROKER023",
+        *(f"--answer={one}" for one in answers.split()),
+    )
     done = yakujo("client", "add", "new", "sp1", "--replace", *options)
     assert done.returncode == code, done.stdout + done.stderr
     return " ".join((done.stdout + done.stderr).split())
@@ -59,6 +65,7 @@ def test_a_wrong_answer_writes_nothing():
         assert "--answer" in add("--sample=own.fin", answers, code=2)
     for answers in ("format=fix", "receiver=BANK", "place_of_trade=London", "format=iso20022 version=9"):
         assert "--answer" in add(BANK, answers, code=2)
+    assert "--answer" in add("--custodian=CUSTJPJT", "receiver=GLOBGB2L", code=2)
     assert not DRAFT.exists()
 
 
@@ -77,15 +84,17 @@ def test_a_custodian_gets_its_receiver_and_only_a_missing_place_of_trade(answers
             ("CRSTGB22", "BATE"),
             ("JJSDJPJT", None),
         ):
-            due = instruction(movement)
+            due = replace(instruction(movement), own=NO_AGENT)
             [raw] = custodian.instruct(replace(due, place=place, terms=replace(due.terms, venue=venue)))
             assert (b"XLON" in raw) is ((place, venue) == ("CRSTGB22", None))
             assert address in raw
             assert (b"sese.023.001.13" in raw) is ("version" in answers)
-    held = replace(instruction(Movement.RECEIVE), conditions=Conditions(hold=True))
+    held = replace(instruction(Movement.RECEIVE), own=NO_AGENT, conditions=Conditions(hold=True))
     for one in (build_release(held), taking_back(held)):
         [raw] = custodian.instruct(one)
         assert address in raw
+    [raw] = custodian.instruct(replace(held, own=replace(NO_AGENT, agent="CUSTJPJT")))
+    assert address not in raw
     further = yakujo(
         "client", "add", "new", "sp1", "--custodian=GLOBGB2L", "--institution=YAKUJOTRIALFUNDS0017"
     )
