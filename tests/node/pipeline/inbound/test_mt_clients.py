@@ -372,6 +372,7 @@ async def test_the_provider_is_no_party_of_a_trade(scene: Scene):
     """The provider is only the recipient. A counterparty given by name alone is rejected with advice."""
     async with running(scene):
         message = confirmation("C-1", "F1").replace(b"I515ASMGJPJT", b"I515YKJOJPJT")
+        message = message.replace(b"95P::INVE//ASMGJPJT", b"95Q::INVE//ASSET MANAGER")
         assert b":95P::BUYR" not in message
         await scene.sp1.arrives("mt-broker", message)
         await scene.settled()
