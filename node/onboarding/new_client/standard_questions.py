@@ -120,16 +120,17 @@ def ask_about_custodian(
     """Complete a custodian's draft. places: the depositories in the firm's SSIs."""
     questions, settings = StandardQuestions(answers), draft.settings
     text = "Which format does the custodian read? The draft has swift_mt."
-    if questions.ask("format", "swift_mt|iso20022", text) == "iso20022":
+    kind = questions.ask("format", "swift_mt|iso20022", text)
+    if kind == _ISO_CUSTODIAN["format"]:
         settings.update(_ISO_CUSTODIAN)
         settings["link"].update(pattern="*.xml", extension="xml")
         text = "Which version of the instruction does it read? The draft has sese.023.002.11."
         if version := questions.ask("version", "VERSION", text):
             try:
-                FORMATS["iso20022"](kind="iso20022").with_versions([version])
+                FORMATS[kind](kind=kind).with_versions([version])
             except ValueError as error:
                 raise SetupError(f"--answer version={version}: {error}") from error
-            settings["format"] = {"kind": "iso20022", "versions": [version]}
+            settings["format"] = {"kind": kind, "versions": [version]}
 
     text = "Which BIC receives an instruction whose SSI names no other bank? The draft holds it."
     if receiver := "" if "bic" in settings else questions.ask("receiver", "BIC", text):

@@ -18,13 +18,15 @@ from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.terms.counterparty_codes import find_firm
 from node.pipeline.terms.party_fields import IsoParties, MtParties, PartyField
 
+_READERS: dict[str, type[MtParties | IsoParties]] = {"swift_mt": MtParties, "iso20022": IsoParties}
+
 
 class FurtherParties:
     """Restates one message. index: the sender's. document: as the mapping has read the usual fields."""
 
     def __init__(self, index: MasterDataIndex, client: ClientSettings, document: Tree) -> None:
         self._index, self._client, self._document = index, client, document
-        self._read = MtParties if client.format.kind == "swift_mt" else IsoParties
+        self._read = _READERS[client.format.kind]
         self._matches: dict[tuple[str, FundAccount], list[FundAccount]] = {}
         self._read_funds: set[FundAccount] | None = None
 

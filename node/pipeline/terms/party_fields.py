@@ -147,7 +147,7 @@ class IsoParties:
 
 def has_shipped_party_rules(mapping: MappingFile, *, is_shipped: bool = False) -> bool:
     """Return whether a mapping reads funds and parties as a shipped one does. Own rules always prevail."""
-    names = _SHIPPED.get(mapping.message[: len("setr.027")], ())
+    names = () if mapping.layout else _SHIPPED.get(mapping.message[: len("setr.027")], ())
     return any(is_shipped or [*_iter_party_rules(mapping)] == _load_party_rules(name) for name in names)
 
 
