@@ -24,7 +24,13 @@ from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.further_firms import check_activation
 from node.onboarding.new_client.redraft_keys import find_key_problems
 from node.onboarding.new_client.sample_check import find_draft_problems
-from node.operations.enrolment.activation import Enrolment, EnrolmentPendingError, ProviderNode, enrol_all
+from node.operations.enrolment.activation import (
+    Enrolment,
+    EnrolmentOutcome,
+    EnrolmentPendingError,
+    ProviderNode,
+    enrol_all,
+)
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentConsent, read_consent, read_request
 from node.operations.rehearsal.report_files import load_summary
@@ -66,6 +72,14 @@ def activate(
     except EnrolmentPendingError as error:
         print_remark(f"{error}\nThen repeat this command.")
         raise typer.Exit(FOUND) from error
+    _start_ready(node, every, drafts, outcome)
+
+
+def _start_ready(
+    node: ProviderNode, every: Sequence[ClientFiles], drafts: Sequence[ClientFiles], outcome: EnrolmentOutcome
+) -> None:
+    """Start the drafts that wait for nothing, and report. every: the named clients, active ones too."""
+    folder, settings = node.folder, node.settings
     held = _list_held(drafts, outcome.stopped)
     every, drafts = ([one for one in each if one not in held] for each in (every, drafts))
     drafted = (each for one in drafts for each in load_client_settings(one.draft).list_per_firm())

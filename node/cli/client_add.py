@@ -99,9 +99,7 @@ def add(
     prepared_by: Annotated[str, _option("NAME", "The firm's person who prepared these lists.")] = "",
     fields: Annotated[Path | None, _option("LIST", "The field list of a fixed-width sample.")] = None,
     column: Columns = None,
-    answer: Annotated[
-        list[str] | None, _option("QUESTION=VALUE", "To a printed question. Repeatable.")
-    ] = None,
+    answer: Annotated[list[str] | None, _option("QUESTION=VALUE", "As it asks. Repeatable.")] = None,
     sender: Annotated[str, _option("COMPID", "FIX: the client's CompID, if the log has several.")] = "",
     host: Annotated[str, _option("ADDRESS", "FIX: the session's address. By default 127.0.0.1.")] = "",
     port: Annotated[int | None, _option("NUMBER", "FIX: its port. By default 9876.")] = None,
@@ -133,9 +131,7 @@ def add(
     answers, banks = [*map(_split_answer, answer or ())], new.check_banks(custodian or ())
     options = DraftOptions(choices[""], partner, answers=answers, is_blotter=blotter)
     with collect_samples(sample or ()) as samples:
-        draft = _draft(client, new.firm, samples, fields, banks, session, options=options)
-    if banks:
-        draft = ask_about_custodian(draft, answers, new.list_places())
+        draft = _draft(new, samples, fields, banks, session, options=options)
     if securities:
         run_import(securities, folder, ImportOptions())
     new.save(mark_as_blotter(draft) if blotter else draft, proposals)
@@ -386,8 +382,7 @@ def _split_answer(text: str) -> tuple[str, str]:
 
 
 def _draft(
-    name: str,
-    firm: Institution,
+    new: _Addition,
     samples: Sequence[Path],
     fields: Path | None,
     banks: Sequence[str],
@@ -395,6 +390,7 @@ def _draft(
     *,
     options: DraftOptions,
 ) -> NewClient:
+    name, firm = new.files.name, new.firm
     sample = samples[0] if samples else None
     if bool(sample) == bool(banks):
         raise SetupError("give either --sample FILE or --custodian BIC")
@@ -420,7 +416,7 @@ def _draft(
     return (
         draft_file_client(name, firm, samples, fields, options)
         if sample
-        else draft_custodian(name, firm.lei, banks)
+        else ask_about_custodian(draft_custodian(name, firm.lei, banks), options.answers, new.list_places())
     )
 
 

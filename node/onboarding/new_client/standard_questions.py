@@ -90,11 +90,13 @@ def ask_about_sender(
     questions, settings, reading = StandardQuestions(answers), draft.settings, dict[str, Any]()
     # A firm that gets a copy must also learn that it is cancelled.
     kinds = [one for one in copies if one != "cancellation"]
-    drafted = ", ".join(one for one in kinds if one in settings["copies"]) or _NONE
+    present = settings.get("copies", {})
+    drafted = ", ".join(one for one in kinds if one in present) or _NONE
     text = f"Which copies does the firm read? The draft has {drafted}."
-    if (chosen := questions.ask_several("copies", kinds, text, is_shown=True)) is not None:
+    chosen = questions.ask_several("copies", kinds, text, is_shown=True)
+    if chosen is not None:
         wanted = {*chosen, "cancellation"} if chosen else set()
-        settings["copies"] = {kind: name for kind, name in copies.items() if kind in wanted}
+        settings.update(copies={kind: name for kind, name in copies.items() if kind in wanted})
         draft = replace(draft, remarks=tuple(one for one in draft.remarks if "[copies]" not in one))
 
     notices = [one for one in get_args(NoticeType) if one in settings["reads"]]
