@@ -416,7 +416,9 @@ def _draft(
     return (
         draft_file_client(name, firm, samples, fields, options)
         if sample
-        else ask_about_custodian(draft_custodian(name, firm.lei, banks), options.answers, new.list_places())
+        else ask_about_custodian(
+            draft_custodian(name, firm.lei, banks), options.answers, new.list_places(), firm.bic
+        )
     )
 
 

@@ -11,7 +11,6 @@ from typing import Any, Final, get_args
 import tomli_w
 
 from adapters.catalog import FORMATS
-from canonical.settlement.participants import is_bic
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.profiles import list_places_needing
 from node.consortium.setup.reading_settings import NoticeType
@@ -117,9 +116,9 @@ def ask_about_sender(
 
 
 def ask_about_custodian(
-    draft: NewClient, answers: Iterable[tuple[str, str]], places: Collection[str]
+    draft: NewClient, answers: Iterable[tuple[str, str]], places: Collection[str], bic: str | None
 ) -> NewClient:
-    """Complete a custodian's draft. places: the depositories in the firm's SSIs."""
+    """Complete a custodian's draft. places: the depositories in the firm's SSIs. bic: the firm's."""
     questions, settings = StandardQuestions(answers), draft.settings
     text = "Which format does the custodian read? The draft has swift_mt."
     kind = questions.ask("format", "swift_mt|iso20022", text)
@@ -134,10 +133,10 @@ def ask_about_custodian(
                 raise SetupError(f"--answer version={version}: {error}") from error
             settings["format"] = {"kind": kind, "versions": [version]}
 
-    text = "Which BIC receives an instruction whose SSI names no other bank? The draft holds it."
-    if receiver := "" if "bic" in settings else questions.ask("receiver", "BIC", text):
-        if not is_bic(receiver):
-            raise SetupError(f"--answer receiver={receiver}: give a BIC of 8 or 11 characters")
+    text = "Does the firm itself receive the instructions where it is its own agent? The draft holds them."
+    if receiver := "" if "bic" in settings or not bic else questions.ask("receiver", bic, text):
+        if receiver.removesuffix("XXX") != (bic or "").removesuffix("XXX"):
+            raise SetupError(f"--answer receiver={receiver}: give {bic}, or one bank as --custodian")
         settings.update(instructions=[*settings["instructions"], _RELEASE[settings["mappings"]]])
 
     needing = sorted(one for one in list_places_needing("venue") if one in places)

@@ -21,7 +21,7 @@ from node.pipeline.clients.client import Client
 pytestmark = pytest.mark.heavy
 
 DRAFT, BANK = Path("sp1/onboarding/new.toml"), "--custodian=CUSTJPJT --custodian=GLOBGB2L"
-NO_AGENT = SettlementSide(account="1")
+ITSELF = SettlementSide(agent="EXSCJPJT", account="1")
 
 
 @pytest.fixture(autouse=True)
@@ -63,20 +63,21 @@ def test_a_fix_firm_chooses_its_copies_and_notices():
 def test_a_wrong_answer_writes_nothing():
     for answers in ("informs=MT515", "copies=all", "format=iso20022", "informs=none informs=MT513"):
         assert "--answer" in add("--sample=own.fin", answers, code=2)
-    for answers in ("format=fix", "receiver=BANK", "place_of_trade=London", "format=iso20022 version=9"):
+    for answers in ("format=fix", "receiver=GLOBGB2L", "place_of_trade=London", "format=iso20022 version=9"):
         assert "--answer" in add(BANK, answers, code=2)
-    assert "--answer" in add("--custodian=CUSTJPJT", "receiver=GLOBGB2L", code=2)
+    assert "--answer" in add("--custodian=CUSTJPJT", "receiver=EXSCJPJT", code=2)
     assert not DRAFT.exists()
 
 
 @pytest.mark.parametrize(
     ("answers", "address"),
-    [("format=swift_mt", b"GLOBGB2LXXXXN}"), ("format=iso20022 version=sese.023.001.13", b"<BICFI>GLOBGB2L")],
+    [("format=swift_mt", b"EXSCJPJTXXXXN}"), ("format=iso20022 version=sese.023.001.13", b"<BICFI>EXSCJPJT")],
 )
 def test_a_custodian_gets_its_receiver_and_only_a_missing_place_of_trade(answers: str, address: bytes):
-    add(BANK, f"{answers} receiver=GLOBGB2L place_of_trade=XLON")
+    add(BANK, f"{answers} receiver=EXSCJPJT place_of_trade=XLON")
     settings = load_client_settings(DRAFT).model_copy(update={"institution": INVESTOR})
     custodian = Client(settings, network(), "SPAAJPJT")
+    assert not custodian.recipient.needs_bic
     for movement in Movement:
         for place, venue in (
             ("CRSTGB22", None),
@@ -84,16 +85,16 @@ def test_a_custodian_gets_its_receiver_and_only_a_missing_place_of_trade(answers
             ("CRSTGB22", "BATE"),
             ("JJSDJPJT", None),
         ):
-            due = replace(instruction(movement), own=NO_AGENT)
+            due = replace(instruction(movement), own=ITSELF)
             [raw] = custodian.instruct(replace(due, place=place, terms=replace(due.terms, venue=venue)))
             assert (b"XLON" in raw) is ((place, venue) == ("CRSTGB22", None))
             assert address in raw
             assert (b"sese.023.001.13" in raw) is ("version" in answers)
-    held = replace(instruction(Movement.RECEIVE), own=NO_AGENT, conditions=Conditions(hold=True))
+    held = replace(instruction(Movement.RECEIVE), own=ITSELF, conditions=Conditions(hold=True))
     for one in (build_release(held), taking_back(held)):
         [raw] = custodian.instruct(one)
         assert address in raw
-    [raw] = custodian.instruct(replace(held, own=replace(NO_AGENT, agent="CUSTJPJT")))
+    [raw] = custodian.instruct(replace(held, own=replace(ITSELF, agent="CUSTJPJT")))
     assert address not in raw
     further = yakujo(
         "client", "add", "new", "sp1", "--custodian=GLOBGB2L", "--institution=YAKUJOTRIALFUNDS0017"
