@@ -41,7 +41,7 @@ def add(firm: tuple[str, ...], *messages: bytes, code: int = 0) -> str:
 
 
 def test_funds_without_a_message_for_their_block_are_a_trade():
-    shown = add(AS_MANAGER, fund(1), fund(2), fund(1, "K2"))
+    shown = add(AS_MANAGER, fund(1), fund(2).replace(b">F1<", b">F2<"), fund(1, "K2"))
     assert "trades: 1; rejected messages: 0" in shown
     assert "Obstacle: the trades K2 of new wait for further messages" in shown
 
