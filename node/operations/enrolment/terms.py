@@ -21,6 +21,7 @@ from node.operations.enrolment.request import (
     read_request,
     write_request,
 )
+from node.operations.enrolment.signed_terms import iter_kept_terms
 from node.operations.enrolment.terms_document import TERMS_MAX, build_terms, describe_terms, open_terms
 from node.operations.governance.statements import read_opening
 
@@ -68,6 +69,8 @@ class _TermsProposal:
             # A firm may have signed its request already, so equal terms keep their document.
             known = [terms.document for one in requests if (terms := one.terms.get(partner[one.firm.lei]))]
             known += filter(None, [self._read_shared(plan.firm.lei, other)])
+            signed = (one.document for one in iter_kept_terms(plan.folder, plan.current))
+            known += (one for one in signed if {one.broker, one.investor} == partner.keys())
             document = next((one for one in known if self._open(one) == rules), None)
             document = document or build_terms(self._network, *order_sides(plan.firm, other), rules)
             yield f"Proposed terms with {name}:"
