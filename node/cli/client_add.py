@@ -42,7 +42,7 @@ from node.onboarding.new_client.drafts import (
 from node.onboarding.new_client.further_firms import draft_further_firm, is_further_firm
 from node.onboarding.new_client.market_remarks import list_market_remarks
 from node.onboarding.new_client.redraft_keys import find_key_problems
-from node.onboarding.new_client.sample_check import find_draft_problems
+from node.onboarding.new_client.sample_check import find_draft_problems, find_malformed_samples
 from node.onboarding.new_client.sample_dialect import draft_table_dialect
 from node.onboarding.new_client.sample_files import collect_samples
 from node.onboarding.new_client.standard_questions import ask_about_custodian
@@ -256,11 +256,14 @@ class _Addition:
             _infer_codes(self._plan(), self.files, draft, self._named)
             print_prose("The draft reads the sample.")
             _write_guest_import(self._plan(), self.files)
-        has_obstacles = run_rehearsal(plan := self._plan(), self.files.name)
+        has_obstacles = run_rehearsal(plan := self._plan(), self.files.name, self._exit_on_malformed)
         if draft.sample:
             print_renewals(plan)
         first = "remove the obstacles, and repeat this with --replace; then " if has_obstacles else ""
         print_prose(f"Next: {first}{steps}`yakujo client activate`.")
+
+    def _exit_on_malformed(self) -> None:
+        exit_on_problems(self.files, find_malformed_samples(self.files, self._state))
 
     def _plan(self) -> PlannedNode:
         return PlannedNode(self._folder, self._settings, self.firm.lei)

@@ -2,7 +2,7 @@
 
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import typer
 
@@ -20,8 +20,11 @@ from node.reporting.breaks.cures import name_cause
 OBSTACLES_SHOWN_MAX = 20
 
 
-def run_rehearsal(plan: PlannedNode, client: str) -> bool:
-    """Rehearse a client's firm, propose terms, and write its report. Return whether there are obstacles."""
+def run_rehearsal(plan: PlannedNode, client: str, on_rejection: Callable[[], None] = lambda: None) -> bool:
+    """Rehearse a client's firm, propose terms, and write its report. Return whether there are obstacles.
+
+    on_rejection: is called last, if a sample was rejected.
+    """
     remove_report(plan.folder, plan.firm.lei)
     try:
         with progress_bar(shown=sys.stderr.isatty(), what="rehearsal") as progress:
@@ -36,6 +39,8 @@ def run_rehearsal(plan: PlannedNode, client: str) -> bool:
     for line in propose_terms(plan, readiness.terms):
         _print(line)
     _print(save_report(plan.folder, readiness).describe())
+    if readiness.rejected:
+        on_rejection()
     return bool(obstacles)
 
 

@@ -24,6 +24,7 @@ from node.pipeline.clients.table_client import TableClient
 
 _UNKNOWN = (Rule.UNKNOWN_PARTY, Rule.UNKNOWN_ACCOUNT, Rule.UNKNOWN_INSTRUMENT)
 _EFFECTS = ("upload_file_rejected", "upload_rows_rejected", "upload_block_rejected")
+_REHEARSED = ("swift_mt", "iso20022")
 _TRADES = {
     Role.BROKER: {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION},
     Role.INVESTOR: {Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION, Kind.AFFIRMATION},
@@ -66,16 +67,34 @@ def find_draft_problems(
         return str(error).splitlines()
 
 
-def _try_file(files: ClientFiles, role: Role, state: NetworkState, *, has_layout: bool) -> list[str]:
+def find_malformed_samples(files: ClientFiles, state: NetworkState) -> list[str]:
+    """List the faults in MT or ISO 20022 samples that no master data cures."""
+    if load_client_settings(files.draft).format.kind not in _REHEARSED or not files.list_samples():
+        return []
+    return _list_rejections(_try_samples(files, state))
+
+
+def _try_samples(files: ClientFiles, state: NetworkState) -> dict[Path, MappingTrial]:
     mappings = load_client_mappings(str(files.draft), files.draft.parent)
-    trials = {path: try_mappings(path.read_bytes(), mappings, state) for path in files.list_samples()}
+    return {path: try_mappings(path.read_bytes(), mappings, state) for path in files.list_samples()}
+
+
+def _list_rejections(trials: Mapping[Path, MappingTrial]) -> list[str]:
+    if not (rejected := sum(one.rejected for one in trials.values())):
+        return []
+    count = sum(len(one.messages) for one in trials.values())
+    return [f"{rejected} of the sample's {count} messages are rejected", *_list_causes(trials)]
+
+
+def _try_file(files: ClientFiles, role: Role, state: NetworkState, *, has_layout: bool) -> list[str]:
+    trials = _try_samples(files, state)
     messages = [one for trial in trials.values() for one in trial.messages]
     has_trades = not _TRADES[role].isdisjoint(kind for message in messages for kind in message.kinds)
     # A standard message may depend on other files and on master data, so the rehearsal judges it.
     if has_trades and not has_layout:
         return []
-    if rejected := sum(one.rejected for one in trials.values()):
-        return [f"{rejected} of the sample's {len(messages)} messages are rejected", *_list_causes(trials)]
+    if rejections := _list_rejections(trials):
+        return rejections
     if not has_trades:
         return [f"the sample has no trade of the role {role.value}: give another sample or --role"]
     return []

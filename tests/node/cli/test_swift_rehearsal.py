@@ -64,3 +64,8 @@ def test_a_bond_in_the_sample_holds_no_made_up_share():
     add(AS_BROKER, bond.replace(b"UNIT/20000", b"FAMT/56910000").replace(b"JP3633400001", b"JP333479AS60"))
     done = yakujo("client", "add", "bank", "sp1", "--custodian=EXSCJPJT", f"--institution={BROKER}")
     assert re.search(r"Go-live cases: (\d+) of \1 pass", done.stdout), done.stdout
+
+
+def test_a_malformed_sample_fails_the_command():
+    malformed = confirmation("C-2", "F2").replace(b"TRAD//20261120", b"TRAD//20261340")
+    assert "1 of the sample's 2 messages" in add(AS_BROKER, confirmation("C-1", "F1"), malformed, code=1)
