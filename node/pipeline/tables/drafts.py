@@ -215,7 +215,8 @@ def _merge_terms(layout: Layout, draft: Draft) -> None:
 
 def _collect_shares(layout: Layout, draft: Draft) -> None:
     kept = [row for row in draft.rows if row.values.get(QUANTITY) != 0]
-    if kept and (draft.terms[ACTION] == AMEND or EARLIER in draft.terms):
+    is_restated = REFERENCE in draft.terms and all(row.is_restated for row in draft.rows)
+    if kept and (draft.terms[ACTION] == AMEND or EARLIER in draft.terms or is_restated):
         draft.removed += (row for row in draft.rows if row.values.get(QUANTITY) == 0)
         draft.rows = kept
     for row in draft.rows:

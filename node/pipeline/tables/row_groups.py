@@ -104,9 +104,26 @@ def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
         if REFERENCE not in group[0].values:
             yield from _split_versions(group, is_numbered=False)
             continue
+        if state := _read_as_state(group):
+            yield state
+            continue
         runs = _split_records(group) if layout.table.of_fund else _split_versions(_order_by_version(group))
         is_valid = (AMEND, NEW) not in pairwise(one[0].values[ACTION] for one in runs)
         yield from runs if is_valid else [group]  # as one trade, its rows contradict each other
+
+
+def _read_as_state(rows: Sequence[Row]) -> list[Row]:
+    """Return a trade of a state file that shows some funds as cancelled, with their quantity 0; else none."""
+    standing = [one for one in rows if one.values[ACTION] != CANCEL]
+    if not standing or len(standing) == len(rows) or not all(one.is_restated for one in standing):
+        return []
+    # A fund that occurs twice, or on other terms, shows a history instead.
+    funds = {one.values.get(ACCOUNT) for one in rows} - {None}
+    if len(funds) < len(rows) or len({*map(get_terms, rows)}) > 1:
+        return []
+    shared = {name: value for name, value in standing[0].values.items() if name in (ACTION, BLOCK_QUANTITY)}
+    removed = shared | {QUANTITY: Decimal(0)}
+    return [one if one.is_restated else replace(_copy(one, removed), is_restated=True) for one in rows]
 
 
 def get_terms(row: Row) -> Hashable:

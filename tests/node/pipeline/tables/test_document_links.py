@@ -185,3 +185,29 @@ def test_an_old_table_brings_no_removed_fund_back(tmp_path):
         link.send(write("12", "NEW", "Suzuki"))
         assert link.take_rejections()
         assert [side.statements[-1].funds for side, _ in list_sides(link)] == [1]
+
+
+def write_state(*funds: str) -> bytes:
+    """funds: such as "F1 600 Filled"."""
+    lines = (fund(code, quantity, Status=status) for code, quantity, status in map(str.split, funds))
+    return as_csv(trade("T-101", *lines))
+
+
+@pytest.fixture(scope="module")
+def state_files(tmp_path_factory):
+    sample = write_state("F1 600 Filled", "F2 400 Filled")
+    with add(tmp_path_factory.mktemp("state"), sample, "--answer", "files=state") as link:
+        yield link
+
+
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize("removal", ["F2 400 Cancelled", "F2 0 Filled"])
+def test_a_state_file_removes_one_fund(state_files, removal, step):
+    first, later = ["F1 600 Filled", "F2 400 Filled"], ["F1 600 Filled", removal][::step]
+    with state_files.restart() as link:
+        for funds in (first, later, later, later[::-1]):
+            link.send(write_state(*funds))
+        assert not link.take_rejections()
+        link.send(write_state(*first[::-1]))
+        assert link.take_rejections()
+        assert [side.statements[-1].block["quantity"] for side, _ in list_sides(link)] == ["600"]
