@@ -65,16 +65,14 @@ OF_NO_NUMBER = "\n".join(line.partition(",")[2] for line in FUNDS.splitlines())
 IN_FIRST_ROW = FUNDS.replace("T1,7203,B,2026-11-20,2026-11-25,EXSCJPJT,2845.5,F2", ",,,,,,,F2")
 
 
-@pytest.mark.parametrize("sample", [FUNDS, OF_NO_NUMBER], ids=["each", "no number"])
+@pytest.mark.parametrize(
+    "sample", [FUNDS, OF_NO_NUMBER, IN_FIRST_ROW], ids=["each", "no number", "first row"]
+)
 def test_the_funds_of_a_trade_are_joined(tmp_path: Path, sample: str):
     """By its number or, without one, by what was traded."""
     values = read(draft(tmp_path, sample.encode(), "JPY"), sample.encode())
     assert [each["block/quantity"] for each in values] == ["30000", "500"]
     assert values[0]["allocations/1/account/code"] == "F2"
-
-
-def test_a_funds_row_without_terms_is_asked_about():
-    assert "F2 · 10000" in draft_new_mapping(IN_FIRST_ROW.encode(), "orders", None).undecided[0]
 
 
 @pytest.mark.parametrize(("currency", "day"), [("JPY", "2026-11-20"), ("USD", "2026-11-19")])
