@@ -175,6 +175,19 @@ async def test_an_allocation_that_repeats_affirmed_corrections_asks_for_nothing(
     assert scene.sp2.rows(query) == [("MAGR",)]
 
 
+def write_block(deal: Deal, price: int):
+    [(*client, whole)] = Firm(deal.isin, "sp1", "iso-b").state(book(price, F1=1000))
+    return *client, re.sub(b"<SttlmAmt>.*</OthrBizPties>", b"", whole)
+
+
+async def agree_numbered(scene) -> Deal:
+    deal = Deal(scene, "J-n", "iso-b")
+    funds = map(numbered, deal.broker.state(FIRST), (1, 2))
+    await deal.send([write_block(deal, 5025), *funds], deal.manager.state(FIRST))
+    deal.check(FIRST)
+    return deal
+
+
 def numbered(message, number: int):
     count = b"<CurInstrNb>%03d</CurInstrNb><TtlOfLkdInstrs>002</TtlOfLkdInstrs>" % number
     return *message[:2], message[2].replace(b"<Refs>", b"<NbCnt><TtlNb>%s</TtlNb></NbCnt><Refs>" % count)
@@ -184,13 +197,29 @@ def numbered(message, number: int):
 @pytest.mark.parametrize("fund", ["F2", "F3"])
 async def test_one_numbered_fund_is_rebooked_without_the_rest_of_its_block(scene, order, fund):
     """order: bursts of the new Allocation, and the fund's cancellation and new confirmation."""
-    deal = Deal(scene, "J-n", "iso-b")
-    [(*client, whole)] = Firm(deal.isin, "sp1", "iso-b").state(book(F1=1000))
-    block = (*client, re.sub(b"<SttlmAmt>.*</OthrBizPties>", b"", whole))
-    await deal.send([block, *map(numbered, deal.broker.state(FIRST), (1, 2))], deal.manager.state(FIRST))
-    deal.check(FIRST)
+    deal = await agree_numbered(scene)
     moved = {"F1": FIRST["F1"], fund: FIRST["F2"]._replace(commission=900)}
     cancellation, new = deal.broker.state(moved)
-    messages = {"A": deal.manager.state(moved)[0], "c": cancellation, "n": numbered(new, 2)}
+    messages = {
+        "A": deal.manager.state(moved)[0],
+        "c": cancellation,
+        "n": numbered(new, 2) if fund == "F3" else new,
+    }
     await deal.send(*([messages[one] for one in burst] for burst in order.split()))
     deal.check(moved)
+
+
+@pytest.mark.parametrize(
+    ("order", "lines"),
+    [
+        *((one, REPRICED) for one in ("c d A 1 2B", "cd12B A", "A c 1 d 2B")),
+        ("cd12B A", book(5030, F3=600, F2=400)),
+    ],
+)
+async def test_a_numbered_block_is_rebooked_under_its_name(scene, order, lines):
+    """order: bursts of two cancellations, two new funds, the Block and the Allocation."""
+    deal = await agree_numbered(scene)
+    sent = deal.broker.state(lines, "all")
+    sent[2:] = *map(numbered, sent[2:], (1, 2)), write_block(deal, 5030), *deal.manager.state(lines)
+    await deal.send(*([sent["cd12BA".index(one)] for one in burst] for burst in order.split()))
+    deal.check(lines)

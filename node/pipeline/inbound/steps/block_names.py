@@ -6,13 +6,12 @@ An MT names a block by :20C::MAST, whoever assigned that name. A ledger link sta
 import sqlite3
 from collections.abc import Iterator
 
-from canonical.contracts.facade import Half, MessageRecord, account_key, link_in, links_of
+from canonical.contracts.facade import Half, account_key, link_in, links_of
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Cancellation, Kind, Message, Role, whole_reference
 from canonical.submission import Submission
 from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.pending_submissions import find_pending_by_name, list_fund_lines
-from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
 
 _OF = {LinkKind.BROKER_BLOCK: Role.BROKER, LinkKind.INVESTOR_BLOCK: Role.INVESTOR}
@@ -87,30 +86,24 @@ def adds_missing_funds(connection: sqlite3.Connection, submission: Submission) -
     accounts = {account_key(part.account) for one in submission.messages for part in list_fund_lines(one)}
     own = LinkKind.BROKER_BLOCK if submission.sender == first.broker.lei else LinkKind.INVESTOR_BLOCK
     return bool(accounts) and any(
-        _has_gap(connection, submission, half, accounts)
+        accounts.isdisjoint(_accounts_of_side(connection, half))
+        and (_has_taken_back(connection, between, half) or _is_taking_back(connection, submission, half))
         for link in first.links
         if link.kind is own
         for half in find_sides_by_block(connection, between, link)
     )
 
 
-def _has_gap(connection: sqlite3.Connection, submission: Submission, half: Half, accounts: set[str]) -> bool:
-    """Return whether a side lacks some funds after a cancellation, which may await the ledger or consent."""
-    first, sender = submission.messages[0], submission.sender
-    records = _list_cancellations(connection, pair_key(first), half)
-    requests = (
-        resolve_sent(connection, sender, one.source.reference).find_latest(first)
-        for one in records
-        if one.asks and one.live
-    )
-    queued = find_pending_by_name(connection, sender, *(one.source.reference for one in half.statements))
+def _is_taking_back(connection: sqlite3.Connection, submission: Submission, half: Half) -> bool:
+    """Return whether the outbox has cancellations of some of a side's funds. After all, a new set follows."""
+    references = (one.source.reference for one in half.statements)
     leaving = {
         account_key(one.account)
-        for messages in (*requests, *queued)
+        for messages in find_pending_by_name(connection, submission.sender, *references)
         for one in messages
-        if isinstance(one, Cancellation) and one.account and pair_key(one) == pair_key(first)
+        if isinstance(one, Cancellation) and one.account and pair_key(one) == pair_key(submission.messages[0])
     }
-    return bool(leaving or records) and accounts.isdisjoint(_accounts_of_side(connection, half) - leaving)
+    return bool(leaving) and leaving < _accounts_of_side(connection, half)
 
 
 def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:
@@ -118,10 +111,10 @@ def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:
     return {line.account for source in sources for line in iter_fund_lines(connection, half, source)}
 
 
-def _list_cancellations(connection: sqlite3.Connection, between: str, half: Half) -> list[MessageRecord]:
+def _has_taken_back(connection: sqlite3.Connection, between: str, half: Half) -> bool:
     mentions = (place.partition("/") for place in half.mentions)
     names = (name for role, _, name in mentions if role == half.role)
     found = (
         record for name in names for record in find_message_records(connection, between, half.role, name)
     )
-    return [record for record in found if record.source.kind is Kind.CANCELLATION]
+    return any(record.source.kind is Kind.CANCELLATION for record in found)
