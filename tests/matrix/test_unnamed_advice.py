@@ -92,3 +92,47 @@ async def test_each_fund_may_have_its_own_block_name(scene):
     await deal.send(deal.broker.advise(FIRST), *confirmations, deal.manager.state(FIRST))
     deal.check(FIRST)
     assert count_trades(deal) == 1
+
+
+@pytest.mark.parametrize("order", ["1N2A", "1NA2", "A1N2", "1AN2", "N12A", "12NA"])
+async def test_each_confirmation_may_be_affirmed_at_once(scene, order):
+    deal = Deal(scene, "Jq-n", "mt-b")
+    steps = {
+        "A": lambda: deal.manager.state(FIRST),
+        "N": lambda: deal.broker.advise(FIRST),
+        "1": lambda: deal.broker.state({"F1": FIRST["F1"]}),
+        "2": lambda: deal.broker.state(FIRST),
+    }
+    for step in order:
+        await deal.send(steps[step](), deal.manager.affirm(deal.broker))
+    deal.check(FIRST)
+    assert count_trades(deal) == 1
+
+
+@pytest.mark.parametrize("style", ["J-n", "Jq-n"])
+async def test_a_larger_advice_leaves_an_allocated_trade_alone(scene, style):
+    deal, second = Deal(scene, style, "mt-b"), book(F3=1200)
+    manager, broker = Firm(deal.isin, "sp2", style, "P"), Firm(deal.isin, "sp1", "mt-b", "P")
+    await deal.send(deal.manager.state(FIRST), deal.broker.state(FIRST), deal.manager.affirm(deal.broker))
+    await deal.send(
+        broker.advise(second), broker.state(second), manager.state(second), manager.affirm(broker)
+    )
+    deal.check(FIRST, second)
+    assert count_trades(deal) == 2
+
+
+@pytest.mark.parametrize("style", ["J-n", "Jq-n"])
+async def test_two_advices_at_one_price_may_both_come_first(scene, style):
+    deal, second = Deal(scene, style, "mt-b"), book(F1=700, F2=500)
+    manager, broker = Firm(deal.isin, "sp2", style, "P"), Firm(deal.isin, "sp1", "mt-b", "P")
+    await deal.send(deal.broker.advise(FIRST), broker.advise(second))
+    await deal.send(deal.broker.state(FIRST), broker.state(second))
+    await deal.send(deal.manager.affirm(deal.broker), manager.affirm(broker))
+    await deal.send(deal.manager.state(FIRST), manager.state(second))
+    deal.check(FIRST, second)
+    assert count_trades(deal) == 2
+    moved = book(F1=500, F3=500)
+    await deal.send(deal.manager.state(moved), deal.broker.state(moved), deal.manager.affirm(deal.broker))
+    deal.check(moved, second)
+    await deal.send(manager.state({}), broker.state({}))
+    deal.check(moved)

@@ -52,12 +52,16 @@ def with_implied_block(
     )
     if not confirmation.links and (names := _names_in_notice(connection, notice)):
         return _add_links(submission, names)
-    if (
-        block
-        and not confirmation.replaces
-        and (names := find_advice(connection, confirmation, notice, block))
-    ):
-        return _add_links(submission, names)
+    if block and not confirmation.replaces:
+        advices = find_advice(connection, confirmation, notice, block)
+        if len(advices) == 1:
+            return _add_links(submission, advices)
+        # Its name would keep it from all of them. Without one, the allocation with its line decides.
+        if advices and has_feature(contract, Feature.LINES):
+            links = tuple(one for one in confirmation.links if one != block)
+            return submission.model_copy(
+                update={"messages": (confirmation.model_copy(update={"links": links}),)}
+            )
     if block is None and has_feature(contract, Feature.LINES) and not _had_notice(connection, confirmation):
         return submission
     return with_summed_block(

@@ -21,13 +21,13 @@ from node.pipeline.inbound.steps.block_totals import list_confirmed_funds
 def find_advice(
     connection: sqlite3.Connection, confirmation: Confirmation, implied: ExecutionNotice, block: Link
 ) -> tuple[Link, ...]:
-    """Return the name of the advice that a confirmation belongs to. implied: its own figures as a block."""
+    """Return the names of the advices that a confirmation may belong to. implied: its figures as a block."""
     if find_sides_by_block(connection, pair_key(confirmation), block):
         return ()
     for first, *_ in find_pending_submissions(connection, block.value, implied.broker.lei or "", implied):
         if block in first.links:  # the block's first fund has decided
             links = first.links if isinstance(first, Confirmation) else ()
-            return tuple(one for one in links if one.kind is LinkKind.BROKER_BLOCK and one != block)
+            return tuple(one for one in links if one.kind is LinkKind.BROKER_BLOCK and one != block)[:1]
     account, quantity = account_key(confirmation.funds[0].account), implied.block.quantity
     advised = {one.reference: one.block.quantity for one in find_notices_at_price(connection, implied)}
     for side, whole in _iter_sides_at_price(connection, implied):
@@ -46,7 +46,7 @@ def find_advice(
             and not _is_ending(connection, implied, name)
         ):
             found.append(name)
-    return tuple(found) if len(found) == 1 else ()
+    return tuple(found)
 
 
 def find_confirmed_block(connection: sqlite3.Connection, advice: ExecutionNotice) -> tuple[Link, ...]:
@@ -57,15 +57,17 @@ def find_confirmed_block(connection: sqlite3.Connection, advice: ExecutionNotice
         confirmed = {one.source.reference for one in side.statements if one.source.kind is Kind.CONFIRMATION}
         if all(one.source.reference in confirmed for one in side.statements):
             links = (one for one in map(link_in, links_of(side)) if one.kind is LinkKind.BROKER_BLOCK)
-            names |= {one: bool(side.agreed) for one in links if one.value not in confirmed}
+            other = load_side(connection, side.other)
+            is_whole = bool(side.agreed and other and other.statements)  # affirmed alone, it may still grow
+            names |= {one: is_whole for one in links if one.value not in confirmed}
     complete, partial = [], []
-    for name, is_agreed in names.items():
+    for name, is_whole in names.items():
         quantity = sum(one.quantity for one in list_confirmed_funds(connection, advice, name))
         if has_pending_advice(connection, advice, name):
             continue
         if quantity == advice.block.quantity:
             complete.append(name)
-        elif 0 < quantity < advice.block.quantity and not is_agreed:
+        elif 0 < quantity < advice.block.quantity and not is_whole:
             partial.append(name)
     found = complete or partial
     return tuple(found) if len(found) == 1 else ()
