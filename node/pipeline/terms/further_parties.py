@@ -54,9 +54,11 @@ class FurtherParties:
             and not (manager and self._match(manager, party.code))
         ]
         if manager is None:
-            if not named or not self._lacks_only_manager(parties):
+            # The mapping has tried the receiver, unless it took a fund's code for the counterparty.
+            receiver = parties.receiver if any(one.firms for one in parties.own_side) else {}
+            stated = named[0][1] if named else receiver
+            if not (manager := self._find_firm(stated)) or not self._lacks_only_manager(parties, manager):
                 return part
-            _, stated, manager = named[0]
             part = replace(part, fields=parties.with_manager(stated))
         if manager.role is not Role.INVESTOR:
             return part  # the lookup of the parties rejects it
@@ -68,9 +70,11 @@ class FurtherParties:
             return part
         return self._restate_fund(part, [*parties.investors, *parties.own_side], manager)
 
-    def _lacks_only_manager(self, parties: MtParties | IsoParties) -> bool:
-        # An unknown buyer or seller may be the real counterparty, which is not enrolled yet.
-        if any(one.firms for one in parties.own_side):
+    def _lacks_only_manager(self, parties: MtParties | IsoParties, manager: Institution) -> bool:
+        if manager.role is not Role.INVESTOR:
+            return False
+        # A buyer or seller that is no fund may be the real counterparty, which is not enrolled yet.
+        if any(one.firms and not self._match(manager, one.code) for one in parties.own_side):
             return False
         # Unless the opposite party is the sender, the side may be reversed.
         opposite = (self._find_firm(stated) for one in parties.other_side for stated in one.firms)

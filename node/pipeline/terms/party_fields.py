@@ -52,6 +52,7 @@ class MtParties:
     def __init__(self, fields: Tree) -> None:
         self._fields, self._sequence = fields, "ORDRDET" if "ORDRDET" in fields else "CONFDET"
         buys = _get(fields, f"{self._sequence}/22BUSE/code") in _PURCHASES
+        self.receiver: Tree = {"bic": _get(fields, "header/receiver")}
         self._own, other = ("95BUYR", "95SELL") if buys else ("95SELL", "95BUYR")
         self.investors, self.own_side, self.other_side = (
             [*self._read(tag)] for tag in ("95INVE", self._own, other)
@@ -110,6 +111,7 @@ class IsoParties:
 
     def __init__(self, fields: Tree) -> None:
         self._fields = fields
+        self.receiver: Tree = {}
         buys = _get(fields, "TradDtls/Sd") in _PURCHASES
         self._own, other = ("Buyr", "Sellr") if buys else ("Sellr", "Buyr")
         self.investors = [*self._read(_BENEFICIARY), *self._read(_INVESTOR)]

@@ -73,6 +73,9 @@ def with_parties(raw: bytes, parties: str) -> bytes:
         ("95R::INVE/BRKA/F1 97A::SAFE//777|95P::BUYR//ASMGJPJT", "F1"),
         ("95P::INVE//ASMGJPJT 97A::SAFE//777|95P::BUYR//ASMGJPJT 97A::SAFE//F2", "F2"),
         ("95P::INVE//ASMGJPJT 97A::SAFE//777|95P::SELL//BRKAJPJT 97A::SAFE//F2", UNKNOWN),
+        ("95P::INVE//ASMGJPJT|95R::BUYR/ASMG/F2", "F2"),
+        (f"{MANAGER}|95R::BUYR/ASMG/F2", TWO_FUNDS),
+        (f"{MANAGER}|95R::BUYR/ASMG/F9", "not a firm"),
         (f"{MANAGER}|95P::SELL//ASMGJPJT", NO_FIRM),
         (f"{MANAGER}|95P::SELL//OTHRJPJT", NO_FIRM),
         (f"{MANAGER}|95P::BUYR//OTHRJPJT", "not a firm"),
@@ -100,6 +103,21 @@ def test_only_all_parties_stops_what_the_usual_fields_explain(parties, expected)
     raw = with_parties(confirmation("C1", "F1"), parties)
     assert_read("F1", raw)
     assert_read(expected, raw, reading=ALL, counterparties={"F1": RIVAL})
+
+
+@pytest.mark.parametrize(("code", "expected"), [("F2", "F2"), ("F9", "not a firm")])
+def test_the_buyer_may_be_a_fund_of_the_receiver(code, expected):
+    assert_read(expected, with_parties(confirmation("C1", "F1"), f"95R::BUYR/ASMG/{code}"))
+
+
+def test_the_buyer_may_be_a_fund_of_the_investor():
+    raw = iso("C1", "F2")
+    manager, code = (
+        b"<Id><AnyBIC>ASMGJPJT</AnyBIC></Id>",
+        b"<Id><PrtryId><Id>F2</Id><Issr>ASMG</Issr></PrtryId></Id>",
+    )
+    assert manager in raw
+    assert_read("F2", raw.replace(manager, code).replace(b"<SfkpgAcct>F2</SfkpgAcct>", manager))
 
 
 def ssi(code: str | None, account: str = "777", month: int = 1) -> StandingDetail:
