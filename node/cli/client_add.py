@@ -256,14 +256,17 @@ class _Addition:
             _infer_codes(self._plan(), self.files, draft, self._named)
             print_prose("The draft reads the sample.")
             _write_guest_import(self._plan(), self.files)
-        has_obstacles = run_rehearsal(plan := self._plan(), self.files.name, self._exit_on_malformed)
+        has_obstacles = run_rehearsal(
+            plan := self._plan(), self.files.name, lambda: self._exit_on_malformed(draft)
+        )
         if draft.sample:
             print_renewals(plan)
         first = "remove the obstacles, and repeat this with --replace; then " if has_obstacles else ""
         print_prose(f"Next: {first}{steps}`yakujo client activate`.")
 
-    def _exit_on_malformed(self) -> None:
-        exit_on_problems(self.files, find_malformed_samples(self.files, self._state))
+    def _exit_on_malformed(self, draft: NewClient) -> None:
+        if draft.sample:
+            exit_on_problems(self.files, find_malformed_samples(self.files, self._state))
 
     def _plan(self) -> PlannedNode:
         return PlannedNode(self._folder, self._settings, self.firm.lei)

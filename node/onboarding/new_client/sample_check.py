@@ -69,7 +69,7 @@ def find_draft_problems(
 
 def find_malformed_samples(files: ClientFiles, state: NetworkState) -> list[str]:
     """List the faults in MT or ISO 20022 samples that no master data cures."""
-    if load_client_settings(files.draft).format.kind not in _REHEARSED or not files.list_samples():
+    if load_client_settings(files.draft).format.kind not in _REHEARSED:
         return []
     return _list_rejections(_try_samples(files, state))
 

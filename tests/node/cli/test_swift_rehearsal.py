@@ -57,6 +57,9 @@ def test_a_broker_may_not_only_affirm():
 def test_the_provider_is_not_taken_for_a_counterparty():
     shown = add(AS_BROKER, confirmation("C-1", "F1").replace(b"I515ASMGJPJT", b"I515SPAAJPJT"))
     assert re.search(r"Obstacle: the sample of New is rejected at \S+ SPAAJPJT", shown), shown
+    assert not yakujo(
+        "client", "add", "bank", "sp1", "--custodian=EXSCJPJT", f"--institution={BROKER}"
+    ).returncode
 
 
 def test_a_bond_in_the_sample_holds_no_made_up_share():
