@@ -32,7 +32,8 @@ _READ_IN_LINE: Final = re.compile(
 )
 """The fields whose doubts make a line unreadable. A doubt about a whole field means that it occurs twice."""
 _READ_IN_PAGE: Final = re.compile(r"GENL(?:$|/(?:98STAT|97SAFE|22STBA|23)\b)")
-_KEPT: Final = ("MT535", "MT538", "MT578", "MT586")
+_KEPT: Final = re.compile(r"MT(?:508|535|538|56[4678]|578|586|9[01]0|94[012]|950)")
+"""Holdings, allegements, corporate actions and cash: none of them answers an instruction."""
 _PERIOD: Final = re.compile(r"([0-9]{8})([0-9]{6})?/([0-9]{8})([0-9]{6})?")
 _DIRECTIONS: Final = {"MT544": "RECE", "MT545": "RECE", "MT546": "DELI", "MT547": "DELI"}
 _NO_BASIS: Final = Problem(
@@ -62,7 +63,9 @@ class _Transaction(NamedTuple):
 def read_statement(decoded: NativeMessage, zone: ZoneInfo) -> NativeStatement | None:
     """Read a page of a statement; None if the message is none, or is an unread kind and damaged."""
     if decoded.message not in (PENDING, POSTINGS):
-        is_kept = decoded.message in _KEPT and all(one.rule is Rule.UNSUPPORTED for one in decoded.problems)
+        is_kept = _KEPT.fullmatch(decoded.message) and all(
+            one.rule is Rule.UNSUPPORTED for one in decoded.problems
+        )
         return NativeStatement() if is_kept else None
     page, problems = _read_page(decoded, zone)
     general: Any = decoded.fields.get("GENL", {})
