@@ -19,6 +19,7 @@ from adapters.format import Fields, Value
 from adapters.formats.fix.check import CappedProblems, FixFindings
 from adapters.formats.fix.custom_group_starts import Pair, fix_entry_starts
 from adapters.formats.fix.dictionary import FRAMING, DictionaryLevel, FixDictionary
+from adapters.formats.fix.stock_engines import REQUIRED_GROUPS
 from adapters.formats.fix.text import DEFAULT_CHARSET, decode_with_fallback, from_bytes, resolve_charset
 from canonical.problems import Rule
 
@@ -395,7 +396,7 @@ class _Tree:
         if _number(count_text) != entries:
             text = f"{entries} entries follow, but the count differs: correct the count or the entries"
             objections.add(place, count_text, Rule.STRUCTURE, text if entries else _NO_ENTRY)
-        elif not entries:
+        elif not entries and all(place not in tags for tags in REQUIRED_GROUPS.values()):
             objections.add(place, count_text, Rule.STRUCTURE, "the group has no entries: leave the count out")
         if start and start != group.first:
             objections.add(f"{place}[1]/{start}", "", Rule.STRUCTURE, _start_text(group))
