@@ -176,7 +176,7 @@ def _build_line(one: _Transaction, problems: tuple[Problem, ...]) -> StatementLi
 
 def read_answer_line(decoded: NativeMessage) -> StatementLine:
     """Read an MT544 to MT548 as the line of a statement that says the same."""
-    top: _Tree = decoded.fields
+    top = dict[str, Any](decoded.fields)
     sequences = (top.get(one, {}) for one in ("SETDET", "FIAC", "TRADDET", "SETTRAN"))
     details = {name: value for one in sequences for name, value in one.items()}
     details.setdefault("22REDE", {"code": _DIRECTIONS.get(decoded.message, "")})

@@ -334,7 +334,7 @@ async def test_a_fill_is_no_block_trade(scene: Scene):
         await scene.sp1.arrives("mt-broker", execution("N-4", "30000", ordered="30000", before="12000"))
         await scene.settled()
         [copy] = [one for one in list_mt_deliveries(scene.sp2, "mt") if ":16R:ORDRDET" in one]
-        assert found("36B::CONF", [copy]) == ["UNIT/30000,"]
+        assert found("36B::ADVI", [copy]) == ["UNIT/30000,"]
 
 
 async def test_a_rejected_message_of_a_file_is_not_on_its_way(scene: Scene):

@@ -260,5 +260,5 @@ async def test_an_unbooked_instruction_is_first_on_today_and_on_its_trade_in_a_b
 
 
 async def test_only_a_client_that_sends_tables_can_send_blotters(scene):
-    with pytest.raises(SettingsError, match="CSV or Excel"):
+    with pytest.raises(SettingsError, match=r"needs a mapping with \[table\]"):
         build_client(client("fix", blotter={}), scene.sp2.network, None)
