@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Final, Literal
 
 from adapters.link import Arrival, ClientUnreachableError, Delivery, Link
+from adapters.links.fix.field_scanner import message_type
 from adapters.links.fix.link import FixLink
 from adapters.links.fix.settings import FixSession
 from node.trials.demo.market import DemoFirm
@@ -138,7 +139,8 @@ class DemoFixClient(DemoLinkClient):
         return self._engine.connected(self.firm.client)
 
     async def _receive(self, arrival: Arrival) -> None:
-        if self._record(arrival.origin, arrival.raw):
+        is_session_reject = message_type(arrival.raw) == b"3"  # a firm's engine keeps that to itself
+        if not is_session_reject and self._record(arrival.origin, arrival.raw):
             for number, reply in enumerate(self._replies(arrival.raw)):
                 self._to_reply.put_nowait((f"{arrival.origin}-{number}", reply))
 
