@@ -123,6 +123,7 @@ CASES = [
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("case", CASES)
 async def test_only_known_causes_keep_a_sound_trade_from_going_straight_through(case, tmp_path, monkeypatch):
+    monkeypatch.setattr("week_provider.Provider.validates_output", case is NOVEMBER)
     monkeypatch.chdir(tmp_path)
     outcome = await play_week(case.build(), case.options, case.rules, [case.by_statement])
     print(f"\n{outcome.format(case.known_causes)}")
