@@ -9,7 +9,7 @@ NoticeType: TypeAlias = Literal["MT513", "8", "AE"]
 
 
 class ReadingSettings(BaseModel):
-    """What a client means by its standard messages.
+    """Settings for reading a client's standard messages.
 
     all_parties: read every MT or ISO 20022 field that names the fund or the asset manager, even if the usual
     one does. lone_local_commission: what a local broker's commission is in a message with no other
