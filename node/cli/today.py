@@ -159,16 +159,16 @@ def _print(
     console.print(escape_controls(one.institution), style="dim")
     console.print(Text(choose_translation(one.headline, language), "bold"))
     console.print(_when(one, clock, language), style="dim")
-    waiting = [cause for cause in one.causes if cause.acts is Acts.THEY]
-    late = [cause for cause in waiting if any(row.trade in overdue for row in cause.rows)]
-    needing = [cause for cause in one.causes if cause.acts is not Acts.THEY]
+    late = [cause for cause in one.causes if any(row.trade in overdue for row in cause.rows)]
+    waiting = [cause for cause in one.causes if cause.acts is Acts.THEY and cause not in late]
+    needing = [cause for cause in one.causes if cause.acts is not Acts.THEY and cause not in late]
     for heading, causes in (
         ("section_delayed", one.delayed),
         ("terminal_need_you", [cause for cause in needing if not cause.one_sided]),
         ("terminal_one_sided", [cause for cause in needing if cause.one_sided]),
         ("terminal_overdue", late),
         ("section_rejected", one.rejected),
-        ("terminal_wait", [cause for cause in waiting if cause not in late]),
+        ("terminal_wait", waiting),
         ("section_settlement", one.settlement),
     ):
         if causes:

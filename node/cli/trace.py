@@ -20,7 +20,7 @@ from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.trade_trace import iter_raw_files
 from node.reporting.inspection.trade_trace import trace as traced
 from node.reporting.inspection.user_activity import UserActivity
-from node.web.api.queue_approvals import explain_with_approvals
+from node.web.api.trade_explanation import explain_with_approvals
 from node.web.users.guest_users import is_entered, split_login
 
 

@@ -39,7 +39,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import CHARACTERS_MAX, SearchLimitError, SearchQuery
 from node.reporting.trade_index.text_folding import fold_text
 from node.reporting.trade_index.trades import IndexedTrade
-from node.web.api.queue_approvals import explain_with_approvals
+from node.web.api.trade_explanation import explain_with_approvals
 
 MEANT_MAX = 3  # references suggested for an unknown one
 FIGURES_MAX = 3  # lines; a trade with its next action takes about ten

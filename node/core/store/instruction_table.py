@@ -250,14 +250,17 @@ def delivery_states(connection: sqlite3.Connection, reference: str) -> list[int 
     return [state for (state,) in fetch_all(connection, statement, reference)]
 
 
-def list_undelivered_trades(connection: sqlite3.Connection, lei: str, limit: int) -> list[str]:
-    """List the trades with an instruction of an institution that waits in this node's delivery queue."""
+def list_undelivered_trades(
+    connection: sqlite3.Connection, lei: str, limit: int, only: str = ""
+) -> list[str]:
+    """List a firm's trades with an instruction in this node's delivery queue. only: a trade's id."""
     query = f"""SELECT DISTINCT instruction.trade FROM main.delivery
         CROSS JOIN main.instruction ON instruction.reference = substr(id, 1, {REFERENCE_CHARACTERS})
         WHERE delivered IS NULL AND NOT instr(id, '~') AND +institution = ?
-        AND +standing = 'instructed' LIMIT ?
+        AND +standing = 'instructed' AND ? IN ('', instruction.trade) LIMIT ?
     """  # noqa: S608 - a constant
-    return [trade for (trade,) in fetch_all(connection, declare(query, "delivery instruction"), lei, limit)]
+    rows = fetch_all(connection, declare(query, "delivery instruction"), lei, only, limit)
+    return [trade for (trade,) in rows]
 
 
 def is_answered(connection: sqlite3.Connection, reference: str) -> bool:

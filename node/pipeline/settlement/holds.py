@@ -9,6 +9,7 @@ import json
 import sqlite3
 from collections.abc import Collection, Mapping
 from dataclasses import replace
+from datetime import date
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -255,6 +256,18 @@ def list_undismissed(connection: sqlite3.Connection, lei: str) -> list[str]:
     """List an institution's held messages in order, also those that are never released, unless dismissed."""
     query = "SELECT reference FROM hold WHERE institution = ? AND hold NOT GLOB ? ORDER BY rowid"
     return [reference for (reference,) in fetch_all(connection, query, lei, f"{HoldReason.DISMISSED}*")]
+
+
+def list_left_to_firm(connection: sqlite3.Connection, lei: str, since: date, only: str = "") -> list[str]:
+    """List the trades, due from a day on, with an instruction that the operator has dismissed.
+
+    only: a trade's id. A hold that says more, such as BY_HAND, means that the custodian has it already.
+    """
+    query = """SELECT DISTINCT trade FROM hold CROSS JOIN main.instruction USING (reference)
+        WHERE hold.institution = ?1 AND hold = ?2 AND ?3 IN ('', trade) AND +standing = 'instructed'
+        AND json_extract(expand(instruction), '$.terms.settlement_date') >= ?4"""
+    values = lei, HoldReason.DISMISSED.value, only, since.isoformat()
+    return [trade for (trade,) in fetch_all(connection, declare(query, "instruction"), *values)]
 
 
 def list_bases(connection: sqlite3.Connection) -> list[tuple[str, str, InstructionHold, str | None]]:

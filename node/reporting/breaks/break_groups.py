@@ -1,7 +1,7 @@
 """Group open trades that share a counterparty and a cause, as input for the break texts."""
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 
 from canonical.amounts import FeeKind, difference, total
@@ -12,12 +12,13 @@ from canonical.message import Kind, Role
 from canonical.result import Difference, FundState, parting
 from canonical.rules.rounding import Mode
 from node.pipeline.history.own_references import is_generated
+from node.reporting.breaks.mismatch_cause import classify_mismatch
 from node.reporting.breaks.models import Acts
 from node.reporting.breaks.net_remainder import NetRemainder, find_net_remainder
 from node.reporting.breaks.open_trade import BreakViewer, OpenTrade, RejectionSummary
-from node.reporting.breaks.reasons import BreakReason, FieldMismatch, classify_break
+from node.reporting.breaks.reasons import MISMATCHES, BreakReason, FieldMismatch, classify_break
 from node.reporting.breaks.reasons import Kind as ReasonKind
-from node.reporting.breaks.rounding import find_rounding
+from node.reporting.breaks.touch_causes import TouchCause
 from node.reporting.breaks.values import format_value
 
 _FIGURES = (Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION)
@@ -33,7 +34,7 @@ class BreakGroup:
     parted: every mismatch with its trade (the viewer's own, for near matches). apart: the size of each
     mismatch; empty unless they are quantities or money. net: the total difference in net amounts; None if
     there is none or they cannot be added. remainders: the part of it that the cause does not explain, by
-    trade id.
+    trade id. has_one_method: the first trade's diagnosis describes them all.
     """
 
     reader: BreakViewer
@@ -44,6 +45,7 @@ class BreakGroup:
     apart: tuple[Decimal, ...]
     net: Decimal | None
     remainders: Mapping[str, NetRemainder]
+    has_one_method: bool
 
     @property
     def name(self) -> str:
@@ -96,7 +98,7 @@ class BreakGroup:
     @property
     def is_recurring(self) -> bool:
         """Whether the break is a small, recurring rounding difference that a tolerance would end."""
-        return self.reason.kind is ReasonKind.DIFFERS and all(map(find_rounding, self.trades))
+        return self.reason.kind is ReasonKind.DIFFERS and self.reason.touch is TouchCause.ROUNDING
 
     @property
     def worth(self) -> Decimal | None:
@@ -133,9 +135,22 @@ def who_must_act(reason: BreakReason, reader: Role) -> Acts:
 
 def group_breaks(trades: Iterable[OpenTrade], reader: BreakViewer) -> Iterator[BreakGroup]:
     """Group open trades by counterparty and reason, the oldest first."""
-    reasoned = ((trade, classify_break(trade, reader.role)) for trade in trades)
+    reasoned = ((trade, find_reason(trade, reader.role)) for trade in trades)
     for found in partition_by_reason(reasoned, reader).values():
         yield build_group(found, reader)
+
+
+def find_reason(trade: OpenTrade, reader: Role) -> BreakReason:
+    """Classify a trade for grouping. No group has two causes, so a real break never hides among roundings."""
+    reason = classify_break(trade, reader)
+    touch = classify_mismatch(trade) if reason.kind in MISMATCHES else None
+    if touch is None:
+        return reason
+    # The diagnosis names each side's method only for some figures, but the rounding is the same.
+    if touch is TouchCause.ROUNDING and reason.cause is not None:
+        alike = (touch, reason.cause.field, reason.cause.fee or "")
+        return replace(reason, touch=touch, alike=alike, method=reason.alike)
+    return replace(reason, touch=touch, alike=(touch, *reason.alike))
 
 
 TradeWithReason = tuple[OpenTrade, BreakReason]
@@ -169,6 +184,7 @@ def build_group(found: Sequence[TradeWithReason], reader: BreakViewer) -> BreakG
         apart=tuple(_apart([each for _, each in parted])),
         net=total(nets) if nets else None,
         remainders={trade.id: find_net_remainder(trade, reason) for trade, reason in found},
+        has_one_method=len({reason.method for _, reason in found}) == 1,
     )
 
 

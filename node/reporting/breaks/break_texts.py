@@ -173,6 +173,8 @@ def _mismatch_title(group: BreakGroup) -> Words:
 def _explain(cause: Cause, group: BreakGroup) -> Words:
     """Say how the two sides come to their figures."""
     finding = classify_cause(cause)
+    if group.is_recurring and (finding is CauseFinding.NOT_COMPUTED or not group.has_one_method):
+        return words("mismatch_rounding", figures=_both_figures(group))
     if finding in (CauseFinding.EXCHANGED, CauseFinding.TRANSPOSED):
         return words(f"mismatch_{finding}")
     if finding is CauseFinding.INPUTS:

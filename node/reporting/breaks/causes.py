@@ -18,6 +18,7 @@ from node.reporting.breaks.break_groups import (
     BreakGroup,
     TradeWithReason,
     build_group,
+    find_reason,
     own_value_first,
     partition_by_reason,
 )
@@ -28,7 +29,6 @@ from node.reporting.breaks.reasons import (
     BreakReason,
     FieldMismatch,
     Kind,
-    classify_break,
     extract_fee,
 )
 
@@ -99,9 +99,7 @@ class BreakFinder:
 
     def _reasoned(self, trade: OpenTrade, reader: BreakViewer) -> TradeWithReason:
         known = self._reasons.get(trade.id)
-        return (
-            known if known is not None and known[0] is trade else (trade, classify_break(trade, reader.role))
-        )
+        return known if known is not None and known[0] is trade else (trade, find_reason(trade, reader.role))
 
 
 def _urgency(cause: OpenCause) -> tuple[bool, bool, int, bool, Decimal, str]:
@@ -157,6 +155,7 @@ def _cause(group: BreakGroup, rows_max: int, on_error: OnError | None) -> OpenCa
         rows=tuple(_row(group, *place) for place in places[:rows_max]),
         more=max(0, len(places) - rows_max),
         habit=group.is_recurring,
+        touch=group.reason.touch,
     )
 
 

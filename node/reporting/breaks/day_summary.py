@@ -19,7 +19,6 @@ from node.reporting.breaks.break_groups import group_breaks, suggest_correction
 from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
 from node.reporting.breaks.causes import ROWS_MAX, describe_break, list_differing_figures
 from node.reporting.breaks.correction_rows import build_correction_rows
-from node.reporting.breaks.correction_terms import find_correction_term
 from node.reporting.breaks.counterparty_timing import describe_timing
 from node.reporting.breaks.delays import describe_delay, list_delays
 from node.reporting.breaks.models import (
@@ -29,20 +28,23 @@ from node.reporting.breaks.models import (
     QueuedGroup,
     Today,
     TradeExplanation,
+    WaitsFor,
     Words,
 )
 from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
-from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
-from node.reporting.breaks.outcome import decide_outcome
+from node.reporting.breaks.open_trade_reader import OpenTradeReader, build_viewer, read_open_trade
+from node.reporting.breaks.outcome import describe_outcome, list_trade_items
 from node.reporting.breaks.position_items import LATE_GROUP
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_models import Backlog, QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.settlement_fails import GONE, list_settlement_fails
 from node.reporting.breaks.statement_items import DOUBLE_GROUP
+from node.reporting.breaks.uninstructed import describe_uninstructed
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.breaks.unlinked_rejections import group_rejections
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.breaks.unsettled_items import UNSETTLED_GROUP
+from node.reporting.breaks.verdicts import TradeVerdict, decide_verdict, list_verdicts
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import find_trade_ids
 from node.reporting.trade_index.index import TradeIndex
@@ -55,6 +57,13 @@ Place = tuple[str, str, Security]
 
 EARLIER_MAX = 1_000
 QUEUED_GROUPS_MAX, QUEUED_REFERENCES_MAX = 20, 3
+_NO_BREAKS = (
+    QueueCause.APPROVAL,
+    QueueCause.REMINDER,
+    QueueCause.RECALCULATION,
+    QueueCause.OWED,
+    QueueCause.BOOKS,
+)
 
 
 def summarize_day(
@@ -72,7 +81,7 @@ def summarize_day(
     """Summarize an institution's trades and breaks of a trade date, by default the latest with trades.
 
     facts: a cache to reuse between calls. seconds_max: the time allowed for the index to catch up first.
-    queue: the institution's work queue, for counting the items of other days.
+    queue: the institution's work queue, which decides who must act. Without it, nothing is chased.
     """
     known = facts or OpenTradeReader()
     unresolved = track_rejections(view, index, institution, known.rejections, seconds_max).messages
@@ -90,6 +99,12 @@ def summarize_day(
         shown = {one.key for one in rejected}  # they may have arrived after the trade date
         items = [one for one in (queue.items if queue is not None else ()) if one.key not in shown]
         totals = _count_items(counts, len(trades), found, items, asked)
+        failing = index.list_failing(institution, asked)
+        verdicts = list_verdicts(queue) if queue is not None else {}
+        if queue is not None:
+            failing = [trade for trade in failing if trade.id in verdicts]
+            totals = _count_verdicts(totals, listed, verdicts)
+        fails = list_settlement_fails(view, failing, reader, institution, rows_max, asked, today=now)
         backlog = read_backlog(view, institution, at)
         return Today(
             institution=view.name_of(institution),
@@ -99,30 +114,58 @@ def summarize_day(
             deadline=deadline,
             **totals._asdict(),
             headline=_headline(totals, backlog, at, deadline, is_past=asked < now, queue=queue),
-            causes=found,
+            causes=_apply_verdicts(found, verdicts),
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
-            settlement=_settlement(view, index, reader, institution, (asked, now), rows_max),
+            settlement=(*_apply_verdicts(fails, verdicts), *list_unknown_answers(view, institution, asked)),
             rejected=group_rejections(view, institution, rejected, unresolved),
             delayed=list_delays(view, institution, asked, rows_max),
-            **_group_queued(items, asked, index.list_failing(institution, asked)),
+            **_group_queued(items, asked, {trade.id for trade in failing} if fails else ()),
+            queue_count=len(queue.items) if queue else 0,
+            uninstructed=queue.uninstructed if queue else None,
         )
 
 
-def _group_queued(items: Sequence[QueueItem], day: date, failing: Sequence[IndexedTrade]) -> dict[str, Any]:
+def _apply_verdicts(
+    causes: Sequence[OpenCause], verdicts: Mapping[str, TradeVerdict]
+) -> tuple[OpenCause, ...]:
+    """Give the viewer each cause of another party whose trades it must all chase by now."""
+    judged = list[OpenCause]()
+    for cause in causes:
+        own = [verdicts.get(row.trade, TradeVerdict(WaitsFor.THEM)) for row in cause.rows]
+        if cause.acts is Acts.THEY and {verdict.waits_for for verdict in own} == {WaitsFor.US}:
+            update = {
+                "acts": Acts.YOU,
+                "whose": words("party_you"),
+                "step": cause.step or own[0].items[0].step,
+            }
+            judged.append(cause.model_copy(update=update))
+        else:
+            judged.append(cause)
+    return tuple(sorted(judged, key=lambda cause: cause.acts is Acts.THEY))
+
+
+def _is_named(item: QueueItem, failing: Collection[str]) -> bool:
+    """Return whether the breaks, rejections or settlement exceptions of its own day name an item."""
+    if item.trade is None:
+        return item.cause is QueueCause.REJECTED or (
+            item.cause is QueueCause.SETTLEMENT and item.reference != NO_NAME
+        )
+    if item.cause is QueueCause.SETTLEMENT:
+        return item.trade.id in failing and not item.group.startswith(DOUBLE_GROUP)
+    return item.cause not in _NO_BREAKS
+
+
+def _group_queued(items: Sequence[QueueItem], day: date, failing: Collection[str]) -> dict[str, Any]:
     """Group the queue's items that a day's breaks, rejections and settlement exceptions do not cover."""
     groups = defaultdict[tuple[date, Words], list[QueueItem]](list)
-    first_days, held = dict[str, date](), {one.id for one in failing}
+    first_days = dict[str, date]()
     for one in items:
-        if one.group == LATE_GROUP and one.trade and one.trade.id in held:
+        if one.group == LATE_GROUP and one.trade and one.trade.id in failing:
             continue  # its settlement exception asks the same question, also on a later day
-        is_covered = (one.trade and not one.proposal) or one.cause in (
-            QueueCause.REJECTED,
-            QueueCause.SETTLEMENT,
-        )
         if one.group.startswith(UNSETTLED_GROUP):  # one for each custodian, whatever the trade dates
             groups[first_days.setdefault(one.group, one.day), one.title].append(one)
-        elif one.day != day or not is_covered or one.group.startswith(DOUBLE_GROUP):
+        elif one.day != day or not _is_named(one, failing):
             title = words("cause_rejected") if one.cause is QueueCause.REJECTED else one.title
             groups[one.day, title].append(one)
     first = tuple(
@@ -183,6 +226,15 @@ def _count_items(
     )
 
 
+def _count_verdicts(
+    totals: _DayTotals, listed: Iterable[IndexedTrade], verdicts: Mapping[str, TradeVerdict]
+) -> _DayTotals:
+    """Divide a day's open trades by their verdicts."""
+    own = sum(trade.id in verdicts and verdicts[trade.id].waits_for is WaitsFor.US for trade in listed)
+    needs_you = min(own, totals.open)  # both halves of a near match can have an item, and count once
+    return totals._replace(needs_you=needs_you, waits=totals.open - needs_you)
+
+
 def _headline(
     totals: _DayTotals,
     backlog: Backlog | None,
@@ -198,11 +250,12 @@ def _headline(
     parts = [
         format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)
     ]
-    if queued and open_ones and not needs_you:  # "None needs you" would be read as true of the whole queue
-        parts = [words("headline_open", trades=trades, open=open_ones)]
-        parts += [words("headline_queued", count=queued - elsewhere)] if queued > elsewhere else []
-    if elsewhere:
-        parts.append(words("headline_other_days", count=elsewhere))
+    # The day's own count would be read as that of the whole queue.
+    if queued > needs_you:
+        parts = [words("headline_open", trades=trades, open=open_ones)] if open_ones else parts
+        parts.append(words("headline_other_days" if elsewhere == queued else "headline_queued", count=queued))
+    if queue is not None and queue.uninstructed is not None:
+        parts.append(describe_uninstructed(queue.uninstructed))
     if messages:
         parts.append(words("headline_unpublished", count=messages))
     return join_words("join_sentences", parts)
@@ -237,29 +290,17 @@ def _select_rejections(
     ]
 
 
-def _settlement(
-    view: StoreReader,
-    index: TradeIndex,
-    reader: BreakViewer,
-    institution: str,
-    days: tuple[date, date],
-    rows_max: int,
-) -> tuple[OpenCause, ...]:
-    day, today = days
-    found = list_settlement_fails(
-        view, index.list_failing(institution, day), reader, institution, rows_max, day, today=today
-    )
-    return (*found, *list_unknown_answers(view, institution, day))
-
-
 def explain_trade(
     view: StoreReader,
     institution: str,
     reference: str,
     at: datetime,
-    list_approvals: Callable[[QueueItemBuilder, str], Iterable[QueueItem]] = lambda *_: (),
+    add_items: Callable[[QueueItemBuilder, IndexedTrade, dict[str, QueueItem]], None] = lambda *_: None,
 ) -> TradeExplanation | None:
-    """Explain why the latest trade with a reference or id is open; None if the institution has none."""
+    """Explain why the latest trade with a reference or id is open; None if the institution has none.
+
+    add_items: adds the items that come from users and their books.
+    """
     names = find_trade_ids(view, reference, institution)
     known = (read_indexed_trade(view.connection, name, institution) for name in names)
     found = [one for one in known if one is not None and institution in (one.broker, one.investor)]
@@ -269,6 +310,9 @@ def explain_trade(
     own, theirs = (trade.references[role] for role in (reader.role, OTHER[reader.role]))
     group = next(group_breaks([trade], reader)) if found[0].is_open else None
     cause = describe_break(group, on_error=view.report_error) if group is not None else None
+    builder = QueueItemBuilder(view, institution, at)
+    items = list_trade_items(builder, found[0], trade, cause)
+    add_items(builder, found[0], items)
     if cause is None or cause.acts is Acts.THEY:  # an exception that needs the firm goes before a wait
         failing = _failing(view, found[0], reader, institution)
         if cause and failing and failing.acts is not Acts.THEY:
@@ -278,8 +322,7 @@ def explain_trade(
         cause = cause or failing
     correction = suggest_correction(group) if group is not None and group.parted else None
     other = reader.counterparty(trade)
-    builder = QueueItemBuilder(view, institution, at)
-    step, outcome = decide_outcome(builder, found[0], cause, list_approvals(builder, trade.id))
+    step, outcome = describe_outcome(builder, found[0], cause, decide_verdict(items.values()))
     details = _details(cause) if group is None or group.are_pairs else ()
     return TradeExplanation(
         trade=trade.id,
@@ -293,6 +336,7 @@ def explain_trade(
         title=describe_deal(trade),
         **step._asdict(),
         outcome=outcome,
+        is_others_cause=step.acts is Acts.THEY or (cause is not None and cause.acts is Acts.THEY),
         cause=cause.key if cause is not None else None,
         figures=(*list_differing_figures(trade, reader.role), *details),
         rows=build_correction_rows(view, institution, correction) if correction is not None else (),
@@ -323,13 +367,6 @@ def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
             yield FigurePair(
                 account=row.account, field=row.field, name=name, yours=row.yours, theirs=row.theirs
             )
-
-
-def build_viewer(view: StoreReader, institution: str) -> BreakViewer:
-    """Build an institution's viewer: its role, all institutions' names and its term for a correction."""
-    known = view.network_state.now.by_lei
-    names = {lei: view.name_of(lei) for lei in known}
-    return BreakViewer(known[institution].role, names, find_correction_term(view, institution))
 
 
 def _places(trades: Iterable[IndexedTrade]) -> frozenset[Place]:

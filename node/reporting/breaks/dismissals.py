@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from node.core.store.store import fetch_all
+from node.reporting.breaks.queue_models import QueueItem
 
 DISMISS: Final = "dismiss"
 """The `act` of the user action."""
@@ -36,3 +37,13 @@ def filter_dismissed(connection: sqlite3.Connection, institution: str, keys: Ite
     asked = {build_dismissal_id(key): key for key in keys}
     rows = fetch_all(connection, _DISMISSED, institution, json.dumps(list(asked))) if asked else ()
     return {asked[name] for (name,) in rows if name in asked}
+
+
+def drop_dismissed(
+    connection: sqlite3.Connection, institution: str, items: Iterable[QueueItem]
+) -> list[QueueItem]:
+    """Return the items that the institution has not dismissed."""
+    listed = list(items)
+    keys = (item.dismissible for item in listed if item.dismissible)
+    dismissed = filter_dismissed(connection, institution, keys)
+    return [item for item in listed if item.dismissible not in dismissed]

@@ -7,6 +7,9 @@ decimal text; sentences have thousands separators. All times are in UTC.
 from datetime import date, datetime
 from enum import StrEnum
 
+from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
+
 from canonical.identifiers import Lei
 from canonical.result import TradeStatus
 from canonical.trade import BondTerms, Side
@@ -92,6 +95,7 @@ class OpenCause(OutputModel):
     rows: tuple[OpenRow, ...]
     more: int
     habit: bool = False
+    touch: SkipJsonSchema[str | None] = Field(default=None, exclude=True)  # a mismatch's TouchCause
 
 
 class QueuedGroup(OutputModel):
@@ -107,6 +111,17 @@ class QueuedGroup(OutputModel):
     references: tuple[str, ...]
 
 
+class UninstructedMoney(OutputModel):
+    """The agreed trades for which a firm's custodians lack an instruction, whoever is awaited.
+
+    totals: the net amounts of those funds, by currency. complete: false if there are further such trades.
+    """
+
+    trades: int
+    totals: dict[str, str]
+    complete: bool = True
+
+
 class Today(OutputModel):
     """A summary of an institution's trades and breaks on one trade date.
 
@@ -116,6 +131,7 @@ class Today(OutputModel):
     causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
     wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
     fully indexed; None if all are. other_days: the number of work queue items that belong to other days.
+    queue_count: the number of all its items, as on Today. uninstructed: of all days.
 
     No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
@@ -148,6 +164,8 @@ class Today(OutputModel):
     delayed: tuple[OpenCause, ...] = ()
     queued: tuple[QueuedGroup, ...] = ()
     queued_more: int = 0
+    queue_count: int = 0
+    uninstructed: UninstructedMoney | None = None
 
 
 class FigurePair(OutputModel):
@@ -271,3 +289,5 @@ class TradeExplanation(OutputModel):
     delayed: Words | None = None
     bond: BondTerms | None = None
     outcome: FirmOutcome
+    # The cause is another party's to end, even if the firm must chase it. The page then stresses no button.
+    is_others_cause: SkipJsonSchema[bool] = Field(default=False, exclude=True)

@@ -30,10 +30,11 @@ from node.pipeline.trade_view.drafts import read_change_state
 from node.pipeline.trade_view.pairing import find_crowded, find_near_match, find_near_matches
 from node.pipeline.trade_view.shares import read_coverage, read_quantity
 from node.reporting.breaks.causes import BreakFinder
+from node.reporting.breaks.correction_terms import find_correction_term
 from node.reporting.breaks.corrections import CorrectionFinder, find_own_corrected
 from node.reporting.breaks.counterparty_timing import TimingTracker
 from node.reporting.breaks.duplicates import DuplicateFinder
-from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
+from node.reporting.breaks.open_trade import BreakViewer, MissingInput, OpenTrade, UnreleasedReason
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.rejections import RejectionFinder
 from node.reporting.breaks.signed_tariff import check_tariff
@@ -139,6 +140,13 @@ def read_open_trade(view: StoreReader, institution: str, listed: IndexedTrade, a
         partner=find_near_match(view.connection, trade.id),
         corrects=find_own_corrected(view, institution, listed),
     )
+
+
+def build_viewer(view: StoreReader, institution: str) -> BreakViewer:
+    """Build an institution's viewer: its role, all institutions' names and its term for a correction."""
+    known = view.network_state.now.by_lei
+    names = {lei: view.name_of(lei) for lei in known}
+    return BreakViewer(known[institution].role, names, find_correction_term(view, institution))
 
 
 def _read(view: StoreReader, listed: IndexedTrade, securities: SecurityNames) -> OpenTrade:

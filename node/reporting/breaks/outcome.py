@@ -1,7 +1,6 @@
-"""Decide a trade's outcome for one firm: what is agreed, what is live, who acts next and by when."""
+"""One trade's outcome for a firm: its verdict in words, what is agreed, and what is live."""
 
 from calendar import SATURDAY
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from canonical.amounts import plain
@@ -12,9 +11,8 @@ from node.pipeline.history.trade_results import find_last
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.conflict_items import list_trade_items
-from node.reporting.breaks.delays import list_delays
-from node.reporting.breaks.dismissals import filter_dismissed
+from node.reporting.breaks.book_texts import describe_difference
+from node.reporting.breaks.dismissals import drop_dismissed
 from node.reporting.breaks.models import (
     Acts,
     AgreedTerms,
@@ -25,17 +23,17 @@ from node.reporting.breaks.models import (
     WaitsFor,
     Words,
 )
-from node.reporting.breaks.open_trade import OTHER
-from node.reporting.breaks.position_items import list_question_items
+from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_items import build_break_item
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, total_by_currency
 from node.reporting.breaks.revision_items import build_revision_item
-from node.reporting.breaks.settlement_fails import CHASED, CUSTODIAN
-from node.reporting.breaks.statement_items import list_statement_items
+from node.reporting.breaks.settlement_fails import classify_turn
+from node.reporting.breaks.settlement_queue import SettlementQueue
 from node.reporting.breaks.trade_settlement import read_settlement
 from node.reporting.breaks.unlinked_rejections import build_rejection_item
 from node.reporting.breaks.unresolved_rejections import list_trade_rejections
-from node.reporting.breaks.unsettled_items import UnsettledItems
+from node.reporting.breaks.verdicts import TradeVerdict
 from node.reporting.breaks.waiting_items import list_waiting_items
 from node.reporting.trade_index.trades import IndexedTrade
 
@@ -45,8 +43,6 @@ _STATEMENTS = (
     Kind.CONFIRMATION,
     Kind.INVESTOR_CALCULATION,
 )
-_AT_REST = (SettlementState.NONE, SettlementState.CANCELLED)
-_AS_AGREED = (*_AT_REST, SettlementState.INSTRUCTED, SettlementState.SETTLED)
 
 
 class NextStep(NamedTuple):
@@ -58,85 +54,92 @@ class NextStep(NamedTuple):
     step: Words | None = None
 
 
-def decide_outcome(
-    builder: QueueItemBuilder, trade: IndexedTrade, cause: OpenCause | None, approvals: Iterable[QueueItem]
-) -> tuple[NextStep, FirmOutcome]:
-    """Return a trade's next step and outcome. cause: its break, or its first settlement exception."""
-    settlement = read_settlement(builder.view.connection, builder.institution, trade.id)
+def list_trade_items(
+    builder: QueueItemBuilder, trade: IndexedTrade, details: OpenTrade, cause: OpenCause | None
+) -> dict[str, QueueItem]:
+    """Return the work queue's items about one trade, by key. cause: its break, if it is open."""
+    view, lei = builder.view, builder.institution
+    settlement = SettlementQueue.list_trade_items(builder, trade)
     if cause is not None:
-        step = NextStep(cause.title, cause.acts, cause.whose, cause.step)
+        items = [build_break_item(builder, cause, cause.rows, trade, details, files={}), *settlement]
     else:
-        step = _find_pending(builder, trade, settlement) or NextStep(_describe_end(builder, trade))
-    kind = QueueCause.OTHER if trade.is_open else QueueCause.SETTLEMENT
-    deadlines = [builder.find_deadline(trade, kind)] if step.acts else []
-    items = [] if trade.is_open else _list_items(builder, trade, approvals)
-    if items and (cause is None or cause.acts is Acts.THEY or items[0].conflict):
-        item = items[0]
-        step = NextStep(item.title, Acts.YOU, words("party_you"), item.step)
-        if item.cause is not QueueCause.SETTLEMENT:
-            step = step._replace(
-                reason=words("outcome_open_item", ended=words(f"ended_{trade.status}"), item=item.title)
-            )
-    elif cause is not None and cause.whose in CHASED and not trade.is_open and deadlines[0] <= builder.at:
-        step = step._replace(acts=Acts.YOU, whose=words("party_you"))  # the firm must chase, as in its queue
+        changes = (
+            *list_waiting_items(builder, trade),
+            *(build_rejection_item(builder, one, {}) for one in list_trade_rejections(view, lei, trade)),
+            *filter(None, [build_revision_item(builder, trade)]),
+        )
+        items = [*settlement, *drop_dismissed(view.connection, lei, changes)]
+    return {item.key: item for item in items}
+
+
+def describe_outcome(
+    builder: QueueItemBuilder, trade: IndexedTrade, cause: OpenCause | None, verdict: TradeVerdict
+) -> tuple[NextStep, FirmOutcome]:
+    """Put a trade's verdict into words. cause: its break, or its first settlement exception."""
+    settlement = read_settlement(builder.view.connection, builder.institution, trade.id)
+    if verdict.items:
+        step = _describe_verdict(trade, cause, verdict)
+    else:
+        step = _describe_finished(builder, trade, cause, settlement)
     return step, FirmOutcome(
-        waits_for=classify_turn(step.acts, step.whose),
+        waits_for=verdict.waits_for,
         turn=words(f"outcome_turn_{step.acts}", party=step.whose) if step.acts else None,
-        due=min([*deadlines, *(one.deadline for one in items)], default=None),
+        due=verdict.due,
         agreed=_read_agreed(builder, trade),
         settlement=settlement,
+        book_differences=tuple(item.books.key for item in verdict.items if item.books) or None,
     )
 
 
-def classify_turn(acts: Acts | None, whose: Words | None) -> WaitsFor:
-    """Return the group of the party that acts next."""
-    if acts is not Acts.THEY:
-        return WaitsFor.US if acts is not None else WaitsFor.NOBODY
-    return WaitsFor.CUSTODIAN if whose == CUSTODIAN else WaitsFor.THEM
+def _describe_verdict(trade: IndexedTrade, cause: OpenCause | None, verdict: TradeVerdict) -> NextStep:
+    """Describe the first item, after any differences from the firm's books."""
+    sentences = [describe_difference(item.books) for item in verdict.items if item.books]
+    others = [item for item in verdict.items if item.cause is not QueueCause.BOOKS]
+    if not others:
+        reason = join_words("join_sentences", [*sentences, *([cause.title] if cause else [])])
+        return NextStep(reason, Acts.YOU, words("party_you"), words("books_step_trade"))
+    # A colleague's proposal answers the other items.
+    first = next((item for item in others if item.proposal), others[0])
+    step = _describe_item(trade, cause, first)
+    if sentences:
+        return step._replace(reason=join_words("join_sentences", [*sentences, step.reason]))
+    return step
 
 
-def _list_items(
-    builder: QueueItemBuilder, trade: IndexedTrade, approvals: Iterable[QueueItem]
-) -> list[QueueItem]:
-    """List the work queue's open items about a trade, other than a break or settlement exception."""
-    view, lei = builder.view, builder.institution
-    items = (
-        *approvals,
-        *list_trade_items(builder, trade),
-        *list_question_items(builder, trade.id),
-        *list_waiting_items(builder, trade),
-        *(build_rejection_item(builder, one, {}) for one in list_trade_rejections(view, lei, trade)),
-        *filter(None, [build_revision_item(builder, trade)]),
-        *list_statement_items(builder, trade.id),
-        *UnsettledItems().list_items(builder, trade.id),
-    )
-    return [one for one in items if not filter_dismissed(view.connection, lei, [one.dismissible or one.key])]
+def _describe_item(trade: IndexedTrade, cause: OpenCause | None, item: QueueItem) -> NextStep:
+    if (
+        cause is not None
+        and item.conflict is None
+        and classify_turn(cause.acts, cause.whose) is item.waits_for
+    ):
+        return NextStep(cause.title, cause.acts, cause.whose, cause.step)
+    if cause is not None and (trade.is_open or item.awaited):  # the firm chases what this cause waits for
+        reason = cause.title
+    elif item.cause is not QueueCause.SETTLEMENT:
+        reason = words("outcome_open_item", ended=words(f"ended_{trade.status}"), item=item.title)
+    elif item.awaited:
+        reason = join_words("join_sentences", (words(f"ended_{trade.status}"), item.title))
+    else:
+        reason = item.title
+    if item.waits_for is WaitsFor.US:
+        return NextStep(reason, Acts.YOU, words("party_you"), item.step)
+    return NextStep(reason, Acts.THEY, item.awaited, item.step)
 
 
-def _find_pending(
-    builder: QueueItemBuilder, trade: IndexedTrade, settlement: SettlementSummary
-) -> NextStep | None:
-    """Find what is left of a trade without a break or exception. Only a known good state leaves nothing."""
-    view, lei, state = builder.view, builder.institution, settlement.state
-    if trade.status is TradeStatus.UNKNOWN:
-        return None
+def _describe_finished(
+    builder: QueueItemBuilder, trade: IndexedTrade, cause: OpenCause | None, settlement: SettlementSummary
+) -> NextStep:
+    """Describe a trade without an item. Only one that Yakujo has carried through says that all is well."""
+    if cause is not None:  # a person has dismissed it, or its settlement date has passed
+        return NextStep(cause.title, step=words("outcome_off_queue"))
+    if settlement.state is not SettlementState.MANUAL:
+        return NextStep(_describe_end(builder, trade))
     ended = words(f"ended_{trade.status}")
-    for delay in list_delays(view, lei, trade.trade_date, 0, trade.id):
-        return NextStep(ended, delay.acts, delay.whose, delay.step)
-    if state in (_AS_AGREED if trade.status is TradeStatus.MATCH_AGREED else _AT_REST):
-        return None
-    if state is SettlementState.SENDING:
-        return NextStep(
-            join_words("join_sentences", (ended, words("outcome_undelivered"))), Acts.THEY, CUSTODIAN
-        )
-    funds = list_settlement_statuses(view.connection, lei, trade.id)
+    funds = list_settlement_statuses(builder.view.connection, builder.institution, trade.id)
     known = [one.hold.known_as or "" for one in funds if one.hold is not None]
-    if state is SettlementState.MANUAL and known and all(known):
-        reason = join_words("join_sentences", (ended, words("outcome_known_as", references=", ".join(known))))
-        return NextStep(reason, Acts.YOU, words("party_you"), words("outcome_known_as_step"))
-    code = "outcome_by_hand" if state is SettlementState.MANUAL else "outcome_unfinished"
-    reason = join_words("join_sentences", (ended, words(code, state=settlement.label)))
-    return NextStep(reason, Acts.YOU, words("party_you"), words(f"{code}_step"))
+    code = "outcome_known_as" if known and all(known) else "outcome_by_hand"
+    reason = join_words("join_sentences", (ended, words(code, references=", ".join(known))))
+    return NextStep(reason, step=words(f"{code}_step"))
 
 
 def _describe_end(builder: QueueItemBuilder, trade: IndexedTrade) -> Words:

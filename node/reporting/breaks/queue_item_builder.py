@@ -3,8 +3,9 @@
 from calendar import SATURDAY
 from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
 from functools import cache, partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import gross_of
@@ -21,19 +22,30 @@ from node.consortium.network_state.market_rules import (
 )
 from node.consortium.setup.cut_offs import CutOff, select_cut_off
 from node.core.store.archive_table import count_entries
-from node.pipeline.settlement.fund_status import build_fund_status
-from node.pipeline.settlement.records import load_instructions
+from node.pipeline.settlement.fund_status import FundSettlementStatus, build_fund_status
+from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.trade_view.sides import list_requested_dates
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
+from node.reporting.breaks.uninstructed import list_uninstructed
+from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.eventful_trades import PASSING
 from node.reporting.trade_index.trades import IndexedTrade
 
 NO_NAME: Final = "–"  # in place of a reference that could not be read
 END_OF_DAY: Final = time(23, 59, 59)
+_CHASE_AT_LATEST: Final = timedelta(hours=1)  # before the deadline
 _EXPOSED: Final = (Standing.INSTRUCTED, Standing.CANCELLING, Standing.KEPT)
 _ACCEPTED: Final = (Standing.INSTRUCTED, Standing.SETTLED, Standing.CANCELLED)
+
+
+class _InstructedFunds(NamedTuple):
+    """A trade's instructions at one firm, and their status, both by `account_key`."""
+
+    records: dict[str, list[InstructionRecord]]
+    statuses: dict[str, FundSettlementStatus]
 
 
 class QueueItemBuilder:
@@ -45,6 +57,7 @@ class QueueItemBuilder:
         self._position = count_entries(view.connection)
         self._clock = cache(partial(clock_for_security, view.network_state.now))
         self._deadlines: dict[tuple[str, str, date, str], datetime] = {}
+        self._funds: tuple[str, _InstructedFunds] | None = None  # of the trade that was read last
 
     def for_trade(
         self, trade: IndexedTrade, cause: QueueCause, *, due_by_cut_off: bool = False, **fields: Any
@@ -63,6 +76,7 @@ class QueueItemBuilder:
             "trade": self._describe(trade, clock),
             "amount": amount,
             "currency": trade.currency if amount is not None else None,
+            "uninstructed": self.list_uninstructed(trade, cause),
         }
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found | fields)
 
@@ -80,11 +94,11 @@ class QueueItemBuilder:
         is_settlement = cause is QueueCause.SETTLEMENT
         if trade.is_open and trade.status is not TradeStatus.CHANGE_REQUESTED and not is_settlement:
             return self._matching_deadline(trade, clock)
-        funds = load_instructions(connection, self._instructing_firm, trade.id).values()
+        instructed = self._load_funds(trade.id)
+        funds, statuses = instructed.records.values(), instructed.statuses.values()
         exposed = (one.instruction for records in funds for one in records if one.standing in _EXPOSED)
         requested = list_requested_dates(connection, trade.id) if trade.is_open else ()
         day = min([trade.settlement_date, *requested, *(one.terms.settlement_date for one in exposed)])
-        statuses = (build_fund_status(connection, records) for records in funds)
         may_change = trade.is_open or not is_settlement
         needs_message = any(
             may_change or one.is_second or one.contradicted_by or one.standing not in _ACCEPTED
@@ -105,6 +119,39 @@ class QueueItemBuilder:
     def has_day_ended(self, trade: IndexedTrade, day: date) -> bool:
         """Return whether a day has ended in a trade's market."""
         return self._clock(trade.isin, trade.trade_date, trade.market_country).at(self.at).date() > day
+
+    def is_time_to_chase(self, trade: IndexedTrade, deadline: datetime) -> bool:
+        """Return whether a firm must stop waiting for another party, to make its custodian's cut-off."""
+        if self.at >= deadline - _CHASE_AT_LATEST:
+            return True
+        # The other party gets time to respond. Else every trade that settles tomorrow would need a person.
+        changed = read_entry_time(self.view.connection, trade.changed or trade.opened)
+        if self.at < changed + timedelta(microseconds=PASSING):
+            return False
+        # A whole business day includes office hours, even if the cut-off is at night or early on a Monday.
+        clock = self._clock(trade.isin, trade.trade_date, trade.market_country)
+        local = clock.at(deadline)
+        day_before = self._count_back(replace(trade, settlement_date=local.date()), clock, 1)
+        return self.at >= min(clock.moment(day_before, local.time()), deadline - timedelta(days=1))
+
+    def list_uninstructed(self, trade: IndexedTrade, cause: QueueCause) -> tuple[tuple[str, Decimal], ...]:
+        """List currency and amount of each uninstructed fund, if an item of this cause reports them."""
+        # A guest instructs by itself, and must not see its sponsor's instructions.
+        if self._instructing_firm != self.institution:
+            return ()
+        # A trade stays agreed while a change is requested, and the request is then its only item.
+        is_exception = trade.status is TradeStatus.MATCH_AGREED and cause is QueueCause.SETTLEMENT
+        if not is_exception and trade.status is not TradeStatus.CHANGE_REQUESTED:
+            return ()
+        statuses = self._load_funds(trade.id).statuses
+        return tuple(list_uninstructed(self.view.connection, self.institution, trade.id, statuses))
+
+    def _load_funds(self, trade: str) -> _InstructedFunds:
+        if self._funds is None or self._funds[0] != trade:
+            records = load_instructions(self.view.connection, self._instructing_firm, trade)
+            statuses = {key: build_fund_status(self.view.connection, own) for key, own in records.items()}
+            self._funds = trade, _InstructedFunds(records, statuses)
+        return self._funds[1]
 
     @property
     def _instructing_firm(self) -> str:

@@ -18,7 +18,7 @@ from canonical.trade import Side
 from node.core.base.output_model import OutputModel
 from node.reporting.breaks.book_models import BookDifference, BooksStatus
 from node.reporting.breaks.cures import CureOffer
-from node.reporting.breaks.models import FigurePair, WaitsFor, Words
+from node.reporting.breaks.models import FigurePair, UninstructedMoney, WaitsFor, Words
 
 
 class QueueCause(StrEnum):
@@ -223,6 +223,10 @@ class QueueItem(OutputModel):
     # For the page's columns, where no field above has the values. The page reads an amendment's itself.
     columns: SkipJsonSchema[ColumnValues | None] = Field(default=None, exclude=True)
     is_amendment: SkipJsonSchema[bool] = Field(default=False, exclude=True)
+    # The party for which the trade waits, also after the firm has to chase it.
+    awaited: SkipJsonSchema[Words | None] = Field(default=None, exclude=True)
+    # The currency and net amount of each agreed fund of the trade that is not instructed.
+    uninstructed: SkipJsonSchema[tuple[tuple[str, Decimal], ...]] = Field(default=(), exclude=True)
 
 
 class Backlog(OutputModel):
@@ -245,6 +249,7 @@ class WorkQueue(OutputModel):
     backlog: set while more than a few received messages are being processed, or one has waited long.
     books: the comparison with the firm's blotters; None if it has sent none, and none is due.
     cures: the offers that would end recurring causes, the most frequent first.
+    uninstructed: of the whole queue and the waiting trades, without filters.
     """
 
     institution: str
@@ -260,6 +265,7 @@ class WorkQueue(OutputModel):
     backlog: Backlog | None = None
     books: BooksStatus | None = None
     cures: tuple[CureOffer, ...] = ()
+    uninstructed: UninstructedMoney | None = None
 
 
 class QueueFilter(OutputModel):

@@ -13,6 +13,7 @@ from canonical.fee_text import parse_fees
 from canonical.message import Role
 from canonical.result import Difference, DraftDifference, Status, TradeStatus, parting
 from node.reporting.breaks.open_trade import OTHER, MissingInput, OpenTrade, TariffCheck, UnreleasedReason
+from node.reporting.breaks.touch_causes import TouchCause
 
 REFUSING = ("affirmation", "response")
 """The fields in which one side rejects the other's figures. The value is its reason."""
@@ -66,6 +67,7 @@ class BreakReason:
     acts: the sides that must act; empty if both wait for a third party. by: the side that the reason is
     about, if any. cause: the diagnosis. parted: the mismatches that it explains. says: the reason given for a
     rejection. alike: what else trades must share to be grouped. inconsistent: that fund and value.
+    touch: the cause under which Reports counts a mismatch. method: how the sides round, as far as is known.
     """
 
     kind: Kind
@@ -76,6 +78,8 @@ class BreakReason:
     says: str = ""
     alike: tuple[str, ...] = ()
     inconsistent: tuple[str | None, Difference] | None = None
+    touch: TouchCause | None = None
+    method: tuple[str, ...] = ()
 
 
 UNSENT = (Kind.ONE_SIDED, Kind.SPLIT, Kind.FIGURES, Kind.WORD, Kind.OWN)

@@ -29,7 +29,7 @@ from node.pipeline.trade_view.own_terms import ARE_AGREED
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.break_texts import acting_party
 from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail, detail_name
-from node.reporting.breaks.models import Acts, OpenCause, OpenRow, Words
+from node.reporting.breaks.models import Acts, OpenCause, OpenRow, WaitsFor, Words
 from node.reporting.breaks.open_trade import BreakViewer
 from node.reporting.breaks.settlement_exceptions import list_exceptions, who_supplies
 from node.reporting.breaks.unproven_trades import find_unproven_funds
@@ -40,7 +40,7 @@ from node.reporting.trade_index.trades import IndexedTrade
 KEY_CHARACTERS = 12
 CUSTODIAN = words("party_custodian")
 PROVIDER = words("party_provider")
-CHASED = (CUSTODIAN, PROVIDER)  # a firm waits for them until the deadline, and must then chase them
+CHASED = (CUSTODIAN, PROVIDER)  # a firm waits for them until it is time to chase them
 _ENDED_BY_PROVIDER = ("release_quarantine", "release_no_receiver")  # the firm has a remedy for other holds
 GONE = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 _UNCANCELLED = (Standing.CANCELLING, Standing.KEPT)
@@ -287,6 +287,13 @@ def _cause(
         rows=tuple(_row(one, reader.role, securities) for one in found[:rows_max]),
         more=max(0, len(found) - rows_max),
     )
+
+
+def classify_turn(acts: Acts | None, whose: Words | None) -> WaitsFor:
+    """Return the group of the party that acts next."""
+    if acts is not Acts.THEY:
+        return WaitsFor.US if acts is not None else WaitsFor.NOBODY
+    return WaitsFor.CUSTODIAN if whose == CUSTODIAN else WaitsFor.THEM
 
 
 def fail_key(other: str, fail_text: FailText) -> str:

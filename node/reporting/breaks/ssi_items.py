@@ -24,11 +24,11 @@ SSI_GROUP = "settlement-ssi"
 _GAPS_MAX = 10  # in one item; the others appear as these are closed
 
 
-def list_ssi_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
+def list_ssi_items(builder: QueueItemBuilder, only: str = "") -> Iterator[QueueItem]:
     """Yield the items, except while a change of their trade awaits consent. To dismiss one is to keep it."""
     connection, lei = builder.view.connection, builder.institution
     for one in list_contradicted(connection, lei, builder.at.date() - timedelta(days=1)):
-        trade = read_indexed_trade(connection, one.trade, lei)
+        trade = read_indexed_trade(connection, one.trade, lei) if only in ("", one.trade) else None
         if trade is not None and trade.status is TradeStatus.MATCH_AGREED:
             key, instruction = build_keep_key(one), one.instruction
             source = "guest_ssi" if one.is_of_guest else "ssi"

@@ -22,7 +22,7 @@ from node.reporting.stats.tally import on_time_ratio, summarize_durations
 Key = TypeVar("Key", bound=Hashable)
 
 TRADES, BREAKS, TIMED, FAILS = "trades", "breaks", "timed", "fails"
-CAUSE_PREFIX = "cause."
+CAUSE_PREFIX = "cause."  # no page links to these figures, but addresses that users have saved do
 NO_CAUSE = Cause("")  # of a break in which no field differs, such as funds that do not add up
 _MINUTE = 60_000_000  # microseconds
 _LIMITS = (_MINUTE, 15 * _MINUTE, 60 * _MINUTE, 4 * 60 * _MINUTE, 24 * 60 * _MINUTE)
@@ -65,7 +65,7 @@ def select_trades(trades: Iterable[PeriodTrade], figure: str, currency: str = ""
 
 @dataclass(slots=True)
 class PeriodFigures:
-    """The figures of some trades. counts: trades by figure. amounts: of causes and fails, by currency."""
+    """The figures of some trades. counts: trades by figure. amounts: of fails, by currency."""
 
     counts: Counter[str] = field(default_factory=Counter)
     amounts: dict[str, dict[str, Decimal]] = field(default_factory=dict)
@@ -75,7 +75,7 @@ class PeriodFigures:
         """Count a trade."""
         for name in name_figures(trade):
             self.counts[name] += 1
-            if name.startswith(CAUSE_PREFIX) or name == trade.fail:
+            if name == trade.fail:
                 add_amount(self.amounts.setdefault(name, {}), trade)
         if trade.statistics.to_match is not None:
             self._times.append(trade.statistics.to_match)
@@ -94,12 +94,6 @@ class PeriodFigures:
     def to_match(self) -> Span:
         """The median and 95th percentile of the time to match."""
         return summarize_durations(self._times)
-
-    @property
-    def causes(self) -> list[str]:
-        """The names of the causes' figures, the one with the most trades first."""
-        names = (name for name in self.counts if name.startswith(CAUSE_PREFIX))
-        return sorted(names, key=lambda name: (-self.counts[name], name))
 
 
 def sum_figures(trades: Iterable[PeriodTrade]) -> PeriodFigures:

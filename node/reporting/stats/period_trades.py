@@ -4,7 +4,6 @@ The trade index says which trades there are. Each is counted once and then cache
 cost depends on the period and not on the store's history.
 """
 
-import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, time
@@ -14,12 +13,10 @@ from threading import Lock
 from typing import NamedTuple
 
 from adapters.clock import monotonic
-from canonical.message import Role
 from node.core.store import outcome_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.reporting.breaks.open_trade import BreakViewer
-from node.reporting.breaks.settlement_fails import find_settlement_issues
+from node.reporting.breaks.queue_models import QueueItem
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.final_counts import MatchCutoffs
 from node.reporting.stats.outcome_counter import TradeCount, count_each_trade
@@ -27,23 +24,15 @@ from node.reporting.stats.report_builder import DEFAULT_CUTOFF
 from node.reporting.stats.store_extract import extract_trades
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.period_rows import PeriodRow, list_period
-from node.reporting.trade_index.row_conversion import read_indexed_trade
 
 TRADES_MAX = 250_000  # per report
-FAILS_MAX = 5_000  # per report; they are not cached
 CACHED_MAX = 2 * TRADES_MAX
 BATCH = 500  # trades per extract
 
-_INSTRUCTED = """SELECT DISTINCT trade FROM instruction
-    WHERE institution = ? AND trade IN (SELECT value FROM json_each(?))"""
 _UNINDEXED = """
     SELECT COUNT(*), MAX(position) FROM decided WHERE finality = 'disputed'
     UNION ALL SELECT COUNT(*), MAX(position) FROM act WHERE act LIKE '{"act":"shred"%'
 """  # disputes and destroyed days: they can change a trade's statistics and leave its row as it is
-
-
-class TooManyFailsError(Exception):
-    """A period has more than FAILS_MAX trades that may fail to settle."""
 
 
 class TradeOutcome(StrEnum):
@@ -97,11 +86,17 @@ class PeriodCounter:
         self._mark: object = None
 
     def count(
-        self, store: StoreReader, period: Period, today: date, seconds_max: float
+        self,
+        store: StoreReader,
+        period: Period,
+        today: date,
+        seconds_max: float,
+        items: Iterable[QueueItem] = (),
     ) -> list[PeriodTrade] | Progress:
         """Return a period's trades, latest first, or the progress if `seconds_max` was not enough.
 
-        The next call continues the work. Raises StatisticsError, IndexUnusableError, TooManyFailsError.
+        The next call continues the work. Raises StatisticsError, IndexUnusableError.
+        items: the firm's settlement items, which decide what fails.
         """
         until = monotonic() + seconds_max
         rows = _list_rows(store, period)
@@ -117,7 +112,7 @@ class PeriodCounter:
             counts = [self._cached[row.id][1] for row in rows]
         finally:
             self._lock.release()
-        fails = dict(_find_fails(store, period.institution, rows, today))
+        fails = dict(_find_fails(items, today))
         return list(_classify(store, period, fails, zip(rows, counts, strict=True)))
 
     def _expire(self, store: StoreReader, rows: Sequence[PeriodRow]) -> None:
@@ -175,25 +170,7 @@ def _classify(
         yield PeriodTrade(row, count, standing, fails.get(row.id))
 
 
-def _find_fails(
-    store: StoreReader, institution: str, rows: Iterable[PeriodRow], today: date
-) -> Iterator[tuple[str, Fail]]:
-    """Yield the trades with a settlement problem that concerns this firm, as Today decides it."""
-    marked = {
-        row.id: max(row.trade_date, row.settlement_date) < today.toordinal() for row in rows if row.would_fail
-    }
-    late = [name for name, is_late in marked.items() if is_late]
-    suspects = [name for name, is_late in marked.items() if not is_late]
-    for first in range(0, len(late), BATCH):  # after the settlement date, only instructions count
-        among = json.dumps(late[first : first + BATCH])
-        statement = declare(_INSTRUCTED, "instruction", texts=2)
-        suspects += [name for (name,) in fetch_all(store.connection, statement, institution, among)]
-    if len(suspects) > FAILS_MAX:
-        raise TooManyFailsError
-    for name in suspects:
-        trade = read_indexed_trade(store.connection, name, institution)
-        if trade is None:
-            continue
-        reader = BreakViewer(Role.BROKER if trade.broker == institution else Role.INVESTOR, {})
-        if next(find_settlement_issues(store, trade, reader, institution, is_late=marked[name]), None):
-            yield name, Fail.OVERDUE if marked[name] else Fail.AT_RISK
+def _find_fails(items: Iterable[QueueItem], today: date) -> Iterator[tuple[str, Fail]]:
+    for item in items:
+        if item.trade is not None:
+            yield item.trade.id, Fail.OVERDUE if item.trade.settlement_date < today else Fail.AT_RISK

@@ -4,7 +4,7 @@ Unlike the other statistics these are local: only this node knows its clients' r
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
 from decimal import ROUND_DOWN, ROUND_UP, Decimal
@@ -16,6 +16,9 @@ from canonical.identifiers import Lei
 from node.core.base.output_model import OutputModel
 from node.reporting.breaks.cures import CURES, CureKind, describe_cure, name_cause
 from node.reporting.breaks.models import Words
+from node.reporting.breaks.open_touches import list_open_touches
+from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.settlement_queue import list_settlement_problems
 from node.reporting.breaks.touch_causes import Touch, TouchCause
 from node.reporting.breaks.touches import TouchReader
 from node.reporting.inspection.store_reader import StoreReader
@@ -81,12 +84,25 @@ class TouchCounter:
         self._reader, self._seconds_max = TouchReader(), seconds_max
 
     def read(
-        self, view: StoreReader, index: TradeIndex, lei: str, days: DateRange, at: datetime
+        self,
+        view: StoreReader,
+        index: TradeIndex,
+        lei: str,
+        days: DateRange,
+        at: datetime,
+        *,
+        problems: Iterable[QueueItem] | None = None,
     ) -> list[Touch]:
-        """List a firm's touches; a former guest's count for its successor. Raises TouchesPendingError."""
+        """List a firm's touches; a former guest's count for its successor. Raises TouchesPendingError.
+
+        problems: from `list_settlement_problems`, if the caller has them already.
+        """
         found = self._reader.read(
             view, index, lei, (days.first, days.last), at, seconds_max=self._seconds_max
         )
+        if problems is None:
+            problems = list_settlement_problems(view, index, lei, days, at)
+        found = [*found, *list_open_touches(problems, found)]
         present = view.network_state.guests.get_present_firm
         return [
             replace(one, counterparty=present(one.counterparty)) if is_guest_id(one.counterparty) else one

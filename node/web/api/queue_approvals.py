@@ -1,17 +1,14 @@
 """The work queue's approvals: colleagues' proposals, and rule changes that the counterparty has signed."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import date, datetime, timedelta
+from datetime import date, timedelta
 from typing import Final
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserAction
-from node.reporting.books.book_items import add_book_differences
 from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.day_summary import explain_trade
-from node.reporting.breaks.models import TradeExplanation
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
 from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
@@ -69,16 +66,9 @@ class ApprovalItems:
         return [*older, *list_proposals(view, institution, today=today)]
 
 
-def explain_with_approvals(
-    view: StoreReader, lei: str, reference: str, at: datetime
-) -> TradeExplanation | None:
-    """Explain a trade to a firm's users, for whom a colleague's proposal is an open item too."""
-
-    def list_items(builder: QueueItemBuilder, trade: str) -> Iterator[QueueItem]:
-        return _list_trade_items(builder, list_proposals(view, lei, trade=trade), {})
-
-    why = explain_trade(view, lei, reference, at, list_items)
-    return why and add_book_differences(view, lei, why)
+def list_trade_approvals(builder: QueueItemBuilder, trade: str) -> Iterator[QueueItem]:
+    """Yield the proposals for one trade."""
+    return _list_trade_items(builder, list_proposals(builder.view, builder.institution, trade=trade), {})
 
 
 def _list_trade_items(

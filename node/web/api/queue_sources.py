@@ -6,24 +6,19 @@ from typing import Final
 
 from node.reporting.books.book_items import add_book_items
 from node.reporting.breaks.book_models import BooksStatus
-from node.reporting.breaks.conflict_items import ConflictItems
-from node.reporting.breaks.dismissals import filter_dismissed
-from node.reporting.breaks.models import WaitsFor
-from node.reporting.breaks.position_items import list_question_items
+from node.reporting.breaks.dismissals import drop_dismissed
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_items import SettlementItems
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.relationship_items import list_relationship_items
 from node.reporting.breaks.revision_items import RevisionItems
+from node.reporting.breaks.settlement_items import list_unknown_answer_items
+from node.reporting.breaks.settlement_queue import SettlementQueue
 from node.reporting.breaks.ssi_items import (
     list_choice_items,
     list_gap_items,
     list_market_items,
-    list_ssi_items,
 )
-from node.reporting.breaks.statement_items import list_statement_items
 from node.reporting.breaks.unresolved_rejections import UnresolvedRejections
-from node.reporting.breaks.unsettled_items import UnsettledItems
 from node.reporting.breaks.waiting_items import list_waiting_items
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
@@ -39,9 +34,7 @@ class CachingListers:
 
     revisions: RevisionItems = field(default_factory=RevisionItems)
     approvals: ApprovalItems = field(default_factory=ApprovalItems)
-    settlement: SettlementItems = field(default_factory=SettlementItems)
-    conflicts: ConflictItems = field(default_factory=ConflictItems)
-    unsettled: UnsettledItems = field(default_factory=UnsettledItems)
+    settlement: SettlementQueue = field(default_factory=SettlementQueue)
     uploads: UnsentUploadItems = field(default_factory=UnsentUploadItems)
 
 
@@ -85,15 +78,13 @@ def _unless_dismissed(list_items: Callable[[QueueItemBuilder], Iterable[QueueIte
     return lambda reading: _drop_dismissed(reading.builder, list(list_items(reading.builder)))
 
 
-def _drop_dismissed(builder: QueueItemBuilder, items: Sequence[QueueItem]) -> list[QueueItem]:
-    keys = (one.dismissible for one in items if one.dismissible)
-    dismissed = filter_dismissed(builder.view.connection, builder.institution, keys)
-    return [one for one in items if one.dismissible not in dismissed]
+def _drop_dismissed(builder: QueueItemBuilder, items: Iterable[QueueItem]) -> list[QueueItem]:
+    return drop_dismissed(builder.view.connection, builder.institution, items)
 
 
 def _list_with_book_differences(reading: QueueReading) -> Iterable[QueueItem]:
     items = dict(reading.items)
-    reading.books = add_book_items(reading.builder, reading.index, items, reading.failing)
+    reading.books = add_book_items(reading.builder, reading.index, items)
     return items.values()
 
 
@@ -101,28 +92,26 @@ ITEM_SOURCES: Final[tuple[ItemSource, ...]] = (
     # These three use the trade's id as their key, so a trade shows only the last of them.
     # Corrected rules would change an agreed trade. That is only an offer, and yields to anything due.
     lambda reading: reading.listers.revisions.list_items(reading.builder, reading.index, reading.seconds_max),
-    # A break, a request or a rejection needs the firm, or the counterparty is overdue.
-    lambda reading: (one for one in reading.breaks if one.waits_for is WaitsFor.US),
+    # A break, a request or a rejection needs the firm, or the trade waits for the counterparty.
+    lambda reading: reading.breaks,
     # A colleague has proposed the answer, so the approval is all that is left. It shows the break's figures.
     lambda reading: reading.listers.approvals.list_items(reading.builder, reading.items),
     #
     # These have keys of their own: a trade's break must not hide an instruction that is held or failing.
-    lambda reading: reading.listers.settlement.list_items(reading.builder, reading.failing, reading.rejected),
-    lambda reading: reading.listers.unsettled.list_items(reading.builder),
-    lambda reading: list_statement_items(reading.builder),
+    lambda reading: reading.listers.settlement.list_items(reading.builder, reading.failing),
+    #
+    # These have no trade of the firm. A source with one also belongs in `trade_explanation`.
+    lambda reading: _drop_dismissed(
+        reading.builder, list_unknown_answer_items(reading.builder, reading.rejected.answers)
+    ),
     lambda reading: reading.listers.uploads.list_items(reading.builder),
     _unless_dismissed(list_waiting_items),
     _unless_dismissed(list_people_items),
     _unless_dismissed(list_guest_change_items),
-    _unless_dismissed(list_ssi_items),
     _unless_dismissed(list_choice_items),
     _unless_dismissed(list_market_items),
     _unless_dismissed(list_gap_items),
-    _unless_dismissed(list_question_items),
     _unless_dismissed(list_relationship_items),
-    lambda reading: _drop_dismissed(
-        reading.builder, list(reading.listers.conflicts.list_items(reading.builder))
-    ),
     lambda reading: _drop_dismissed(reading.builder, list(reading.of_guests)),
     #
     # The books come last: a difference is noted on its trade's settlement item, where there is one.

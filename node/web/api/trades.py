@@ -24,8 +24,8 @@ from node.reporting.breaks.trade_settlement import read_settlement_state
 from node.reporting.inspection.released_state import ReleasedState, read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import build_trade_row, find_trade_ids
-from node.web.api.queue_approvals import explain_with_approvals
 from node.web.api.third_party_trades import build_third_party_trade, find_candidate_trades, is_known_reference
+from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.trade_models import (
     ListedTrade,
     TradeListQuery,

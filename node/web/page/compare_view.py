@@ -15,9 +15,10 @@ from node.pipeline.clients.blotter_folder import DRAFT, READ, BlotterFolder, Blo
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.limits import LINK_BYTES_MAX, LINK_ROWS_MAX
-from node.reporting.books.book_items import PATH, describe_difference
+from node.reporting.books.book_items import PATH
 from node.reporting.books.results import load_result
 from node.reporting.breaks.book_models import BookDifference
+from node.reporting.breaks.book_texts import describe_difference
 from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader

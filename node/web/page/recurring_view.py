@@ -17,8 +17,7 @@ from node.operations.governance.statements import build_document
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.break_groups import group_breaks
 from node.reporting.breaks.causes import break_key
-from node.reporting.breaks.day_summary import build_viewer
-from node.reporting.breaks.open_trade_reader import OpenTradeReader
+from node.reporting.breaks.open_trade_reader import OpenTradeReader, build_viewer
 from node.reporting.breaks.rule_offers import (
     draft_cure,
     draft_unchanged,

@@ -11,18 +11,18 @@ from typing import Any
 
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.settlement_queue import list_settlement_problems
 from node.reporting.breaks.touch_causes import Touch
 from node.reporting.breaks.touches import TouchesPendingError
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, select_trades
 from node.reporting.stats.period_trades import (
-    FAILS_MAX,
     TRADES_MAX,
     Period,
     PeriodCounter,
     PeriodTrade,
     Progress,
-    TooManyFailsError,
 )
 from node.reporting.stats.touch_figures import TouchCounter, build_touch_report
 from node.reporting.trade_index.index import TradeIndex
@@ -62,12 +62,18 @@ class _Counted:
     query: Mapping[str, str]
     address: ReportAddress
     trades: list[PeriodTrade]
+    problems: list[QueueItem]
     now: datetime
 
     def list_touches(self, counter: TouchCounter) -> list[Touch]:
         """List the touches of these trades, and of messages without one. Raises TouchesPendingError."""
         found = counter.read(
-            self.store, self.index, self.reader.rights.institution, self.address.days, self.now
+            self.store,
+            self.index,
+            self.reader.rights.institution,
+            self.address.days,
+            self.now,
+            problems=self.problems,
         )
         other = self.store.network_state.guests.get_present_firm(self.address.counterparty)
         return [one for one in found if other in ("", one.counterparty)]
@@ -112,16 +118,19 @@ def _build(
     try:
         address = parse_report_address(query, latest)
         values = _chooser(store, reader, address)
-        found = _count(counter, store, Period(firm, address.days, address.counterparty, address.by), today)
+        period = Period(firm, address.days, address.counterparty, address.by)
+        _check_period(store, period)
+        problems = list_settlement_problems(store, index, firm, address.days, now)
+        found = counter.count(store, period, today, COUNT_SECONDS, problems)
         is_indexed = complete_from is None or complete_from <= address.days.first
         if isinstance(found, Progress) or not is_indexed:
             values["progress"] = found if isinstance(found, Progress) else None
             return ViewResult("reports_waiting.html", values, HTTPStatus.SERVICE_UNAVAILABLE)
-        template, more = present(_Counted(store, index, reader, query, address, found, now))
+        template, more = present(_Counted(store, index, reader, query, address, found, problems, now))
     except TouchesPendingError:
         return ViewResult("reports_waiting.html", values | {"progress": None}, HTTPStatus.SERVICE_UNAVAILABLE)
     except ReportAddressError as error:
-        limits = {"days": DAYS_MAX, "trades": TRADES_MAX, "fails": FAILS_MAX}
+        limits = {"days": DAYS_MAX, "trades": TRADES_MAX}
         values |= {"wrong": get_translator(reader.language)(str(error), **limits), "typed": query}
         return ViewResult("reports_waiting.html", values, HTTPStatus.BAD_REQUEST)
     return ViewResult(template, values | more)
@@ -151,18 +160,12 @@ def _is_visible(store: StoreReader, firm: str, other: str) -> bool:
     )
 
 
-def _count(
-    counter: PeriodCounter, store: StoreReader, period: Period, today: date
-) -> list[PeriodTrade] | Progress:
+def _check_period(store: StoreReader, period: Period) -> None:
     if period.counterparty and not _is_visible(store, period.institution, period.counterparty):
         raise ReportAddressError("reports_wrong_counterparty")
     sizes = count_period(store.settings.data_folder, period.institution, period.days)
     if sum(size for lei, size in sizes.items() if period.counterparty in ("", lei)) > TRADES_MAX:
         raise ReportAddressError("reports_wrong_size")
-    try:
-        return counter.count(store, period, today, COUNT_SECONDS)
-    except TooManyFailsError:
-        raise ReportAddressError("reports_wrong_size") from None
 
 
 def _report(counter: TouchCounter, counted: _Counted) -> tuple[str, dict[str, Any]]:
@@ -172,7 +175,17 @@ def _report(counter: TouchCounter, counted: _Counted) -> tuple[str, dict[str, An
     firm = counted.reader.rights.institution
     touches = build_touch_report(counted.store, firm, address.days, counted.list_touches(counter), days)
     rows = [(touches, one) for one in touches.causes]
-    return "reports.html", {"tables": tables, "touches": touches, "touch_rows": rows, "durations": DURATIONS}
+    # The ranking has the most frequent cause first, so that one is written last.
+    main_causes = {
+        one.counterparty_lei: f"touch.{one.cause}" for one in reversed(touches.causes) if one.trades
+    }
+    return "reports.html", {
+        "tables": tables,
+        "main_causes": main_causes,
+        "touches": touches,
+        "touch_rows": rows,
+        "durations": DURATIONS,
+    }
 
 
 def _figure_trades(counter: TouchCounter, counted: _Counted) -> tuple[str, dict[str, Any]]:

@@ -20,6 +20,7 @@ from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.reasons import Kind
+from node.reporting.breaks.uninstructed import describe_uninstructed
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
@@ -78,6 +79,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "table": table,
         "timings": await _load_timings(sources, reader, table.shown.items, at.date()) if asked.tab else {},
         "lapses": await _load_lapses(sources, reader),
+        "uninstructed": queue.uninstructed and describe_uninstructed(queue.uninstructed),
         "backlog": queue.backlog,
         "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
         "to_affirm": sum(awaits_answer(one) for one in queue.items if one.to_affirm or reader.guest),

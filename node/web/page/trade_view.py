@@ -28,7 +28,7 @@ from node.pipeline.trade_view.pairing import find_agreed_twins, find_corrected
 from node.pipeline.trade_view.trade_summary import read_trade
 from node.reporting.breaks.backlog import is_processing
 from node.reporting.breaks.break_texts import describe_deal
-from node.reporting.breaks.models import Acts, TradeExplanation, Words
+from node.reporting.breaks.models import TradeExplanation, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.reasons import MISMATCHES
 from node.reporting.inspection.confirmations import list_confirmations, list_confirmed_funds
@@ -36,7 +36,7 @@ from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus, request_action, request_approval
-from node.web.api.queue_approvals import explain_with_approvals
+from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.trade_models import ListedTrade, TradeShown, build_agreement
 from node.web.api.trades import load_trade_details
 from node.web.audit_trail.guests import describe_guest_side, find_guest
@@ -134,7 +134,7 @@ class TradeScreen:
     def button(self) -> str:
         """The name of the button that resolves the break by the tariff; empty if the user has none."""
         why, acts = self.why, self.acts
-        if why is None or why.acts is Acts.THEY or (why.cause or "").partition("-")[0] not in MISMATCHES:
+        if why is None or why.is_others_cause or (why.cause or "").partition("-")[0] not in MISMATCHES:
             return ""
         resolving = (
             one.offer.text_code

@@ -1,22 +1,21 @@
 """The trade search screen: a free-text query and filters, both kept in the URL."""
 
 import unicodedata
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import date, datetime
 from decimal import Decimal
-from functools import lru_cache, partial
-from threading import Lock
+from functools import partial
 from urllib.parse import urlencode
 
 from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_view.trade_summary import OPEN
-from node.reporting.breaks.action_required import find_action_required
 from node.reporting.breaks.backlog import is_processing
-from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.settlement_search import narrow_by_settlement
+from node.reporting.breaks.verdicts import find_action_required, name_trades
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
@@ -33,6 +32,7 @@ from node.web.page import workbook
 from node.web.page.day_fields import parse_day
 from node.web.page.export import PREPARE_SECONDS, Rows, csv_response, table_response, text
 from node.web.page.fund_export import build_fund_rows, list_columns
+from node.web.page.queue_table import load_queue
 from node.web.page.rejected_search import search_rejected
 from node.web.page.renderer import Translator, get_translator
 from node.web.page.sources import PageData
@@ -43,7 +43,6 @@ PATH, FILE = "/trades", "/trades.csv"
 FUND_FILES = ("/funds.xlsx", "/funds.csv")
 EXPORTED_AT_ONCE = 50  # trades, each with up to 1,000 funds
 SECONDS_MAX = 0.3  # for the index to catch up
-INSTITUTIONS_KEPT = 8
 DIGITS_MAX = 18
 _DAYS = ("first", "last")
 _AMOUNTS = ("amount_from", "amount_to")
@@ -54,10 +53,6 @@ STATES: Mapping[str, frozenset[TradeStatus]] = {
 }
 _CONDITIONS = ("reference", "security", "fund", "counterparty", *_DAYS, "settles", *_AMOUNTS, "state")
 FIELDS = ("words", *_CONDITIONS, "before")
-
-
-FactsCacheLookup = Callable[[str], tuple[OpenTradeReader, Lock]]
-"""Returns the cache for an institution's open trades, and the lock to hold while using it."""
 
 
 class InvalidFilterError(Exception):
@@ -78,19 +73,14 @@ class TradeSearchPage:
     wrong: str = ""
     unknown: tuple[str, ...] = ()
     totals: SearchTotals | None = None
+    other_items: int = 0  # for "needs you": the items of the work queue that are no trade
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of the trade search and its exports."""
-
-    @lru_cache(INSTITUTIONS_KEPT)
-    def kept(institution: str) -> tuple[OpenTradeReader, Lock]:
-        del institution
-        return OpenTradeReader(), Lock()
-
-    export = partial(_export, sources, kept)
+    export = partial(_export, sources)
     return (
-        PageView(PATH, Permission.TRADES, partial(_trades, sources, kept), tab="trades"),
+        PageView(PATH, Permission.TRADES, partial(_trades, sources), tab="trades"),
         *(
             PageView(path, Permission.TRADES, partial(export, path), seconds_max=PREPARE_SECONDS)
             for path in (FILE, *FUND_FILES)
@@ -98,13 +88,11 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     )
 
 
-async def _trades(
-    sources: PageData, kept: FactsCacheLookup, call: HttpRequest, reader: Viewer
-) -> ViewResult | HttpResponse:
+async def _trades(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult | HttpResponse:
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     if asked != call.query:  # drop empty fields, so that the URL is fit to share
         return see_other(_address(PATH, asked))
-    found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept), reader.language)
+    found = await _search(sources, reader, asked, reader.language)
     return await _show(sources, found, asked, reader)
 
 
@@ -139,11 +127,28 @@ def _address(path: str, asked: Mapping[str, str]) -> str:
     return f"{path}?{urlencode(asked)}" if asked else path
 
 
+async def _search(
+    sources: PageData, reader: Viewer, asked: Mapping[str, str], language: str | None = None
+) -> TradeSearchPage:
+    """Run a search. One for "needs you" finds the trades of the firm's work queue."""
+    at, needing, others = sources.now(), frozenset[str](), 0
+    with suppress(SearchLimitError):  # the search itself reports it
+        if (
+            reader.rights.copy_scope is None
+            and parse_search_line(asked.get("words", ""), at.date()).needs_reader
+        ):
+            queue = await load_queue(sources, reader, is_fresh=True)
+            needing = find_action_required(queue)
+            others = sum(not name_trades(item) for item in queue.items)
+    page = await sources.ask(partial(_page, reader.rights, asked, at, needing), language)
+    return replace(page, other_items=others)
+
+
 def _page(
     rights: AccessRights,
     asked: Mapping[str, str],
     at: datetime,
-    kept: FactsCacheLookup,
+    needing: frozenset[str],
     store: StoreReader,
     index: TradeIndex,
 ) -> TradeSearchPage:
@@ -152,9 +157,7 @@ def _page(
         meant = build_search(asked, at.astimezone(store.zone).date())
         filled = index.catch_up(store, SECONDS_MAX)
         if meant.needs_reader:
-            facts, lock = kept(rights.institution)
-            with lock:
-                meant = replace(meant, only=find_action_required(store, index, rights.institution, at, facts))
+            meant = replace(meant, only=needing)
         if meant.settlement and rights.copy_scope is None:
             meant = narrow_by_settlement(store, index, rights.institution, meant)
         found, unknown = search_trade_lines(rights, meant, store, index), tuple[str, ...]()
@@ -228,13 +231,13 @@ def _plain(text: str) -> str:
 
 
 async def _export(
-    sources: PageData, kept: FactsCacheLookup, path: str, call: HttpRequest, reader: Viewer
+    sources: PageData, path: str, call: HttpRequest, reader: Viewer
 ) -> ViewResult | HttpResponse:
     """Export a search with a row for each trade or fund. A workbook that is too large is refused first."""
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     say, file = get_translator(reader.language), path.removeprefix("/")
     await wait_for_full_index(sources)
-    first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
+    first = await _search(sources, reader, asked)
     if first.wrong:
         return see_other(_address(PATH, asked))
     if path == FILE:

@@ -23,7 +23,7 @@ from node.reporting.books.figures import TradedShare
 from node.reporting.books.results import RESULT, parse_result
 from node.reporting.breaks.book_models import TradeLineState
 from node.reporting.trade_index.index import TradeIndex
-from node.web.api.queue_approvals import explain_with_approvals
+from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.work_queue import WorkQueueReader
 
 LATE = datetime(2026, 11, 24, 3, tzinfo=UTC)  # the open trades are overdue, and so in the queue too

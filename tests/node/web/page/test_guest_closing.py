@@ -12,7 +12,7 @@ from scenes.settlement.instructed_custodians import list_sent_to
 from scenes.stores.store_reader import open_reader
 
 from adapters.clock import current_time
-from node.web.api.queue_approvals import explain_with_approvals
+from node.web.api.trade_explanation import explain_with_approvals
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.real_time]
 ROWS = """Name,Client Code,Email,Fund,PSET,Agent BIC,Safekeeping Account,Since
