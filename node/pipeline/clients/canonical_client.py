@@ -30,6 +30,7 @@ from canonical.trade import Terms
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.rejected_outlines import STATED_MESSAGES
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.compatibility.known_fields import without_as_stated
 
@@ -131,7 +132,7 @@ class CanonicalClient(Client):
             reference=messages[0].reference if messages else read_reference(first),
             trade_date=next(filter(None, map(_trade_date, messages)), None),
             kinds=tuple(m.kind for m in messages) or tuple(_kinds(first)),
-            document={"replaces": first.get("replaces")},
+            document={"replaces": first.get("replaces"), STATED_MESSAGES: [] if messages else listed},
         )
 
     @override

@@ -50,6 +50,7 @@ from node.pipeline.clients.network_reports import (
 from node.pipeline.clients.open_orders import OpenOrder, read_open_order
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
+from node.pipeline.clients.rejected_outlines import outline_valid
 from node.pipeline.clients.statement_lines import StatementItem, echo_answer, parse_statement
 from node.pipeline.clients.stored_upload import digest_upload_source
 from node.pipeline.clients.table_client import LeftOutRows, TableClient, digest_source, select_continued
@@ -60,6 +61,7 @@ from node.pipeline.compatibility.known_fields import (
     is_known_to_all,
     supports_bonds,
 )
+from node.pipeline.history.trade_outline import echo_outlines
 from node.pipeline.publishing.outbox import serialize_submission
 from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.terms.as_stated import note_as_stated
@@ -519,7 +521,9 @@ def reject_valid_message(client: Client, ready: ParsedSubmission, problem: Probl
         problem = problem.model_copy(update={"field": field or problem.field})
     targets = {"replaces": first.replaces, "cancels": getattr(first, "cancels", None)}
     mapped = MappingResult((), (problem,), first.reference, None, (first.kind,), targets)
-    return build_rejection(client, ready.name, mapped, ready.source, ready.echo, (problem,))
+    outlines = outline_valid(client, ready.name, ready.echo, ready.submission.messages)
+    echo = ready.echo | echo_outlines(outlines)
+    return build_rejection(client, ready.name, mapped, ready.source, echo, (problem,))
 
 
 def decode_authenticated(

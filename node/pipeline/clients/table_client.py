@@ -25,6 +25,7 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.fingerprints import digest_item
+from node.pipeline.history.trade_outline import TradeOutline, echo_outlines
 from node.pipeline.tables.answered_file import FileAnswers, add_answers, split_answers
 from node.pipeline.tables.column_guess import EARLIER
 from node.pipeline.tables.drafts import Draft
@@ -36,6 +37,7 @@ from node.pipeline.tables.link_file import LinkFile, build_finding_problem
 from node.pipeline.tables.master_data import build_lookup
 from node.pipeline.tables.meanings import REFERENCE
 from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.row_outlines import outline_drafts
 from node.pipeline.tables.sheets import locate_line
 from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.terms import OFF_NETWORK
@@ -138,14 +140,15 @@ class TableClient(Client):
             problems = list(dict.fromkeys(problem for one in trades for problem in one.result.problems))
             if len(trades) > 1 or any(file.may_change(one.draft) for one in trades):
                 problems[PROBLEMS_PER_MESSAGE_MAX - 1 :] = [build_finding_problem(Finding("file_rejected"))]
-            return cls._reject(problems)
+            return cls._reject(problems, outline_drafts(file, (part for one in trades for part in one.parts)))
         lines = {one.draft.line for one in stopped}
         going = [replace(one, is_beside_stopped=bool(lines)) for one in trades if one.draft.line not in lines]
         return (*_order_changes_first(file, going, digest), *_reject_rows(file, stopped), *left_out)
 
     @staticmethod
-    def _reject(problems: Sequence[Problem]) -> tuple[NativeMessage]:
-        return (NativeMessage("", {}, tuple(dict.fromkeys(problems))[:PROBLEMS_PER_MESSAGE_MAX]),)
+    def _reject(problems: Sequence[Problem], outlines: Sequence[TradeOutline] = ()) -> tuple[NativeMessage]:
+        distinct = tuple(dict.fromkeys(problems))[:PROBLEMS_PER_MESSAGE_MAX]
+        return (RejectedRows("", {}, distinct, outlines=outlines),)
 
     @override
     def survey(self, file: BinaryIO) -> FileSurvey:
@@ -179,10 +182,14 @@ class TableClient(Client):
     def echo(self, name: str, *parts: NativeMessage) -> dict[str, str]:
         """Add the rows' identity and, for the settlement instruction, that a price was in percent."""
         echo = super().echo(name, *parts)
+        if isinstance(parts[0], RejectedRows):
+            echo |= echo_outlines(parts[0].outlines)
         if isinstance(parts[0], StoppedRows):
             return echo | {ANSWERED_APART: json.dumps(sorted(parts[0].other_names))}
         if not isinstance(trade := parts[0], TableTrade):
             return echo
+        if trade.result.problems:
+            echo |= echo_outlines(outline_drafts(trade.file, trade.parts))
         is_bond, rows = trade.draft.rows[0].price_unit == PERCENT, trade.file.identities[trade.draft.line]
         mentions = {
             word: at for one in trade.parts for word, at in trade.file.identities[one.line].mentions.items()
@@ -226,7 +233,14 @@ class TableTrade(NativeMessage):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StoppedRows(NativeMessage):
+class RejectedRows(NativeMessage):
+    """One rejection for several trades, or for a whole file. outlines: of those that could be read."""
+
+    outlines: Sequence[TradeOutline]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoppedRows(RejectedRows):
     """The rejection of faulty rows without a number or key, and of their trades. names: as in `Draft`."""
 
     lines: Sequence[int]
@@ -276,7 +290,15 @@ def _reject_rows(file: LinkFile, stopped: Sequence[TableTrade]) -> Iterator[Stop
         ]
         names = frozenset(name for part in parts for name in part.names)
         others = frozenset(name for one in file.drafts for name in one.names) - names
-        yield StoppedRows("", {}, tuple(causes), lines=lines, names=names, other_names=others)
+        yield StoppedRows(
+            "",
+            {},
+            tuple(causes),
+            lines=lines,
+            names=names,
+            other_names=others,
+            outlines=outline_drafts(file, parts),
+        )
 
 
 def _format_lines(lines: Sequence[int]) -> str:

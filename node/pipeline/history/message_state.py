@@ -236,12 +236,32 @@ def list_rejected(connection: sqlite3.Connection, client: str, reference: str) -
 
 def filter_cancelled(connection: sqlite3.Connection, rejections: Iterable[str]) -> set[str]:
     """Return the ids of the rejections whose message the client has cancelled since."""
-    query = """SELECT refused.id, refused.source, submission.source FROM refused CROSS JOIN submission
+    return {name for name, ending in _list_endings(connection, rejections) if ending.get("is_cancelled")}
+
+
+def find_replacements(connection: sqlite3.Connection, rejections: Iterable[str]) -> dict[str, str]:
+    """Return, by a rejection's id, the reference of the message that names it as replaced or cancelled."""
+    return {
+        name: ending["by"]
+        for name, ending in _list_endings(connection, rejections)
+        if ending.get("by") and not ending.get("is_overwritten")
+    }
+
+
+def _list_endings(
+    connection: sqlite3.Connection, rejections: Iterable[str]
+) -> list[tuple[str, dict[str, Any]]]:
+    query = """SELECT refused.id, refused.source, submission.source, echo ->> '$."@superseded"' AS ending
+        FROM refused CROSS JOIN submission
         WHERE refused.id IN (SELECT value FROM json_each(?)) AND submission.client = refused.client
         AND submission.reference = refused.reference AND submission.reference <> '' AND fate = 'answered'
-        AND json_extract(echo, '$."@superseded"') ->> 'is_cancelled'"""
+        AND ending IS NOT NULL"""
     rows = fetch_all(connection, declare(query, "submission"), json.dumps(list(rejections)))
-    return {name for name, source, ended in rows if ended in (source, sha256(source.encode()).hexdigest())}
+    return [
+        (name, json.loads(ending))
+        for name, source, ended, ending in rows
+        if ended in (source, sha256(source.encode()).hexdigest())
+    ]
 
 
 def mark_superseded(connection: sqlite3.Connection, source: str, client: str, detail: str) -> None:

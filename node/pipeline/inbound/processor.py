@@ -28,6 +28,7 @@ from node.pipeline.clients.message_parser import (
 )
 from node.pipeline.clients.network_reports import ParsedClientReject, ParsedNetworkReport
 from node.pipeline.clients.open_orders import OpenOrder
+from node.pipeline.clients.rejected_outlines import with_outlines
 from node.pipeline.clients.statement_lines import ParsedStatement, ParsedStatementLine
 from node.pipeline.history import waiting_messages
 from node.pipeline.history.message_state import (
@@ -347,7 +348,8 @@ class MessageProcessor:
                 return self._submit(connection, raw, client, ready)
             case DirectReply():
                 item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
-                record_item(connection, raw, item, item.fate, get_reference(item))
+                outlined = with_outlines(self._parser().directory, client, item)
+                record_item(connection, raw, outlined, item.fate, get_reference(item))
                 # The same bytes sent again are another arrival, and are answered again.
                 answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
                 queue_reply(connection, self._deliveries, client, item.name, answer, item.echo)

@@ -1,4 +1,4 @@
-"""Decides whether a firm has stated a rejected trade again, so that reading the old message would double it.
+"""Lists what a firm has stated of a deal since a message stopped: reading that again could double its trade.
 
 For example, Monday's A1 is rejected for an unknown code, and a clerk types the trade in as M7. References and
 prices prove nothing, since a person may have changed both. So a further trade of the same size stops A1 too,
@@ -7,18 +7,16 @@ and its sender then has to send it again.
 
 import sqlite3
 from bisect import bisect_left
-from collections.abc import Container, Iterable, Iterator, Sequence
-from decimal import Decimal
+from collections.abc import Container, Iterator, Sequence
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Final
 
-from canonical.amounts import total
 from canonical.message import Message
 from canonical.submission import SUBMISSION, Submission
 from node.core.store import decrypted_table, raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
-from node.pipeline.history.pending_submissions import list_fund_lines
+from node.pipeline.history.trade_outline import FundOutline, TradeOutline, outline_messages
 from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.tables.trade_figures import TradeFigures
 
@@ -27,40 +25,21 @@ _TIME: Final = "SELECT time FROM archive WHERE first > ? ORDER BY first LIMIT 1"
 _QUEUED: Final = "SELECT CAST(body AS TEXT) FROM outbox WHERE kind = 'submission' AND sender = ?"
 
 
-class DealQuantity(NamedTuple):
-    """A deal with its quantity. deal: ISIN, counterparty, side and trade date. shares: funds' quantities."""
-
-    deal: tuple[str, ...]
-    quantity: Decimal
-    shares: frozenset[tuple[str, Decimal | None]]
-
-    def is_among(self, others: Iterable["DealQuantity"]) -> bool:
-        """Return whether other messages state this deal's quantity: whole, in pieces, or for one fund."""
-        same = [one for one in others if one.deal == self.deal]
-        if any(one.quantity == self.quantity or one.shares & self.shares for one in same):
-            return True
-        return bool(same) and total(one.quantity for one in same) == self.quantity
+def read_deal(sender: str, messages: Sequence[Message]) -> TradeOutline | None:
+    """Outline the trade that a submission's messages state; None if they only answer or cancel."""
+    return outline_messages(sender, messages) if hasattr(messages[0], "terms") else None
 
 
-def read_deal(sender: str, messages: Sequence[Message]) -> DealQuantity | None:
-    """Return the deal that a submission's messages state; None if they only answer or cancel."""
-    first = messages[0]
-    if (terms := getattr(first, "terms", None)) is None:
-        return None
-    other = first.investor if first.broker.lei == sender else first.broker
-    shares = frozenset(
-        (line.account.code, line.quantity) for one in messages for line in list_fund_lines(one)
+def read_table_deal(counterparty: str, figures: TradeFigures) -> TradeOutline:
+    """Outline the deal and the quantities that a table's rows state."""
+    return TradeOutline(
+        counterparty=counterparty,
+        isin=figures.isin,
+        side=figures.side,
+        trade_date=figures.trade_date,
+        quantity=figures.quantity,
+        funds=tuple(FundOutline(code, share.quantity) for code, share in sorted(figures.funds.items())),
     )
-    block = getattr(first, "block", None)
-    deal = (terms.instrument.isin or "", other.lei or "", terms.side.value, str(terms.trade_date))
-    return DealQuantity(deal, block.quantity if block else total(one for _, one in shares), shares)
-
-
-def read_table_deal(counterparty: str, figures: TradeFigures) -> DealQuantity:
-    """Return the deal that a table's rows state."""
-    deal = (figures.isin, counterparty, figures.side, str(figures.trade_date))
-    shares = frozenset((code, one.quantity) for code, one in figures.funds.items())
-    return DealQuantity(deal, figures.quantity or Decimal(0), shares)
 
 
 class LaterDeals:
@@ -70,16 +49,16 @@ class LaterDeals:
         self._connection, self._lei, self._since = connection, lei, since
         self._by_isin: dict[str, list[Submission]] = {}
 
-    def list_after(self, raw: int, like: DealQuantity) -> Iterator[DealQuantity]:
+    def list_after(self, raw: int, like: TradeOutline) -> Iterator[TradeOutline]:
         """Yield what the firm has stated of a deal since the arrival with this number."""
         stated = (read_deal(self._lei, one.messages) for one in self.list_submissions(raw, like))
         return filter(None, stated)
 
     def list_submissions(
-        self, raw: int, like: DealQuantity, but: Container[str] = ()
+        self, raw: int, like: TradeOutline, but: Container[str] = ()
     ) -> Iterator[Submission]:
         """Yield the submissions about a deal since an arrival. but: the sources to leave out."""
-        isin = like.deal[0]
+        isin = like.isin
         if isin not in self._by_isin:
             self._by_isin[isin] = [SUBMISSION.validate_json(one) for one in self._texts if isin in one]
         for sent in (one for one in self._by_isin[isin] if one.source not in but):

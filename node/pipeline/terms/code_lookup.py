@@ -158,6 +158,12 @@ class MasterDataIndex:
         found = self.funds.find(investor, stated, viewer)
         return found.account if found is not None else None
 
+    def find_fund_code(self, investor: str | None, account: object, viewer: str) -> str:
+        """Return the ledger's code for an unchecked account, or "". Without an investor, it is as stated."""
+        stated = try_validate(FundAccount, account)
+        found = self.fund(investor, stated, viewer) if investor and stated else stated
+        return found.code if found else ""
+
     @property
     def calendars(self) -> tuple[Calendar, ...]:
         """The business days of the markets."""

@@ -18,13 +18,13 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import load_problems
-from node.pipeline.history.message_state import MessageState, filter_cancelled, format_origin
+from node.pipeline.history.message_state import MessageState, filter_cancelled, find_senders, format_origin
+from node.pipeline.history.trade_outline import TradeOutline, load_outlines, outline_messages
 from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
 from node.reporting.breaks.rejected_changes import RejectedChange, list_change_rows, read_rejected_change
-from node.reporting.breaks.resubmissions import extract_amounts
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
@@ -46,14 +46,15 @@ _MESSAGES = (
 )
 _REJECTED_SOURCES = "SELECT source FROM refused WHERE at >= ? AND client = ?"
 _WORDS = re.compile(rb"[0-9A-Za-z_.-]+")
+_MARKUP = re.compile(rb"^(?:\xef\xbb\xbf)?\s*[\[{<]")
 _DIGIT = re.compile(rb"[0-9]")
 
 
 class ScannedRejection(NamedTuple):
     """A rejected message, split into tokens for finding its trade. words: all of its tokens.
 
-    amounts: its formatted numbers, converted to plain decimals. beside: the sources of the accepted messages
-    that arrived with it. rows: the tokens of each row with a digit, if a whole file was rejected unread.
+    arrival: the number of its received bytes. outlines: of its trades; None if none were stored.
+    rows: the tokens of each row with a digit, if a whole table was rejected unread.
     text: its own lines, with its reference and the rejected values.
     change: what it was to cancel or replace. change_rows: those of `rows` that seem to be changes.
     """
@@ -62,12 +63,21 @@ class ScannedRejection(NamedTuple):
     reference: str
     at: int
     words: frozenset[bytes]
-    amounts: frozenset[bytes]
-    beside: frozenset[str]
     rows: tuple[frozenset[bytes], ...] = ()
     text: bytes = b""
     change: RejectedChange | None = None
     change_rows: frozenset[int] = frozenset()
+    client: str = ""
+    source: str = ""
+    arrival: int = 0
+    outlines: Sequence[TradeOutline] | None = None
+
+    def precedes(self, source: str, arrivals: Sequence[int]) -> bool:
+        """Return whether a message came after this one, or is this one read again.
+
+        Two trades of one file are two trades. A message without an arrival came through another provider.
+        """
+        return source == self.source or not arrivals or max(arrivals) > self.arrival
 
     def list_all_words(self) -> set[bytes]:
         """Return the tokens of all its lines, also of those without its reference."""
@@ -129,11 +139,33 @@ class RejectionFinder:
                     arrivals[raw] = _read_arrival(view, raw, client)
                 scanned = _scan(name, reference, at, load_problems(*problems), arrivals[raw])
                 change = read_rejected_change(view.connection, client, source, scanned.refusal.problems)
-                found[name] = scanned._replace(change=change)
+                found[name] = scanned._replace(
+                    change=change,
+                    client=client,
+                    source=source,
+                    arrival=raw,
+                    outlines=_load_outlines(view, client, source),
+                )
                 if arrivals[raw].is_final:
                     self._known[name] = found[name]
         if len(self._known) > KEPT_MAX + len(found):
             self._known = {name: one for name, one in found.items() if name in self._known}
+        return found
+
+    def load_outlined(self, view: StoreReader, ids: Iterable[str]) -> dict[str, ScannedRejection]:
+        """Read rejections like `load`, and parse those again that have no stored outlines."""
+        found = self.load(view, ids)
+        lacking = {name: rejection for name, rejection in found.items() if rejection.outlines is None}
+        if not lacking:
+            return found
+        from node.reporting.breaks.earlier_rejections import EarlierRejections  # noqa: PLC0415 - slow to import
+
+        earlier = EarlierRejections(view)
+        for name, old in lacking.items():
+            outlines = earlier.outline(old.client, old.arrival, old.source, old.reference or NO_REFERENCE)
+            found[name] = old._replace(outlines=outlines)
+            if name in self._known:
+                self._known[name] = found[name]
         return found
 
     def _list_latest(self, view: StoreReader, institution: str, since: int) -> list[ScannedRejection]:
@@ -160,6 +192,13 @@ def list_custodian_clients(view: StoreReader, institution: str) -> list[str]:
 def build_rejection_key(name: str) -> str:
     """Return the work queue's key of the rejection with this id."""
     return build_item_key("rejected", name)
+
+
+def _load_outlines(view: StoreReader, client: str, source: str) -> Sequence[TradeOutline] | None:
+    for submission in decrypted_table.submissions_of(view.connection, source):  # the matching has rejected it
+        return [outline_messages(submission.sender, submission.messages)]
+    _, echo = find_senders(view.connection, source).get(client, ("", "{}"))
+    return load_outlines(json.loads(echo))
 
 
 def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
@@ -189,7 +228,7 @@ def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
 def _scan(
     name: str, reference: str, at: int, problems: tuple[Problem, ...], arrival: _Arrival
 ) -> ScannedRejection:
-    """Name a rejection by its file if all of that was rejected, and extract its words and amounts."""
+    """Name a rejection by its file if all of that was rejected, and extract its words."""
     file = format_origin(arrival.origin) if format_origin(arrival.origin) != arrival.origin else ""
     known = reference if reference != NO_REFERENCE else ""
     called = (known or file) if arrival.file is not None else (file or reference)
@@ -198,15 +237,13 @@ def _scan(
     )
     own = _own_rows(arrival.rows, reference.encode())
     words = frozenset(word for row in own for word in _WORDS.findall(row))
-    amounts = frozenset(amount for row in own for amount in extract_amounts(row))
     is_whole = not known and not arrival.accepted and len(arrival.rows) <= FILE_ROWS_MAX
-    lines = [row for row in arrival.rows if is_whole and _DIGIT.search(row)]
+    is_table = not any(map(_MARKUP.search, arrival.rows[:1]))  # a line of JSON or XML may hold many trades
+    lines = [row for row in arrival.rows if is_whole and is_table and _DIGIT.search(row)]
     rows = tuple(frozenset(_WORDS.findall(row)) for row in lines)
     values = (one.encode(errors="replace") for one in (known, *(each.value for each in problems)))
     text = b"\n".join((*(arrival.rows if arrival.is_single else own), *values))
-    return ScannedRejection(
-        refusal, known, at, words, amounts, arrival.accepted, rows, text, change_rows=list_change_rows(lines)
-    )
+    return ScannedRejection(refusal, known, at, words, rows, text, change_rows=list_change_rows(lines))
 
 
 def _own_rows(rows: Sequence[bytes], reference: bytes) -> Sequence[bytes]:

@@ -1,71 +1,186 @@
-"""Detect that an accepted message resubmits a rejected one under another reference.
+"""Pair a firm's accepted submissions with the rejected trades that they send again.
 
-Only the bytes of a rejected message are stored. It counts as resubmitted if they contain three of four
-values: security, quantity, price and the first fund's net amount. The fourth may be the one that was wrong;
-the security may differ only if the rejection names it.
+`same_trade` says whether two messages state the same trade. This module makes sure that an accepted trade
+stands for only one rejected trade: of two equal rejections, one resend ends one.
 """
 
-import re
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+import sqlite3
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import product
+from typing import Any
 
-from canonical.problems import Problem
-
-ALIKE_MIN: Final = 3
-DIGITS_MIN: Final = 3  # shorter amounts would match by chance
-_ORDERS: Final = ("client_order", "broker_order")
-_GROUPED: Final = re.compile(rb"(?<![\d,.])\d{1,3}(?:,\d{3})+(?:\.\d+)?(?![\d,])")
-_WITH_COMMA: Final = re.compile(rb"(?<![\d,.])\d+,\d+(?![\d,])")  # as SWIFT MT writes 2845.5
-_WITH_POINT: Final = re.compile(rb"(?<![\d.])\d+\.\d+(?![\d.])")
-
-
-class TradeFingerprint(NamedTuple):
-    """The security codes and amounts that identify an accepted message's trade. position: on the ledger."""
-
-    position: int
-    reference: str
-    codes: tuple[bytes, ...]
-    amounts: tuple[bytes, ...]
-
-
-def build_fingerprint(message: Mapping[str, Any], position: int) -> TradeFingerprint | None:
-    """Extract the identifying values from a message's JSON; None without a block, or with an order id."""
-    block = message.get("block")
-    if block is None or "terms" not in message or any(map(_is_order, message.get("links", ()))):
-        return None
-    instrument, funds = message["terms"]["instrument"], message.get("funds", ())
-    amounts = (
-        block.get("quantity"),
-        (block.get("price") or {}).get("value"),
-        next((fund["net"]["amount"] for fund in funds if fund.get("net")), None),
-    )
-    long_amounts = (amount for amount in amounts if amount and len(amount) >= DIGITS_MIN)
-    codes = (instrument.get(name) for name in ("isin", "japan_code"))
-    return TradeFingerprint(
-        position, message["reference"], *(tuple(_bytes(each)) for each in (codes, long_amounts))
-    )
+from node.core.store import decrypted_table, outcome_table, raw_table
+from node.pipeline.clients.rejection_log import find_rejections
+from node.pipeline.history.same_trade import (
+    Likeness,
+    compare_trades,
+    count_unknown,
+    has_same_name,
+    has_same_values,
+    is_unbalanced,
+    list_own_names,
+)
+from node.pipeline.history.trade_outline import TradeOutline, outline_messages, read_outline
+from node.reporting.breaks.rejected_changes import read_accepted_change
+from node.reporting.breaks.rejections import ScannedRejection
 
 
-def _is_order(link: Mapping[str, str]) -> bool:
-    return link["kind"] in _ORDERS
+@dataclass(eq=False)
+class MissingTrade:
+    """A rejected trade or row. number: among its rejection's outlines. since: the first position to try."""
+
+    rejection: ScannedRejection
+    number: int
+    outline: TradeOutline
+    since: int
+    is_resent: bool = False
+
+    @property
+    def is_change(self) -> bool:
+        """Whether it is a correction or cancellation in a rejected file, which no new trade makes up for."""
+        return bool(self.outline.changes) and not self.rejection.reference
+
+    @cached_property
+    def rank(self) -> tuple[int, ...]:
+        """Its place among trades that all fit a resend: the best known first, then the oldest."""
+        return not self.outline.orders, count_unknown(self.outline), self.rejection.at, self.number
 
 
-def _bytes(texts: Iterable[str | None]) -> Iterator[bytes]:
-    return (text.encode() for text in texts if text)
+class ResendMatcher:
+    """Marks missing trades as resent. clients: the firm's. replacing: see `_is_spoken_for`."""
+
+    def __init__(
+        self,
+        connection: sqlite3.Connection,
+        missing: Iterable[MissingTrade],
+        clients: Sequence[str],
+        replacing: Container[str],
+    ) -> None:
+        self._connection, self._clients, self._replacing = connection, clients, replacing
+        self._by_name = defaultdict[str, list[MissingTrade]](list)
+        self._by_values = defaultdict[object, list[MissingTrade]](list)
+        for trade in missing:
+            self._by_values[_build_key(trade.outline)].append(trade)
+            for name in list_own_names(trade.outline):
+                self._by_name[name].append(trade)
+
+    def take(self, position: int, submission: Mapping[str, Any]) -> None:
+        """Mark the trades that a submission, given as its JSON, sends again."""
+        sender, first = submission["sender"], submission["messages"][0]
+        if not self._by_values or first.get("cancels"):
+            return
+        whole = read_outline(sender, submission["messages"])
+        names = (*whole.names, *whole.orders)
+        if first.get("replaces"):
+            change = read_accepted_change(self._connection, sender, position, first)
+            names += tuple(change.targets) if change else ()
+        keys = (*names, *(fund.key for fund in whole.funds))
+        named = [trade for name in keys for trade in self._by_name.get(name, ())]
+        alike = [trade for key in _list_keys(whole) for trade in self._by_values.get(key, ())]
+        if not (named or alike) or outcome_table.is_rejected_at(self._connection, position):
+            return
+        whole = replace(whole, names=names)
+        units = [whole, *(replace(part, names=(*names, part.funds[0].key)) for part in whole.split())]
+        booked = self._list_booked(position, sender, first, units)
+        free = _take_by_name(self._select(named, position, submission["source"]), units, booked)
+        if free and alike and not self._is_spoken_for(whole, first["reference"]):
+            _take_by_values(self._select(alike, position, submission["source"]), free)
+
+    def _select(self, trades: Sequence[MissingTrade], position: int, source: str) -> list[MissingTrade]:
+        """List the trades that were rejected before a submission arrived, by their rank."""
+        arrivals = raw_table.list_arrivals_of(self._connection, source) if trades else []
+        earlier = (
+            trade
+            for trade in dict.fromkeys(trades)
+            if not trade.is_resent and position >= trade.since and trade.rejection.precedes(source, arrivals)
+        )
+        return sorted(earlier, key=lambda trade: trade.rank)
+
+    def _list_booked(
+        self, position: int, sender: str, message: Mapping[str, Any], units: Sequence[TradeOutline]
+    ) -> list[TradeOutline]:
+        """List the block and the funds that a submission only corrects or repeats."""
+        reference = message.get("replaces") or message["reference"]
+        opened = decrypted_table.find_first_position(self._connection, reference, sender)
+        if opened is None or opened >= position or outcome_table.is_rejected_at(self._connection, opened):
+            return []
+        *_, original = (None, *decrypted_table.submissions_with(self._connection, reference, sender))
+        if original is None:
+            return list(units)
+        before = outline_messages(sender, original.messages)
+        # A confirmation may follow its notice of execution under the same reference.
+        if set(before.kinds).isdisjoint(units[0].kinds):
+            return []
+        codes = {fund.code for fund in before.funds}
+        return [unit for unit in units if not unit.is_part or unit.funds[0].code in codes]
+
+    def _is_spoken_for(self, outline: TradeOutline, reference: str) -> bool:
+        """Return whether a message repeats or replaces a rejected one, even if that has left the queue."""
+        if reference in self._replacing:
+            return True
+        is_own = reference in list_own_names(outline)
+        return is_own and bool(find_rejections(self._connection, [reference], self._clients))
 
 
-def extract_amounts(text: bytes) -> Iterator[bytes]:
-    """Yield the formatted numbers in a raw message, such as 30,000 and 2845.50, as plain decimals."""
-    yield from (found.replace(b",", b"") for found in _GROUPED.findall(text))
-    for found in (*_WITH_POINT.findall(text), *_WITH_COMMA.findall(text)):
-        yield found.replace(b",", b".").rstrip(b"0").rstrip(b".")
+def _take_by_name(
+    trades: Sequence[MissingTrade], units: Sequence[TradeOutline], booked: Sequence[TradeOutline]
+) -> list[TradeOutline]:
+    """Mark each rejected attempt under one of a submission's references. Return the units that are left."""
+    free = [unit for unit in units if unit not in booked]
+    taken = set[tuple[str, int]]()
+    for trade, (number, unit) in product(trades, enumerate(units)):
+        outline, pair = trade.outline, (trade.rejection.refusal.key, number)
+        if trade.is_resent or outline.is_part != unit.is_part or pair in taken:
+            continue
+        # The reference belongs to a live trade, whose correction may have nothing to do with the rejection.
+        if has_same_name(outline, unit) and (unit not in booked or has_same_values(outline, unit)):
+            trade.is_resent = True
+            taken.add(pair)
+            free = _list_remaining(free, unit)
+    return free
 
 
-def is_resubmission(deal: TradeFingerprint, words: Collection[bytes], problems: Collection[Problem]) -> bool:
-    """Return whether an accepted trade resubmits a rejected message with these tokens and problems."""
-    if any("cancels" in (one.field, *one.path.split(".")) for one in problems):
-        return False  # no trade makes up for a cancellation, and the one that it meant is still live
-    has_code = any(code in words for code in deal.codes)
-    if not has_code and not any("instrument" in problem.path.split(".") for problem in problems):
-        return False
-    return has_code + sum(amount in words for amount in deal.amounts) >= ALIKE_MIN
+def _take_by_values(trades: Sequence[MissingTrade], units: Sequence[TradeOutline]) -> None:
+    """Mark one rejected trade for a new block, or else one for each of its new funds."""
+    for unit in units:
+        fitting = _iter_fitting(trades, unit)
+        if (first := next(fitting, None)) is None:
+            continue
+        first.is_resent = True
+        # Equal rows without a reference are one trade if they came in two files, and two trades in one file.
+        if first.outline.cells:
+            copies = (trade for trade in fitting if trade.outline.cells == first.outline.cells)
+            for arrival, copy in {trade.rejection.arrival: trade for trade in copies}.items():
+                copy.is_resent = arrival != first.rejection.arrival
+        if not unit.is_part:
+            return
+
+
+def _iter_fitting(trades: Iterable[MissingTrade], unit: TradeOutline) -> Iterator[MissingTrade]:
+    for trade in trades:
+        is_candidate = not trade.is_resent and trade.outline.is_part == unit.is_part
+        if is_candidate and compare_trades(trade.outline, unit) is Likeness.SAME:
+            yield trade
+
+
+def _list_remaining(units: Sequence[TradeOutline], taken: TradeOutline) -> list[TradeOutline]:
+    """Return the units that can stand for further trades: none after the block, else its other funds."""
+    return [unit for unit in units if taken.is_part and unit.is_part and unit is not taken]
+
+
+def _build_key(stopped: TradeOutline) -> object:
+    """Return values that a resend must have, so that most submissions are compared with nothing."""
+    if stopped.answers:
+        return stopped.answers
+    if is_unbalanced(stopped) or "gross" in stopped.disputed or "net" in stopped.disputed:
+        return stopped.isin, None, None
+    return stopped.isin, stopped.quantity or None, (stopped.isin and stopped.price) or None
+
+
+def _list_keys(later: TradeOutline) -> Iterable[object]:
+    quantities = {None, later.quantity, *(fund.quantity for fund in later.funds)}
+    prices = {None, later.price, *(fund.price for fund in later.funds)}
+    return later.answers, *product({"", later.isin}, quantities, prices)

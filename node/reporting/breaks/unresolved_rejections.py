@@ -1,18 +1,19 @@
 """Track an institution's rejected messages, of any age, until they are resent, cancelled or dismissed.
 
-A rejection is resolved once its sender has sent another message with one of its identifiers, or with the same
-trade. A cancellation or replacement needs an accepted change (`rejected_changes`). A checkpoint in the trade
-index lists the unresolved ones, so each submission is examined only once.
+A rejection is resolved once each of its trades has been sent again (`resubmissions`). A cancellation or
+replacement needs an accepted change (`rejected_changes`). A checkpoint in the trade index lists the
+unresolved ones, so each submission is examined only once.
 """
 
 import json
 import sqlite3
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import cached_property
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from pydantic import BaseModel
@@ -21,13 +22,17 @@ from pydantic_core import from_json
 from adapters.clock import monotonic
 from canonical.problems import Rule
 from node.consortium.network_state.ledger_time import to_microseconds
-from node.core.store import decrypted_table
+from node.core.store import decrypted_table, outcome_table, raw_table
 from node.core.store.archive_table import count_entries
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.clients.action_origins import STAFF_PREFIX, staff_name
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import latest_rejection
-from node.pipeline.history.message_state import filter_cancelled
+from node.pipeline.history.message_state import filter_cancelled, find_replacements
+from node.pipeline.history.same_trade import has_same_name, has_same_values
+from node.pipeline.history.trade_outline import TradeOutline, outline_messages
 from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.continued_rejections import filter_continued
 from node.reporting.breaks.dismissals import filter_dismissed
@@ -41,25 +46,29 @@ from node.reporting.breaks.rejections import (
     list_custodian_clients,
     list_trading_clients,
 )
-from node.reporting.breaks.resubmissions import TradeFingerprint, build_fingerprint, is_resubmission
+from node.reporting.breaks.resubmissions import MissingTrade, ResendMatcher
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import INDEX_FILE, IndexUnusableError
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 
+ATTEMPTS_MAX: Final = 10  # earlier rejections under its reference that a new one may stand for
 POSITIONS_AT_ONCE: Final = 5_000
 TRADE_SECONDS_MAX: Final = 1.0  # of searching for a resubmission; then a trade's rejection counts as open
 
+_CHECKPOINT: Final = "rejected trades {}"  # not that of 0.8.0, which lacks rejections that nobody has resent
 _BEFORE_LEDGER: Final = timedelta(hours=1)  # a correction can be rejected while its original is in the outbox
 _RESEND: Final = (Rule.DUPLICATE, "reference")  # the same message again; other duplicates bring new figures
 _LAST = "SELECT COALESCE((SELECT MAX(rowid) FROM refused), 0), COALESCE((SELECT MAX(at) FROM refused), 0)"
 # Neither condition is enough alone: a rowid is reused after a deletion, and a clock may be set back.
 _NEW = f"""
-    SELECT id, client, reference, at, problems FROM refused
+    SELECT id, client, source, reference, at, problems FROM refused
     WHERE rowid IN (SELECT rowid FROM refused WHERE rowid > ?1 UNION SELECT rowid FROM refused WHERE at > ?2)
     AND client IN (SELECT value FROM json_each(?3)) AND {NOT_AN_ORDER} ORDER BY at
 """  # noqa: S608 - a constant
+_UPLOADED = """SELECT 1 FROM submission CROSS JOIN raw ON raw.id = submission.raw
+    WHERE source = ? AND submission.client = ? AND substr(origin, 1, 5) = 'list:'"""
 _SINCE = "SELECT id FROM refused WHERE at >= ?"
 _KEPT = "SELECT id FROM refused WHERE id IN (SELECT value FROM json_each(?))"
 
@@ -79,7 +88,8 @@ class UnresolvedRejections(NamedTuple):
 class _Waiting(BaseModel):
     """An unresolved rejection. position: where on the ledger the search for its resubmission continues.
 
-    resent: the rows of an unreadable file that were sent again so far. first: where the search began.
+    resent: the numbers of its outlines, or else of its rows, that were sent again so far.
+    first: where the search began.
     """
 
     client: str
@@ -93,6 +103,7 @@ class _Checkpoint(BaseModel):
     """The unresolved rejections by id, oldest first. row, at: of the last rejection that was read.
 
     size: of the ledger. answers: the custodian's name for each rejected answer.
+    replacing: the references of the messages that have replaced rejected ones.
     """
 
     clients: tuple[list[str], list[str]]
@@ -101,13 +112,14 @@ class _Checkpoint(BaseModel):
     size: int = 0
     waiting: dict[str, _Waiting] = {}
     answers: dict[str, str] = {}
+    replacing: list[str] = []
 
 
 def track_rejections(
     view: StoreReader, index: TradeIndex, institution: str, finder: RejectionFinder, seconds_max: float
 ) -> UnresolvedRejections:
     """Bring an institution's unresolved rejections up to date, for about `seconds_max`, and return them."""
-    name = f"rejections {institution}"
+    name = _CHECKPOINT.format(institution)
     saved, size = index.load_checkpoint(name), count_entries(view.connection)
     state = _resume(view, institution, saved)
     if state.size <= size:  # else another process has seen a later snapshot
@@ -143,24 +155,29 @@ def list_trade_rejections(view: StoreReader, institution: str, trade: IndexedTra
     saved, size, finder = None, count_entries(view.connection), RejectionFinder()
     if (view.settings.data_folder / INDEX_FILE).exists():
         with suppress(IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
-            saved = index.load_checkpoint(f"rejections {institution}")
+            saved = index.load_checkpoint(_CHECKPOINT.format(institution))
     state, names = _resume(view, institution, saved), list_trade_names(view.connection, trade)
     _add_new(view, state, finder, size)
     _drop_gone(view, institution, state)
     found = finder.load(view, (name for name in state.waiting if name in later))
-    state.waiting = {
-        name: state.waiting[name] for name, one in found.items() if any(map(one.mentions, names))
-    }
+    mentioning = [name for name, rejection in found.items() if any(map(rejection.mentions, names))]
+    if not mentioning:
+        return []
+    state.waiting = {name: state.waiting[name] for name in found}  # a resend may be that of another
     until = monotonic() + TRADE_SECONDS_MAX
     while _resolve_some(view, institution, state, finder, size) and monotonic() < until:
         pass
-    return [found[name].refusal for name in reversed(state.waiting)]
+    return [found[name].refusal for name in reversed(mentioning) if name in state.waiting]
 
 
 def _resume(view: StoreReader, institution: str, saved: str | None) -> _Checkpoint:
     """Parse a saved checkpoint, or start again if there is none for the institution's present clients."""
-    clients = list_trading_clients(view, institution), list_custodian_clients(view, institution)
     state = _Checkpoint.model_validate_json(saved) if saved else None
+    # A link that is removed or renamed has not resent its rejected trades.
+    present = {client.name for client in view.settings.clients}
+    former = set(state.clients[0] if state else ()) - present
+    trading = sorted({*list_trading_clients(view, institution), staff_name(institution), *former})
+    clients = trading, list_custodian_clients(view, institution)
     return state if state is not None and state.clients == clients else _Checkpoint(clients=clients)
 
 
@@ -170,39 +187,72 @@ def _add_new(view: StoreReader, state: _Checkpoint, finder: RejectionFinder, siz
     rows = fetch_all(view.connection, _NEW, state.row, state.at, json.dumps([*trading, *custodians]))
     [(state.row, state.at)] = fetch_all(view.connection, _LAST)
     times = EntryTimes(view.connection)
-    latest = {(one.client, one.reference): name for name, one in state.waiting.items()}
-    for name, client, reference, at, problems in rows:
+    attempts = defaultdict[tuple[str, str], list[str]](list)
+    for name, waiting in state.waiting.items():
+        attempts[waiting.client, waiting.reference].append(name)
+    repeated = dict[str, list[str]]()
+    for name, client, source, reference, at, problems in rows:
         faults = {(problem["rule"], problem.get("field")) for problem in json.loads(problems)}
         if client in custodians:
             if any(rule == Rule.UNKNOWN_REFERENCE for rule, _ in faults):
                 state.answers[name] = client
-        elif faults - {_RESEND}:
-            if reference not in ("", NO_REFERENCE):
-                earlier = latest.get((client, reference))
-                if earlier is not None and not _would_hide_change(view, finder, earlier, name):
-                    state.waiting.pop(earlier, None)
-                latest[client, reference] = name
+        elif faults - {_RESEND} and not _is_page_action(view.connection, client, source):
+            if reference not in ("", NO_REFERENCE) and attempts[client, reference]:
+                repeated[name] = attempts[client, reference][-ATTEMPTS_MAX:]
+            attempts[client, reference].append(name)
             position = bisect_right(range(size), at, key=times.at)
             state.waiting[name] = _Waiting(
                 client=client, reference=reference, position=position, first=position
             )
+    found = finder.load_outlined(view, {*repeated, *chain.from_iterable(repeated.values())})
+    for name, earlier in repeated.items():
+        for old in earlier:
+            if old != name and old in found and _is_rejected_again(found[old], found[name]):
+                state.waiting.pop(old, None)
 
 
-def _would_hide_change(view: StoreReader, finder: RejectionFinder, earlier: str, later: str) -> bool:
-    """Return whether a rejected new trade has the reference of a rejected change, as table rows can."""
-    changes = [name for name, one in finder.load(view, (earlier, later)).items() if one.change is not None]
-    return changes == [earlier]
+def _is_page_action(connection: sqlite3.Connection, client: str, source: str) -> bool:
+    """Return whether staff sent a message from a trade's page, which shows its rejection itself."""
+    if not client.startswith(STAFF_PREFIX):
+        return False
+    return not fetch_all(connection, declare(_UPLOADED, "submission raw", text=1), source, client)
+
+
+def _is_rejected_again(earlier: ScannedRejection, later: ScannedRejection) -> bool:
+    """Return whether a later rejection with the same reference stands for all of an earlier one."""
+    if earlier.source == later.source:
+        return True
+    # A table's new trade can have the reference of a rejected change, whose trade is still live.
+    if earlier.change is not None:
+        return later.change is not None
+    ours, theirs = _list_outlines(earlier), _list_outlines(later)
+    # A reference that belongs to an accepted trade, or to two messages of a file, does not identify these.
+    is_reused = any(problem.rule is Rule.REUSED_REFERENCE for problem in earlier.refusal.problems)
+    is_same = has_same_values if is_reused or earlier.arrival == later.arrival else has_same_name
+    return len(ours) <= len(theirs) and all(
+        any(old == new or is_same(old, new) for new in theirs) for old in ours
+    )
+
+
+def _list_outlines(rejection: ScannedRejection) -> Sequence[TradeOutline]:
+    """List a rejection's outlines. If nothing else of a message was readable, its reference is one."""
+    if rejection.outlines:
+        return rejection.outlines
+    return [TradeOutline(names=(rejection.reference,))] if rejection.reference else []
 
 
 def _drop_gone(view: StoreReader, institution: str, state: _Checkpoint) -> None:
-    """Drop the rejections that were dismissed, cancelled, sent on after an answer, or destroyed."""
+    """Drop the rejections that were dismissed, cancelled, replaced, sent on after an answer, or destroyed."""
     ids = json.dumps([*state.waiting, *state.answers])
     keys = {build_rejection_key(name): name for (name,) in fetch_all(view.connection, _KEPT, ids)}
     kept = {keys[key] for key in keys.keys() - filter_dismissed(view.connection, institution, keys)}
     kept -= filter_cancelled(view.connection, state.waiting) | filter_continued(
         view.connection, state.waiting
     )
+    replaced = find_replacements(view.connection, state.waiting)
+    kept -= replaced.keys()
     state.waiting = {name: one for name, one in state.waiting.items() if name in kept}
+    state.replacing = sorted({*state.replacing, *replaced.values()}) if state.waiting else []
     state.answers = {name: client for name, client in state.answers.items() if name in kept}
 
 
@@ -215,21 +265,63 @@ def _resolve_some(
         return False
     end = min(first + POSITIONS_AT_ONCE, size)
     later = _LaterMessages(view.connection, institution, first, end - 1)
-    due = finder.load(view, [name for name, one in state.waiting.items() if one.position < end])
-    references = {one.reference for one in state.waiting.values()}
+    due = finder.load_outlined(view, [name for name, one in state.waiting.items() if one.position < end])
+    missing = dict[str, list[MissingTrade]]()
     for name, rejection in due.items():
         waiting = state.waiting[name]
         since, waiting.position = waiting.position, end
-        waiting.resent = sorted({*waiting.resent, *later.find_rows(rejection, since)})
         if _leaves_trade_live(view, institution, waiting.client, rejection):
-            is_resolved = later.has_change(rejection, since, waiting.first)
+            if later.has_change(rejection, since, waiting.first):
+                del state.waiting[name]
+        elif outlines := _list_outlines(rejection):
+            trades = [MissingTrade(rejection, *numbered, since) for numbered in enumerate(outlines)]
+            for trade in trades:
+                trade.is_resent = trade.number in waiting.resent or later.has_changed(trade)
+            if since == waiting.first and not rejection.reference:
+                _mark_booked_before(view.connection, institution, trades)
+            missing[name] = trades
         else:
-            is_resolved = not rejection.change_rows and (
-                later.has_identifier(rejection, since) or later.take_trade(rejection, since, references)
-            )
-        if is_resolved or 0 < len(rejection.rows) == len(waiting.resent):
-            del state.waiting[name]
+            waiting.resent = sorted({*waiting.resent, *later.find_rows(rejection, since)})
+            if 0 < len(rejection.rows) == len(waiting.resent):
+                del state.waiting[name]
+    _resolve_resent(view.connection, state, missing, later)
     return end < size
+
+
+def _mark_booked_before(connection: sqlite3.Connection, sender: str, trades: Sequence[MissingTrade]) -> None:
+    """Mark the trades of a rejected file that an earlier file has booked. Nobody will send them again."""
+    booked = list[MissingTrade]()
+    for trade in (trade for trade in trades if trade.outline.names and not trade.outline.changes):
+        reference = trade.outline.names[0]
+        position = decrypted_table.find_first_position(connection, reference, sender)
+        if position is None or position >= trade.since or outcome_table.is_rejected_at(connection, position):
+            continue
+        for submission in decrypted_table.submissions_with(connection, reference, sender):
+            whole = outline_messages(sender, submission.messages)
+            units = whole.split() if trade.outline.is_part else [whole]
+            if any(has_same_values(trade.outline, unit) for unit in units):
+                booked.append(trade)
+                break
+    # If no trade is new, the fault may be that the file lacks some.
+    for trade in booked if len(booked) < len(trades) else ():
+        trade.is_resent = True
+
+
+def _resolve_resent(
+    connection: sqlite3.Connection,
+    state: _Checkpoint,
+    missing: Mapping[str, Sequence[MissingTrade]],
+    later: "_LaterMessages",
+) -> None:
+    """Note the trades that were sent again, and drop the rejections that have no others."""
+    sought = (trade for trade in chain.from_iterable(missing.values()) if not trade.is_change)
+    matcher = ResendMatcher(connection, sought, state.clients[0], set(state.replacing))
+    for position, submission in later.submissions.items():
+        matcher.take(position, submission)
+    for name, trades in missing.items():
+        state.waiting[name].resent = [trade.number for trade in trades if trade.is_resent]
+        if all(trade.is_resent for trade in trades):
+            del state.waiting[name]
 
 
 def _leaves_trade_live(view: StoreReader, institution: str, client: str, rejection: ScannedRejection) -> bool:
@@ -242,34 +334,29 @@ def _leaves_trade_live(view: StoreReader, institution: str, client: str, rejecti
 
 
 class _LaterMessages:
-    """Accepted submissions, searchable by identifier and by amount."""
+    """A firm's submissions in a range of the ledger. submissions: their JSON, by position."""
 
     def __init__(self, connection: sqlite3.Connection, sender: str, first: int, last: int) -> None:
         self._connection, self._sender = connection, sender
-        self._unread_changes = list[tuple[int, Mapping[str, Any]]]()
-        self._sources: dict[int, str] = {}
-        self._references = defaultdict[str, list[int]](list)
-        self._numbers = defaultdict[bytes, list[int]](list)
-        self._deals = defaultdict[bytes, list[TradeFingerprint]](list)
-        self._taken = set[str]()
-        for position, text in decrypted_table.texts_from(connection, first, sender, last):
-            submission = from_json(text)
-            self._sources[position] = submission["source"]
-            for message in submission["messages"]:
-                self._references[message["reference"]].append(position)
-                if may_be_change(message):
-                    self._unread_changes.append((position, message))
-                for number in _list_numbers(message):
-                    self._numbers[number].append(position)
-                if (deal := build_fingerprint(message, position)) is not None:
-                    for amount in deal.amounts:
-                        self._deals[amount].append(deal)
+        texts = sorted(decrypted_table.texts_from(connection, first, sender, last), key=lambda row: row[0])
+        self.submissions: dict[int, Mapping[str, Any]] = {at: from_json(text) for at, text in texts}
+
+    def _iter_messages(self) -> Iterator[tuple[int, Mapping[str, Any]]]:
+        for position, submission in self.submissions.items():
+            yield from ((position, message) for message in submission["messages"])
+
+    @cached_property
+    def _references(self) -> Mapping[bytes, int]:
+        """The last position of each reference."""
+        return {message["reference"].encode(): position for position, message in self._iter_messages()}
 
     @cached_property
     def _changes(self) -> Mapping[bytes, list[AcceptedChange]]:
         """The changes by each of their numbers. They are read only if a change was rejected."""
         found = defaultdict[bytes, list[AcceptedChange]](list)
-        for position, message in self._unread_changes:
+        for position, message in self._iter_messages():
+            if not may_be_change(message):
+                continue
             change = read_accepted_change(self._connection, self._sender, position, message)
             if change is None:
                 continue
@@ -287,7 +374,7 @@ class _LaterMessages:
         target, is_cancellation = rejection.change
         known = decrypted_table.find_first_position(self._connection, target, self._sender)
         is_own_number = not is_cancellation and target == rejection.reference
-        if is_own_number and known in self._sources and self._follows(known, rejection, since):
+        if is_own_number and known in self.submissions and self._follows(known, rejection, since):
             return True  # a row corrected a trade that had never been sent, and has come again as new
         words = {one for one in rejection.list_all_words() if len(one) >= NUMBER_CHARACTERS_MIN}
         for word in (*words, target.encode(), rejection.reference.encode()):
@@ -298,45 +385,34 @@ class _LaterMessages:
                     return True
         return False
 
-    def has_identifier(self, rejection: ScannedRejection, since: int) -> bool:
-        """Return whether a message from a position on has the rejected one's reference or order number."""
-        same = [*self._references.get(rejection.reference, ())]
-        same += (position for word in rejection.words for position in self._numbers.get(word, ()))
-        return any(self._follows(position, rejection, since) for position in same)
+    def has_changed(self, trade: MissingTrade) -> bool:
+        """Return whether the trade that a rejected file was to correct or cancel has been changed since."""
+        return trade.is_change and self._is_changed(trade.outline.changes, trade.rejection, trade.since)
 
     def find_rows(self, rejection: ScannedRejection, since: int) -> Iterator[int]:
-        """Yield the rows of a rejected file that have the reference or order number of a later message."""
+        """Yield the rows of an unreadable table that have the reference of a later message."""
         for row, words in enumerate(rejection.rows):
-            numbers = [one for one in words if len(one) >= NUMBER_CHARACTERS_MIN]
+            numbers = [word for word in words if _may_be_reference(word)]
             if row in rejection.change_rows:
-                positions = [one.position for word in numbers for one in self._changes.get(word, ())]
+                is_resent = any(self._is_changed(word.decode(), rejection, since) for word in numbers)
             else:
-                positions = [one for word in numbers for one in self._numbers.get(word, ())]
-            if any(position >= since for position in positions):
+                is_resent = any(self._references.get(word, -1) >= since for word in numbers)
+            if is_resent:
                 yield row
 
-    def take_trade(self, rejection: ScannedRejection, since: int, references: set[str]) -> bool:
-        """Return whether a message under another reference has the rejected trade.
-
-        A message resolves one rejection; if it reuses one of the rejected `references`, only that one.
-        """
-        words = rejection.words | rejection.amounts
-        for deal in (deal for word in words for deal in self._deals.get(word, ())):
-            is_free = deal.reference not in self._taken and deal.reference not in references
-            if (
-                is_free
-                and self._follows(deal.position, rejection, since)
-                and is_resubmission(deal, words, rejection.refusal.problems)
-            ):
-                self._taken.add(deal.reference)
-                return True
-        return False
+    def _is_changed(self, reference: str, rejection: ScannedRejection, since: int) -> bool:
+        return any(
+            reference in change.targets and self._follows(change.position, rejection, since)
+            for change in self._changes.get(reference.encode(), ())
+        )
 
     def _follows(self, position: int, rejection: ScannedRejection, since: int) -> bool:
         """Return whether a submission was sent after a rejected message, and not in the same file."""
-        return position >= since and self._sources[position] not in rejection.beside
+        source = self.submissions[position]["source"]
+        arrivals = raw_table.list_arrivals_of(self._connection, source)
+        return position >= since and rejection.precedes(source, arrivals)
 
 
-def _list_numbers(message: Mapping[str, Any]) -> Iterator[bytes]:
-    names = (message["reference"], *(link["value"] for link in message.get("links", ())))
-    return (name.encode() for name in names if len(name) >= NUMBER_CHARACTERS_MIN)
+def _may_be_reference(word: bytes) -> bool:
+    """Return whether a word is long enough. Four digits may be a year, a price or a security's code."""
+    return len(word) >= NUMBER_CHARACTERS_MIN + word.isdigit()

@@ -30,8 +30,10 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.funds.table import read_revision
 from node.pipeline.history.message_state import filter_cancelled
+from node.pipeline.history.same_trade import may_be_among
+from node.pipeline.history.trade_outline import TradeOutline
 from node.pipeline.inbound.failed_messages import RejectedSource, is_superseded, read_one_by_one
-from node.pipeline.inbound.restated_deals import DealQuantity, LaterDeals, read_deal
+from node.pipeline.inbound.restated_deals import LaterDeals, read_deal
 from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code, list_accounts
 from node.pipeline.tables.keyed_rows import KEYED_ROWS
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
@@ -75,7 +77,7 @@ class CurableRejection(NamedTuple):
     parsed: ParsedSubmission | None = None
 
     @property
-    def deal(self) -> DealQuantity | None:
+    def deal(self) -> TradeOutline | None:
         """Its deal, if it is a valid new trade that stands alone.
 
         A correction or a keyed row depends on the state of its trade, which its sender has to judge.
@@ -244,7 +246,7 @@ def judge_rejected(view: StoreReader, lei: str) -> list[tuple[CurableRejection, 
         ]
         if is_superseded(connection, clients[client], raw, sent, {source}):
             found.append((one, RereadVerdict.SUPERSEDED))
-        elif deal.is_among((*later.list_after(raw, deal), *attempts)):
+        elif may_be_among(deal, (*later.list_after(raw, deal), *attempts)):
             found.append((one, RereadVerdict.RESTATED))
         else:
             found.append((one, RereadVerdict.POSSIBLE))

@@ -24,7 +24,9 @@ from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.table_client import ANSWERED_APART, TableClient
 from node.pipeline.history.message_state import filter_cancelled, format_origin
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.inbound.restated_deals import DealQuantity, LaterDeals, read_table_deal
+from node.pipeline.history.same_trade import may_be_among
+from node.pipeline.history.trade_outline import TradeOutline
+from node.pipeline.inbound.restated_deals import LaterDeals, read_table_deal
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers, split_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.drafts import Draft
@@ -208,7 +210,7 @@ class StoppedFiles:
             _read_deal(one) for one in attempts if one.action == NEW and names.isdisjoint(one.list_names())
         }
         deals = {_read_deal(one) for one in stated if one.figures.isin}
-        return any(one.is_among((*self._deals.list_after(source.raw, one), *others)) for one in deals)
+        return any(may_be_among(one, (*self._deals.list_after(source.raw, one), *others)) for one in deals)
 
     def _is_later(self, source: RecentFile, message: Message) -> bool:
         """Tell whether one of the firm's messages first arrived after a file."""
@@ -267,7 +269,7 @@ class StoppedFiles:
         return {one.raw: one for one in files.values()}
 
 
-def _read_deal(stated: LastVersion) -> DealQuantity:
+def _read_deal(stated: LastVersion) -> TradeOutline:
     return read_table_deal(stated.draft.terms.get(COUNTERPARTY, ""), stated.figures)
 
 

@@ -7,10 +7,10 @@ narrower than that for rejected ones: equal slices and the funds of one block mu
 
 import sqlite3
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 
-from canonical.identifiers import LinkKind
 from canonical.submission import Submission
+from node.pipeline.history.same_trade import is_other_order
 from node.pipeline.history.waiting_messages import (
     MessageOutline,
     WaitingMessage,
@@ -41,7 +41,7 @@ class RestatementFinder:
         """Return the reference of a later message with the same deal, funds and quantities, if any."""
         own = _outline(submission)  # a table's row states its order only once it can be read
         for later in self._list_equal(one, submission):
-            if not (set(later.kinds).isdisjoint(own.kinds) or _is_other_order(later.links, own.links)):
+            if not (set(later.kinds).isdisjoint(own.kinds) or is_other_order(later.links, own.links)):
                 return later.reference
         return None
 
@@ -76,14 +76,7 @@ def _outline(sent: Submission) -> MessageOutline:
 def describe_booking(submission: Submission) -> str:
     """Return a key for a new trade's deal, funds and quantities; empty for a change, or without funds."""
     deal = read_deal(submission.sender, submission.messages)
-    if deal is None or not deal.shares or submission.messages[0].replaces:
+    if deal is None or not deal.funds or submission.messages[0].replaces:
         return ""
-    shares = sorted(f"{fund}={quantity and quantity.normalize()}" for fund, quantity in deal.shares)
+    shares = sorted({f"{fund.code}={fund.quantity and fund.quantity.normalize()}" for fund in deal.funds})
     return "\n".join((*deal.deal, *shares))
-
-
-def _is_other_order(one: Collection[str], other: Collection[str]) -> bool:
-    """Return whether two messages both name orders, and have none in common."""
-    kinds = (f"{LinkKind.CLIENT_ORDER}=", f"{LinkKind.BROKER_ORDER}=")
-    ours, theirs = ({link for link in links if link.startswith(kinds)} for links in (one, other))
-    return bool(ours and theirs) and ours.isdisjoint(theirs)

@@ -1,11 +1,249 @@
-"""A similar trade resolves a rejected message, but never a rejected cancellation."""
+"""Only the same trade ends a rejection's item on Today, in every format."""
 
-from canonical.problems import Problem, Rule
-from node.reporting.breaks.resubmissions import TradeFingerprint, is_resubmission
+from contextlib import asynccontextmanager
+from datetime import timedelta
+from functools import partial
+
+import pytest
+from scenes.messages.json_client import speaking_json
+from scenes.messages.one_fund_trade import rewrite
+from scenes.messages.own_documents import Drafted, as_xml
+from scenes.messages.written_bookings import (
+    Booking,
+    list_cells,
+    write_canonical,
+    write_csv,
+    write_fix,
+    write_iso,
+    write_json,
+    write_mt,
+    write_table,
+)
+from scenes.nodes.memory_ledger import MemoryLedger
+from scenes.nodes.network_setup import INVESTOR, client
+from scenes.nodes.scene import running, two_nodes
+from scenes.stores.store_reader import open_reader
+
+from adapters.clock import current_time
+from canonical.contracts import NEWEST
+from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
+from node.reporting.breaks.rejections import build_rejection_key
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
+from node.web.uploads.arrivals import build_approved_arrival
+
+NO_DATE = "2026-13-04"
+TABLES = {
+    "numbered": write_table,
+    "keyed": partial(write_table, key="AllocationId"),
+    "nameless": partial(write_table, key=""),
+    "xml": lambda *trades: as_xml(*(list_cells(trade, "TradeId") for trade in trades)),
+}
+WRITERS = {
+    "fix": write_fix,
+    "mt": write_mt,
+    "iso": write_iso,
+    "csv": write_csv,
+    "json": write_json,
+    "api": write_canonical,
+    **TABLES,
+}
 
 
-def test_a_rejected_cancellation_stays_open_after_a_similar_trade():
-    trade = TradeFingerprint(9, "A2", (b"JP3633400001",), (b"500", b"1000"))
-    for path, resolves in (("replaces", True), ("cancels", False)):
-        problem = Problem(field="72", path=path, rule=Rule.UNKNOWN_REFERENCE, text="not in force", value="A1")
-        assert is_resubmission(trade, {*trade.codes, *trade.amounts}, [problem]) is resolves
+class Desk:
+    """An asset manager with one link, and its Today."""
+
+    def __init__(self, scene, write):
+        self.scene, self.node, self.write = scene, scene.sp2, write
+
+    async def send(self, *trades):
+        """Send each trade, or list of trades, as a file of its own."""
+        for trade in trades:
+            listed = trade if isinstance(trade, list) else [trade]
+            await self.node.arrives("desk", trade if isinstance(trade, bytes) else self.write(*listed))
+        await self.scene.settled()
+
+    def list_open(self, index_folder=None, days=0):
+        """Return the numbers of the rejections on Today, counted from 1 as they came."""
+        with open_reader(self.node) as view, TradeIndex(index_folder or self.node.folder) as index:
+            items = WorkQueueReader(INVESTOR).read(view, index, current_time() + timedelta(days), 60).items
+        shown = {item.dismissible for item in items}
+        ids = self.node.rows("SELECT id FROM refused ORDER BY rowid")
+        return [number for number, (name,) in enumerate(ids, 1) if build_rejection_key(name) in shown]
+
+
+@asynccontextmanager
+async def open_desk(folder, form):
+    if form in TABLES:
+        sample = TABLES[form](Booking("T100", 100, order="O1"), Booking("T101", 200, side="sell", order="O2"))
+        (folder / "trades.toml").write_text((drafted := Drafted(sample)).text)
+        kind = drafted.mapping.format
+        for name in ("result", "refusal"):
+            (folder / f"{name}.toml").write_text(f'extends = "{kind}/{name}"\n')
+        link = client("investor", format=kind, mappings=str(folder), reads={"trades": "trades"}, copies={})
+    else:
+        link = speaking_json("investor") if form == "api" else client("investor" if form == "csv" else form)
+    scene = two_nodes(folder, MemoryLedger(), contract=NEWEST)
+    scene.sp2.clients = (link.model_copy(update={"name": "desk"}),)
+    async with running(scene):
+        yield Desk(scene, WRITERS[form])
+
+
+def spoil(trade):
+    return trade._replace(settles=NO_DATE)
+
+
+@pytest.mark.parametrize("form", WRITERS)
+async def test_another_trade_ends_no_rejection_and_the_corrected_one_does(tmp_path, form):
+    meant = [Booking(f"A10{n}", 1000 + 100 * n, order="ORDER4" * (n == 4)) for n in range(1, 6)]
+    others = [
+        meant[0]._replace(reference="B101", fund="F2"),
+        meant[1]._replace(reference="B102", fund="F2", side="sell"),
+        meant[2]._replace(reference="B103", traded="2026-11-20"),
+        meant[3]._replace(reference="B104", fund="F2", quantity=700, price=2900),
+        meant[4]._replace(reference="B105", quantity=800, price=2845 + (form == "nameless")),
+    ]
+    async with open_desk(tmp_path, form) as desk:
+        await desk.send(*map(spoil, meant))
+        await desk.send(*others)
+        assert desk.list_open() == [1, 2, 3, 4, 5]
+        await desk.send([meant[0]._replace(reference="C101")])
+        assert desk.list_open() == [2, 3, 4, 5]
+
+        # As 0.8.0 has stored them, a year later, and with a new index.
+        desk.node.change("""UPDATE submission SET echo = json_remove(echo, '$."@outlines"')""")
+        (tmp_path / "index").mkdir()
+        assert desk.list_open(tmp_path / "index", days=365) == [2, 3, 4, 5]
+
+
+@pytest.mark.parametrize("form", WRITERS)
+async def test_a_resend_may_correct_any_rejected_value(tmp_path, form):
+    faults = [
+        {"fund": "NOFUND"},
+        {"isin": "JP3633400002"},
+        {"traded": NO_DATE},
+        {"traded": "2026-11-27"},
+        {"settles": "2026-11-02"},
+        {"quantity": 0},
+        *([] if form in ("mt", "api") else [{"gross": 5_000_000}, {"price": 8028, "gross": 1700 * 2870}]),
+    ]
+    meant = [Booking(f"A10{n}", 1000 + 100 * n, price=2800 + 10 * n) for n in range(len(faults))]
+    async with open_desk(tmp_path, form) as desk:
+        await desk.send(*(trade._replace(**fault) for trade, fault in zip(meant, faults, strict=True)))
+        assert len(desk.list_open()) == len(faults)
+        await desk.send(*(trade._replace(reference=f"N{trade.reference}") for trade in meant))
+        assert desk.list_open() == []
+
+
+@pytest.mark.parametrize("form", ["fix", "mt", "numbered"])
+async def test_one_resend_ends_one_of_several_equal_rejections(tmp_path, form):
+    async with open_desk(tmp_path, form) as desk:
+        await desk.send(Booking("A100", 100), *(spoil(Booking(f"A10{n}", 100)) for n in (1, 2, 3)))
+        assert desk.list_open() == [1, 2, 3]
+        await desk.send(Booking("A102", 100))
+        assert desk.list_open() == [1, 3]
+        for _ in range(2):
+            await desk.send(Booking("B101", 100))
+            assert desk.list_open() == [3]
+
+
+@pytest.mark.parametrize("form", ["csv", "json", "numbered", "keyed", "nameless"])
+async def test_a_files_rejections_stay_until_each_trade_is_resent(tmp_path, form):
+    first, second, sound = (Booking(f"A10{n}", 100 * n, price=2800 + n, order="ORDER1") for n in (1, 2, 3))
+    async with open_desk(tmp_path, form) as desk:
+        await desk.send([spoil(first), spoil(second), sound])
+        await desk.send(second)
+        assert desk.list_open() == [1]
+        await desk.send(first._replace(reference="B101"))
+        assert desk.list_open() == []
+
+
+async def test_a_file_without_references_is_corrected_row_by_row(tmp_path):
+    first, second, sound = (Booking("", 100 * n, price=2800 + n) for n in (1, 2, 3))
+    async with open_desk(tmp_path, "nameless") as desk:
+        await desk.send([spoil(first), spoil(second), sound])
+        await desk.send([first, spoil(second), sound])
+        assert desk.list_open() == [1, 2]
+        await desk.send([first, second, sound])
+        assert desk.list_open() == []
+
+
+async def test_a_rejected_file_does_not_wait_for_its_trades_of_earlier_files(tmp_path):
+    old, new = (Booking("", 100 * n, price=2800 + n) for n in (1, 2))
+    async with open_desk(tmp_path, "nameless") as desk:
+        await desk.send(old)
+        await desk.send(desk.write(old, new) + b"Total,,,,,,,,999,,\n")
+        assert desk.list_open() == [1]
+        await desk.send(new)
+        assert desk.list_open() == []
+
+
+async def test_one_fund_of_a_series_is_resent_alone(tmp_path):
+    first, second = Booking("A101", 100, order="K1"), Booking("A102", 200, "F2", order="K1")
+    async with open_desk(tmp_path, "mt") as desk:
+        await desk.send(write_mt(first, 1, 2), write_mt(second._replace(fund="NOFUND"), 2, 2))
+        assert desk.list_open() == [1]
+        await desk.send(write_mt(second._replace(reference="B102"), 2, 2))
+        assert desk.list_open() == []
+
+
+def replacing(trade, target):
+    return rewrite(write_fix(trade), ("71=0", f"71=1|72={target}|796=99"), ("64=20261125", "64=20261124"))
+
+
+async def test_a_replacement_ends_only_the_rejection_that_it_names(tmp_path):
+    async with open_desk(tmp_path, "fix") as desk:
+        await desk.send(Booking("A100", 300), *(spoil(Booking(f"A10{n}", 100)) for n in (1, 2, 3)))
+        await desk.send(replacing(Booking("B100", 100), "A100"))
+        assert desk.list_open() == [1, 2, 3]
+        await desk.send(replacing(Booking("B102", 100), "A102"))
+        assert desk.list_open() == [1, 3]
+        await desk.send(replacing(spoil(Booking("B103", 900)), "A103"))
+        await desk.send(replacing(Booking("C103", 900), "B103"))
+        assert desk.list_open() == [1]
+
+
+async def test_a_reference_that_is_used_for_another_trade_ends_and_hides_nothing(tmp_path):
+    purchase, sale = Booking("A101", 100), Booking("A101", 200, side="sell")
+    async with open_desk(tmp_path, "fix") as desk:
+        await desk.send(spoil(purchase), spoil(sale), sale._replace(fund="NOFUND"))
+        assert desk.list_open() == [1, 3]
+        await desk.send(sale)
+        await desk.send(sale._replace(quantity=300), sale._replace(quantity=400))  # the reference is taken
+        assert desk.list_open() == [1, 4, 5]
+        await desk.send(sale._replace(reference="B101", quantity=400))
+        assert desk.list_open() == [1, 4]
+
+
+async def test_an_upload_is_rejected_and_resent_like_a_links_file(tmp_path):
+    async def upload(*trades):
+        stored = [StoredUploadTrade(messages=write_canonical(trade).decode()) for trade in trades]
+        raw = pack_upload(UploadHeader(name="typed.csv", trades=stored), write_table(*trades))
+        arrival = build_approved_arrival("proposal", INVESTOR, "tanaka", "0" * 16, raw)
+        await desk.node.arrives(arrival.client, raw, arrival.origin)
+        await desk.scene.settled()
+
+    async with open_desk(tmp_path, "fix") as desk:
+        await desk.send(spoil(Booking("A101", 100)))
+        await upload(Booking("M101", 100, "F2"), Booking("M102", 200, "NOFUND"))
+        assert desk.list_open() == [1, 2]
+        await upload(Booking("M103", 100), Booking("M104", 200))
+        assert desk.list_open() == []
+
+
+async def test_a_rejection_outlasts_a_restart_and_its_link(tmp_path):
+    async with open_desk(tmp_path, "fix") as desk:
+        await desk.send(spoil(Booking("A101", 100)))
+        assert desk.list_open() == [1]
+        await desk.node.stop()
+        desk.node.clients = (client("investor"),)
+        await desk.node.start()
+        assert desk.list_open() == [1]
+
+
+async def test_one_trade_of_an_unreadable_document_does_not_stand_for_the_others(tmp_path):
+    trades = Booking("A101", 100), Booking("A102", 200)
+    async with open_desk(tmp_path, "json") as desk:
+        await desk.send(write_json(*trades)[:-2])
+        await desk.send(trades[0])
+        assert desk.list_open() == [1]

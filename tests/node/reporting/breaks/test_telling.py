@@ -1,7 +1,6 @@
 """The day's breaks that two nodes show to their institutions after confirming trades."""
 
 import json
-import re
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from datetime import time, timedelta
@@ -27,12 +26,6 @@ from node.reporting.breaks.counterparty_timing import (
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
 from node.reporting.breaks.models import Acts
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
-from node.reporting.breaks.resubmissions import (
-    TradeFingerprint,
-    build_fingerprint,
-    extract_amounts,
-    is_resubmission,
-)
 from node.reporting.breaks.unlinked_rejections import group_rejections
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.trade_index.index import TradeIndex
@@ -156,20 +149,6 @@ async def test_a_rejection_is_dropped_once_its_trade_is_sent_under_another_refer
     await scene.sp2.arrives("investor", file(block("C8", order="")))
     await scene.settled()
     assert rejected() == []
-
-
-@pytest.mark.parametrize("written", ["30,000 2845.50", "30000, 2845,5", "30000 2845.5"])
-def test_a_trade_is_known_again_however_its_numbers_are_written(written: str):
-    def stated(price: str) -> TradeFingerprint:
-        terms = {"instrument": {"isin": "JP3633400001", "japan_code": "7203"}}
-        told = {"reference": "A1", "terms": terms, "block": {"quantity": "30000", "price": {"value": price}}}
-        found = build_fingerprint(told, 1)
-        assert found is not None
-        return found
-
-    text = f"7203 {written}".encode()
-    words = {*re.findall(rb"[\w.]+", text), *extract_amounts(text)}
-    assert [is_resubmission(stated(price), words, ()) for price in ("2845.5", "2846")] == [True, False]
 
 
 async def test_a_message_after_a_quiet_hour_has_its_own_time(tmp_path: Path):
