@@ -1,6 +1,6 @@
 """Read a file into a blotter: its rows, what it speaks for, and what could not be read."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
@@ -41,6 +41,7 @@ class Blotter(BaseModel):
 
     differing: the blocks whose agreed trades differed at its first comparison; None before that.
     doubtful: the securities in which an unread row may reverse, cancel or amend a row that was read.
+    lacking: the securities in which an unread row may hold a trade.
     late_rows, ended_rows, corrects: the rows that it adds to and removes from earlier blotters, and the
     securities in which it may correct them; empty once that is applied.
     restated: the blocks that later files have changed here, with the last one's time. removed: the numbered
@@ -53,6 +54,7 @@ class Blotter(BaseModel):
     counterparties: frozenset[str] | None = None
     differing: frozenset[BookBlock] | None = None
     doubtful: frozenset[str] = frozenset()
+    lacking: frozenset[str] = frozenset([_ANY_SECURITY])
     late_rows: list[BookRow] = []
     ended_rows: list[EndedRow] = []
     corrects: frozenset[str] = frozenset()
@@ -63,6 +65,11 @@ class Blotter(BaseModel):
     def may_overstate(self, block: BookBlock) -> bool:
         """Return whether an unread row may take back some of a block's rows."""
         return not self.doubtful.isdisjoint((block.security, _ANY_SECURITY))
+
+    def may_understate(self, block: BookBlock) -> bool:
+        """Return whether an unread row may hold some of a block's trades."""
+        is_lacking = not self.lacking.isdisjoint((block.security, _ANY_SECURITY))
+        return bool(self.summary.unread_count) and is_lacking
 
     def can_prove(self, block: BookBlock) -> bool:
         """Return whether a block's rows are as the firm has stated them, or only added to.
@@ -125,7 +132,7 @@ def _read_by_mapping(
     asked = list(link.iter_blotter_questions())
     for line, _ in asked:
         read.rows.pop(line, None)
-    return build_blotter(origin, link.layout, read, [problem for _, problem in asked]), read
+    return build_blotter(origin, link.layout, read, asked), read
 
 
 def _set_aside_late_rows(blotter: Blotter, read: BlotterTable) -> Blotter:
@@ -161,10 +168,11 @@ def _set_aside_late_rows(blotter: Blotter, read: BlotterTable) -> Blotter:
 
 
 def build_blotter(
-    origin: BlotterOrigin, layout: Layout, read: BlotterTable, asked: Sequence[Problem] = ()
+    origin: BlotterOrigin, layout: Layout, read: BlotterTable, questions: Sequence[tuple[int, Problem]] = ()
 ) -> Blotter:
     """Build a table's blotter. Without a column for them, it speaks only for its own fund or counterparty."""
     headings, rows = list_headings(layout.table), [row for each in read.rows.values() for row in each]
+    asked = [problem for _, problem in questions]
     errors = read.errors or ([] if read.days or asked else [Finding("no_table")])
     described = [describe_cell(layout, headings, _for_blotter(one)) for one in errors[:UNREAD_LISTED_MAX]]
     facts = {
@@ -183,7 +191,20 @@ def build_blotter(
         funds=None if has_all_funds or "" in funds else funds,
         counterparties=None if has_all_parties else frozenset(party for party, _ in read.named),
         doubtful=frozenset(_iter_doubtful(layout, read)),
+        lacking=frozenset(_iter_lacking(read, errors, (line for line, _ in questions))),
     )
+
+
+def _iter_lacking(read: BlotterTable, errors: Sequence[Finding], asked: Iterable[int]) -> Iterator[str]:
+    """Yield the security of each unread row. A wrong total or a missing page may concern any."""
+    rows = {row.line: row for row in read.read}
+    for error in errors:
+        row = rows.get(error.line or 0)
+        # With several errors its cells may be shifted, or two rows joined.
+        is_one_cell = row is not None and row.errors == [error] and error.column is not None
+        yield row.values.get(SECURITY, _ANY_SECURITY) if row and is_one_cell else _ANY_SECURITY
+    for line in asked:
+        yield rows[line].values.get(SECURITY, _ANY_SECURITY) if line in rows else _ANY_SECURITY
 
 
 def _iter_doubtful(layout: Layout, read: BlotterTable) -> Iterator[str]:

@@ -330,7 +330,7 @@ def _judge(
     known = [
         one._replace(is_expected=one.is_expected and is_whole_day and one.since <= received) for one in lines
     ]
-    if funds := compare_block(rows, known, is_complete=is_complete):
+    if funds := compare_block(rows, known, is_complete=not blotter.may_understate(block)):
         was_equal = restated is None and blotter.differing is not None and block not in blotter.differing
         return BooksState.OUTDATED if was_equal else BooksState.DIFFERS, funds
     agreed = [one._replace(is_expected=one.state is not TradeLineState.OPEN) for one in lines]

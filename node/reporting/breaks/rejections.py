@@ -6,8 +6,10 @@ by the identifiers in its text, such as the order number.
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import Any, NamedTuple
 
 from canonical.message import Role
 from canonical.problems import Problem
@@ -27,8 +29,11 @@ from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummar
 from node.reporting.breaks.rejected_changes import RejectedChange, list_change_rows, read_rejected_change
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.file import INDEX_FILE, IndexUnusableError
+from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 
+CHECKPOINT = "rejected trades {}"  # not that of 0.8.0, which lacks some rejections that nobody has resent
 LOOKED_AT_MAX = 200  # rejected messages that are linked to trades, the latest first; others stand alone
 KEPT_MAX = 5_000  # rejections that stay cached
 NUMBER_CHARACTERS_MIN = 4  # shorter order numbers would match by chance
@@ -67,6 +72,7 @@ class ScannedRejection(NamedTuple):
     text: bytes = b""
     change: RejectedChange | None = None
     change_rows: frozenset[int] = frozenset()
+    id: str = ""
     client: str = ""
     source: str = ""
     arrival: int = 0
@@ -114,6 +120,7 @@ class RejectionFinder:
         """Yield the id and rejection of each trade whose last message from the institution failed."""
         first = min((trade.since for trade in listed), default=None)
         found = self._list_latest(view, institution, to_microseconds(first)) if first is not None else []
+        read_saved = cache(lambda: json.loads(read_checkpoint(view, institution) or "{}"))
         hours = EntryTimes(view.connection)
         for trade in listed if found else ():
             own = Role.BROKER if trade.broker == institution else Role.INVESTOR
@@ -122,7 +129,8 @@ class RejectionFinder:
                 names = list_trade_names(view.connection, trade)
                 numbers = {name.encode() for name in names if len(name) >= NUMBER_CHARACTERS_MIN}
                 later = (one for one in found if one.at > last and not numbers.isdisjoint(one.words))
-                if (refused := next(later, None)) is not None:
+                unresolved = (one for one in later if not _is_resolved(one, read_saved()))
+                if (refused := next(unresolved, None)) is not None:
                     yield trade.id, refused.refusal
 
     def load(self, view: StoreReader, ids: Iterable[str]) -> dict[str, ScannedRejection]:
@@ -141,6 +149,7 @@ class RejectionFinder:
                 change = read_rejected_change(view.connection, client, source, scanned.refusal.problems)
                 found[name] = scanned._replace(
                     change=change,
+                    id=name,
                     client=client,
                     source=source,
                     arrival=raw,
@@ -176,6 +185,19 @@ class RejectionFinder:
         found = self.load(view, (name for name in ids if name not in cancelled)).values()
         dismissed = filter_dismissed(view.connection, institution, (one.refusal.key for one in found))
         return [one for one in found if one.refusal.key not in dismissed]
+
+
+def read_checkpoint(view: StoreReader, institution: str) -> str | None:
+    """Return the checkpoint of `unresolved_rejections`; None if the trade index has none."""
+    if (view.settings.data_folder / INDEX_FILE).exists():
+        with suppress(IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
+            return index.load_checkpoint(CHECKPOINT.format(institution))
+    return None
+
+
+def _is_resolved(rejection: ScannedRejection, checkpoint: Mapping[str, Any]) -> bool:
+    """Return whether a rejection has left the queue, so that another trade of its order must not show it."""
+    return rejection.at <= checkpoint.get("at", 0) and rejection.id not in checkpoint["waiting"]
 
 
 def list_trading_clients(view: StoreReader, institution: str) -> list[str]:

@@ -4,6 +4,7 @@ A result's diagnosis cannot tell: it rests on the rules of its time, and looks o
 """
 
 import sqlite3
+from collections.abc import Iterable
 from datetime import date
 
 from canonical.amounts import total
@@ -11,8 +12,8 @@ from canonical.calculation.calculation import Calculation, calculate
 from canonical.calculation.deal import Deal, deal_of
 from canonical.diagnosis.cause import Diagnosis
 from canonical.market import market_of
-from canonical.message import Confirmation, InvestorCalculation, Role
-from canonical.release.tariff_departures import compare_with_tariff
+from canonical.message import Confirmation, InvestorCalculation, Message, Role
+from canonical.release.tariff_departures import TariffComparison, compare_with_tariff
 from canonical.result import Result
 from canonical.rules import Rules
 from canonical.rules.charges import Level
@@ -81,8 +82,25 @@ def calculate_by_tariff(
     return calculate_trade(view.connection, view.network_state, trade.id, rules=rules, state=state)
 
 
-def calculate_alone(view: StoreReader, message: Confirmation | InvestorCalculation) -> Calculation | None:
-    """Calculate one message's funds without their block; None if a charge depends on that."""
+def list_stated_departures(view: StoreReader, messages: Iterable[Message]) -> list[TariffComparison]:
+    """List the funds of an unsent trade whose charges depart from the signed tariff."""
+    found = list[TariffComparison]()
+    for message in messages:
+        if not isinstance(message, Confirmation | InvestorCalculation):
+            continue
+        sides = message.broker.lei or "", message.investor.lei or ""
+        rules = find_signed_tariff(view.network_state, sides, message.terms.trade_date)
+        if rules is None or awaits_brokers_terms(rules, message):
+            continue
+        if (calculation := calculate_alone(view, message, message.block)) is not None:
+            found += (fund for fund in compare_with_tariff(message.funds, calculation) if fund.departs)
+    return found
+
+
+def calculate_alone(
+    view: StoreReader, message: Confirmation | InvestorCalculation, block: BlockFigures | None = None
+) -> Calculation | None:
+    """Calculate one message's funds; None if a charge depends on their block, and that is not given."""
     state, terms, funds = view.network_state, message.terms, message.funds
     rules = find_signed_tariff(
         state, (message.broker.lei or "", message.investor.lei or ""), terms.trade_date
@@ -93,11 +111,11 @@ def calculate_alone(view: StoreReader, message: Confirmation | InvestorCalculati
     rules = read_for_currency(rules, network, terms.trade_date, price.currency)
     if (market := market_of(network.markets, terms)) is not None:
         rules = market.rules_on(terms.trade_date, rules, network.calendars)
-    if any(
+    if block is None and any(
         one and one.level is Level.BLOCK for one in (rules.commission, rules.consumption_tax, *rules.fees)
     ):
         return None
-    block = BlockFigures(quantity=total(one.quantity for one in funds), price=price)
+    block = block or BlockFigures(quantity=total(one.quantity for one in funds), price=price)
     security = terms.security_terms or network.security_terms.get(terms.instrument.isin or "")
     if not isinstance(deal := deal_of(terms, block, funds, security), Deal):
         return None

@@ -10,7 +10,6 @@ import sqlite3
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from datetime import timedelta
 from functools import cached_property
 from itertools import chain
@@ -27,7 +26,6 @@ from node.core.store.archive_table import count_entries
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.action_origins import STAFF_PREFIX, staff_name
-from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import latest_rejection
 from node.pipeline.history.message_state import filter_cancelled, find_replacements
@@ -39,17 +37,18 @@ from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade import RejectionSummary
 from node.reporting.breaks.rejected_changes import AcceptedChange, may_be_change, read_accepted_change
 from node.reporting.breaks.rejections import (
+    CHECKPOINT,
     NUMBER_CHARACTERS_MIN,
     RejectionFinder,
     ScannedRejection,
     build_rejection_key,
     list_custodian_clients,
     list_trading_clients,
+    read_checkpoint,
 )
 from node.reporting.breaks.resubmissions import MissingTrade, ResendMatcher
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.trade_index.file import INDEX_FILE, IndexUnusableError
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 
@@ -57,7 +56,6 @@ ATTEMPTS_MAX: Final = 10  # earlier rejections under its reference that a new on
 POSITIONS_AT_ONCE: Final = 5_000
 TRADE_SECONDS_MAX: Final = 1.0  # of searching for a resubmission; then a trade's rejection counts as open
 
-_CHECKPOINT: Final = "rejected trades {}"  # not that of 0.8.0, which lacks rejections that nobody has resent
 _BEFORE_LEDGER: Final = timedelta(hours=1)  # a correction can be rejected while its original is in the outbox
 _RESEND: Final = (Rule.DUPLICATE, "reference")  # the same message again; other duplicates bring new figures
 _LAST = "SELECT COALESCE((SELECT MAX(rowid) FROM refused), 0), COALESCE((SELECT MAX(at) FROM refused), 0)"
@@ -119,11 +117,11 @@ def track_rejections(
     view: StoreReader, index: TradeIndex, institution: str, finder: RejectionFinder, seconds_max: float
 ) -> UnresolvedRejections:
     """Bring an institution's unresolved rejections up to date, for about `seconds_max`, and return them."""
-    name = _CHECKPOINT.format(institution)
+    name = CHECKPOINT.format(institution)
     saved, size = index.load_checkpoint(name), count_entries(view.connection)
     state = _resume(view, institution, saved)
     if state.size <= size:  # else another process has seen a later snapshot
-        _add_new(view, state, finder, size)
+        _add_new(view, institution, state, finder, size)
         _drop_gone(view, institution, state)
         until = monotonic() + seconds_max
         while _resolve_some(view, institution, state, finder, size) and monotonic() < until:
@@ -152,12 +150,13 @@ def list_trade_rejections(view: StoreReader, institution: str, trade: IndexedTra
     }
     if not later:
         return []
-    saved, size, finder = None, count_entries(view.connection), RejectionFinder()
-    if (view.settings.data_folder / INDEX_FILE).exists():
-        with suppress(IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
-            saved = index.load_checkpoint(_CHECKPOINT.format(institution))
+    saved, size, finder = (
+        read_checkpoint(view, institution),
+        count_entries(view.connection),
+        RejectionFinder(),
+    )
     state, names = _resume(view, institution, saved), list_trade_names(view.connection, trade)
-    _add_new(view, state, finder, size)
+    _add_new(view, institution, state, finder, size)
     _drop_gone(view, institution, state)
     found = finder.load(view, (name for name in state.waiting if name in later))
     mentioning = [name for name, rejection in found.items() if any(map(rejection.mentions, names))]
@@ -181,34 +180,45 @@ def _resume(view: StoreReader, institution: str, saved: str | None) -> _Checkpoi
     return state if state is not None and state.clients == clients else _Checkpoint(clients=clients)
 
 
-def _add_new(view: StoreReader, state: _Checkpoint, finder: RejectionFinder, size: int) -> None:
+def _add_new(
+    view: StoreReader, institution: str, state: _Checkpoint, finder: RejectionFinder, size: int
+) -> None:
     """Add the rejections since the checkpoint. A message that is rejected repeatedly is kept once."""
     trading, custodians = state.clients
     rows = fetch_all(view.connection, _NEW, state.row, state.at, json.dumps([*trading, *custodians]))
     [(state.row, state.at)] = fetch_all(view.connection, _LAST)
     times = EntryTimes(view.connection)
-    attempts = defaultdict[tuple[str, str], list[str]](list)
-    for name, waiting in state.waiting.items():
-        attempts[waiting.client, waiting.reference].append(name)
-    repeated = dict[str, list[str]]()
     for name, client, source, reference, at, problems in rows:
         faults = {(problem["rule"], problem.get("field")) for problem in json.loads(problems)}
         if client in custodians:
             if any(rule == Rule.UNKNOWN_REFERENCE for rule, _ in faults):
                 state.answers[name] = client
         elif faults - {_RESEND} and not _is_page_action(view.connection, client, source):
-            if reference not in ("", NO_REFERENCE) and attempts[client, reference]:
-                repeated[name] = attempts[client, reference][-ATTEMPTS_MAX:]
-            attempts[client, reference].append(name)
             position = bisect_right(range(size), at, key=times.at)
             state.waiting[name] = _Waiting(
                 client=client, reference=reference, position=position, first=position
             )
-    found = finder.load_outlined(view, {*repeated, *chain.from_iterable(repeated.values())})
-    for name, earlier in repeated.items():
-        for old in earlier:
-            if old != name and old in found and _is_rejected_again(found[old], found[name]):
+    if added := [name for name, *_ in rows if name in state.waiting]:
+        _drop_earlier_attempts(view, institution, state, finder, added)
+
+
+def _drop_earlier_attempts(
+    view: StoreReader, institution: str, state: _Checkpoint, finder: RejectionFinder, added: Sequence[str]
+) -> None:
+    """Drop the rejections that a new one stands for, because it repeats or replaces their message."""
+    new, attempts = finder.load_outlined(view, added), defaultdict[tuple[str, str], list[str]](list)
+    for name, waiting in list(state.waiting.items()):
+        same_reference = attempts[waiting.client, waiting.reference]
+        if (later := new.get(name)) is not None and later.reference:
+            earlier = finder.load_outlined(view, same_reference[-ATTEMPTS_MAX:])
+            ended = [old for old, rejection in earlier.items() if _is_rejected_again(rejection, later)]
+            target = later.change.target if later.change else ""
+            if target and not _leaves_trade_live(view, institution, later):
+                replaced = finder.load(view, attempts[waiting.client, target][-1:])
+                ended += (old for old in replaced if not _leaves_trade_live(view, institution, replaced[old]))
+            for old in ended:
                 state.waiting.pop(old, None)
+        same_reference.append(name)
 
 
 def _is_page_action(connection: sqlite3.Connection, client: str, source: str) -> bool:
@@ -270,7 +280,7 @@ def _resolve_some(
     for name, rejection in due.items():
         waiting = state.waiting[name]
         since, waiting.position = waiting.position, end
-        if _leaves_trade_live(view, institution, waiting.client, rejection):
+        if _leaves_trade_live(view, institution, rejection):
             if later.has_change(rejection, since, waiting.first):
                 del state.waiting[name]
         elif outlines := _list_outlines(rejection):
@@ -324,13 +334,13 @@ def _resolve_resent(
             del state.waiting[name]
 
 
-def _leaves_trade_live(view: StoreReader, institution: str, client: str, rejection: ScannedRejection) -> bool:
+def _leaves_trade_live(view: StoreReader, institution: str, rejection: ScannedRejection) -> bool:
     """Return whether a message was a change. The replacement of a rejected message counts as new."""
     change, connection = rejection.change, view.connection
     if change is None or change.is_cancellation or change.target in ("", rejection.reference):
         return change is not None
     is_known = decrypted_table.find_first_position(connection, change.target, institution) is not None
-    return is_known or not latest_rejection(connection, client, change.target)
+    return is_known or not latest_rejection(connection, rejection.client, change.target)
 
 
 class _LaterMessages:

@@ -4,6 +4,7 @@ import re
 from decimal import Decimal
 
 from canonical.amounts import difference, plain
+from canonical.currencies import MINOR_UNITS
 from canonical.diagnosis.cause import FIGURES
 from canonical.diagnosis.written import grouped
 
@@ -21,9 +22,19 @@ def format_price(price: str, *, is_bond: bool) -> str:
     return f"{grouped(in_percent(price))}%" if is_bond and _NUMBER.fullmatch(price) else grouped(price)
 
 
-def format_value(field: str, value: str) -> str:
-    """Group the digits of a quantity, price or amount. Any other value, such as account 0012345, stays."""
-    return grouped(value) if _is_numeric(field) else value
+def format_value(field: str, value: str, currency: str | None = None) -> str:
+    """Group the digits of a quantity, price or amount. Any other value, such as account 0012345, stays.
+
+    An amount gets at least the decimals of its currency: the one that it names, or else `currency`.
+    """
+    if not _is_numeric(field):
+        return value
+    number, space, unit = value.partition(" ")
+    decimals = MINOR_UNITS.get(unit or currency or "", 0)
+    if decimals and not field.endswith(("quantity", "price")) and _NUMBER.fullmatch(number.removeprefix("-")):
+        whole, _, fraction = number.partition(".")
+        number = f"{whole}.{fraction.ljust(decimals, '0')}"
+    return grouped(f"{number}{space}{unit}")
 
 
 def subtract_values(field: str, theirs: str | None, yours: str | None) -> str | None:

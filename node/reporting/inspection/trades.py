@@ -1,14 +1,16 @@
 """Lists of trades, from a node's store."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 from datetime import date
 from itertools import chain
 from typing import Any, Literal
 
 from canonical.amounts import plain
+from canonical.contracts.facade import account_key
 from canonical.message import Role
 from canonical.result import (
     BlockState,
+    FundState,
     Result,
     Status,
     TradeStatus,
@@ -22,7 +24,13 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.own_references import find_own_references
 from node.pipeline.history.short_references import find_aliased_references
-from node.pipeline.history.trade_results import find_current_result, find_last, has_results
+from node.pipeline.history.trade_results import (
+    find_current_result,
+    find_last,
+    gives_trade_state,
+    has_results,
+    iter_results,
+)
 from node.pipeline.settlement.missing_details import drop_supplied_details
 from node.pipeline.trade_view.listing import list_trade_ids
 from node.pipeline.trade_view.own_terms import find_record, with_agreed_terms
@@ -221,7 +229,9 @@ def build_trade_row(
         bond=bond_terms_of(view.network_state, summary.isin, summary.bond),
         funds_matched=summary.funds_matched,
         funds_total=summary.funds_total,
-        differing=list_mismatched_fields(summary.status, block, standing),
+        differing=list_mismatched_fields(
+            summary.status, block, standing, _iter_earlier_funds(view, standing)
+        ),
         broker_references=references(Role.BROKER, summary.broker_references),
         investor_references=references(Role.INVESTOR, summary.investor_references),
         rejected_by=summary.rejected_by,
@@ -232,10 +242,32 @@ def build_trade_row(
 
 
 def list_mismatched_fields(
-    status: TradeStatus, block: BlockState, standing: Result | None
+    status: TradeStatus, block: BlockState, standing: Result | None, earlier: Iterable[FundState]
 ) -> tuple[str, ...]:
-    """Return the names of the mismatched fields: the block's, then those of the result's funds."""
-    funds = standing.funds if standing is not None and standing.status is status else ()
+    """Return the names of the mismatched fields: the block's, then the funds'.
+
+    earlier: the last states of further funds, since an open trade's result lists only those that changed.
+    """
+    funds = list[FundState]()
+    if standing is not None and standing.status is status:
+        open_funds = (fund for fund in (*standing.funds, *earlier) if not fund.status.is_matched)
+        # While any fund has a break, the tolerated differences of the others would only distract from it.
+        funds = [fund for fund in open_funds if fund.differences] or list(standing.funds)
     named = [d.field for d in block.differences]
     named += [f"fund {fund.account.code}: {d.field}" for fund in funds for d in fund.differences]
     return tuple(dict.fromkeys(named))
+
+
+def _iter_earlier_funds(view: StoreReader, standing: Result | None) -> Iterator[FundState]:
+    """Yield the last state of each fund that a break's result leaves out."""
+    if standing is None or standing.status not in (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED):
+        return
+    known = read_own_state(view.connection, standing.trade)
+    unseen = set(known.accounts if known else ()) - {account_key(fund.account) for fund in standing.funds}
+    for text in iter_results(view.connection, standing.trade, unreleased=True):
+        if not unseen:
+            return
+        result = Result.model_validate_json(text)
+        if result.position < standing.position and gives_trade_state(result):
+            yield from (fund for fund in result.funds if account_key(fund.account) in unseen)
+            unseen -= {account_key(fund.account) for fund in result.funds}

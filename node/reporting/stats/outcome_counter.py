@@ -161,7 +161,19 @@ class _Results:
             for name, trade, partner in trades:
                 if trade.result is not None:
                     self._note(name, trade, trade.result, partner)
+                    self._note_joining(name, trade, trade.result)
                     yield name, trade
+        self._halves.drop_joined()
+
+    def _note_joining(self, name: str, trade: TradeStats, result: ResultOutline) -> None:
+        """Note an open trade that has no message left, such as one fund that has since joined its block."""
+        if trade.role is not None or trade.status in (*AGREED, *_CANCELLED):
+            return
+        for source in result.all_sources():
+            whole = self._halves.find_half(result.broker, result.investor, source)
+            if whole is not None and whole != name:
+                self._halves.record_joining(name, whole)
+                return
 
     def _trades(
         self, connection: sqlite3.Connection, upto: int

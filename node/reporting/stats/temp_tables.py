@@ -21,7 +21,8 @@ CACHE_KIB = 16_384
 _TABLES = (
     "CREATE TEMP TABLE half (half TEXT PRIMARY KEY, grp INTEGER, broker INTEGER, investor INTEGER,"
     " own INTEGER, other INTEGER, alone INTEGER, partner TEXT, status TEXT, how TEXT,"
-    " agreed_at INTEGER, funds INTEGER, matched INTEGER, finality TEXT, until INTEGER) WITHOUT ROWID",
+    " agreed_at INTEGER, funds INTEGER, matched INTEGER, finality TEXT, until INTEGER,"
+    " joined TEXT) WITHOUT ROWID",
     "CREATE TEMP TABLE amended (position INTEGER PRIMARY KEY, grp INTEGER, after INTEGER)",
     "CREATE TEMP TABLE parting (half TEXT, grp INTEGER, fund INTEGER, field TEXT)",
     "CREATE TEMP TABLE unmatched (half TEXT, grp INTEGER, fund INTEGER)",
@@ -47,6 +48,11 @@ _PARTNER = (
 _ALONE = (
     "INSERT INTO half (half, alone) VALUES (?, ?) ON CONFLICT (half) DO UPDATE SET"
     " alone = MAX(COALESCE(alone, -1), excluded.alone)"
+)
+_JOINED = (
+    "UPDATE temp.half SET other = own WHERE joined IS NOT NULL AND own <= (SELECT"
+    " MAX(COALESCE(whole.own, -1), COALESCE(whole.other, -1)) FROM temp.half AS whole"
+    " WHERE whole.half = half.joined)"
 )
 _IS_ALONE = "COALESCE(half.alone, -1) > COALESCE(half.own, -1)"
 # A half that was paired into another trade, and has not been unpaired since, is not counted as a trade.
@@ -133,6 +139,14 @@ class HalfTables:
         row = (half, standing.group, last, partner, standing.status.value, standing.how, standing.agreed_at)
         counted = (standing.funds, standing.matched, standing.finality.value, standing.until)
         self._connection.execute(_STOOD, (*row, *counted))
+
+    def record_joining(self, half: str, whole: str) -> None:
+        """Record that the messages of a half now belong to another."""
+        self._connection.execute("UPDATE temp.half SET joined = ? WHERE half = ?", (whole, half))
+
+    def drop_joined(self) -> None:
+        """Stop counting each half that has joined another, if a later result of that one was counted."""
+        self._connection.execute(_JOINED)
 
     def record_mismatch(self, half: str, group: int, fund: FundName, field: str) -> None:
         """Record an unresolved mismatch in a field of a trade's fund or block."""

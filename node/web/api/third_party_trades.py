@@ -5,6 +5,7 @@ The view is rebuilt result by result, by the rules of node.pipeline.outbound.thi
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from itertools import chain
 
 from canonical.contracts.facade import Spoken, Stating, account_of, block_values, stated_in
 from canonical.message import Message, Role, whole_reference
@@ -201,7 +202,9 @@ def _listed(
         bond=bond_terms_of(view.network_state, terms.instrument.isin, terms.bond),
         funds_matched=last.funds_matched if last is not None else 0,
         funds_total=(last.funds_total or sum(map(len, state.funds.values()))) if last is not None else named,
-        differing=list_mismatched_fields(state.status, state.block, state.standing),
+        differing=list_mismatched_fields(
+            state.status, state.block, state.standing, chain(*state.funds.values())
+        ),
         broker_references=others if copy_scope.role is Role.INVESTOR else own,
         investor_references=own if copy_scope.role is Role.INVESTOR else others,
         opened=opening[0] if opening is not None else changed or 0,

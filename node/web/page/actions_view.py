@@ -21,7 +21,7 @@ from node.reporting.breaks.models import Words
 from node.reporting.breaks.position_items import compare_trades, find_earlier_trade
 from node.reporting.breaks.queue_models import ComparedTrade, TradeConflict
 from node.reporting.breaks.ssi_items import build_keep_key
-from node.reporting.breaks.values import format_price
+from node.reporting.breaks.values import format_price, format_value
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess, safe_local_path
@@ -194,10 +194,13 @@ def describe_action(view: StoreReader, standing: PartyTradeState, offer: TradeAc
         whole=tuple(_list_block_values(offer)),
         fields=tuple(fields),
         lines=tuple(
-            (fund.account.code, *(_format(offer, field, one.get(field, "")) for field in fields))
+            (
+                fund.account.code,
+                *(_format(offer, field, one.get(field, ""), fund.net.currency) for field in fields),
+            )
             for fund, one in zip(offer.funds, values, strict=True)
         ),
-        changes=tabulate_changes(changes, is_bond=standing.is_bond),
+        changes=tabulate_changes(changes, is_bond=standing.is_bond, currency=standing.currency),
         amounts=list_amounts(standing, offer),
         net_change=sum_net_change(changes),
         paid_change=sum_paid_change(changes),
@@ -211,9 +214,11 @@ def _list_values(fund: FundFigures) -> dict[str, str]:
     return {**figures_of(fund).values, **flatten_settlement(binding)}
 
 
-def _format(offer: TradeAction, field: str, value: str) -> str:
+def _format(offer: TradeAction, field: str, value: str, currency: str | None = None) -> str:
     """Format a figure. A bond's price carries its sign, as one table may also hold shares."""
-    return format_price(value, is_bond=offer.is_bond and field == "price")
+    if field == "price":
+        return format_price(value, is_bond=offer.is_bond)
+    return format_value(field, value, currency)
 
 
 def _list_block_values(offer: TradeAction) -> Iterator[tuple[Words, str]]:

@@ -19,13 +19,17 @@ class ChangeTable:
     rows: tuple[FigureRow, ...]
 
 
-def tabulate_changes(changes: Iterable[FigureChange], *, is_bond: bool) -> tuple[ChangeTable, ...]:
+def tabulate_changes(
+    changes: Iterable[FigureChange], *, is_bond: bool, currency: str | None = None
+) -> tuple[ChangeTable, ...]:
     """Group changes by fund, each fund's in the order of calculation."""
     return tuple(
         ChangeTable(
             account,
             tuple(
-                build_figure_row(one.field, one.before, one.after, {}, differs=True, is_bond=is_bond)
+                build_figure_row(
+                    one.field, one.before, one.after, {}, differs=True, is_bond=is_bond, currency=currency
+                )
                 for one in sorted(group, key=lambda one: field_order(one.field))
             ),
         )

@@ -41,4 +41,7 @@ def tabulate_drafts(state: PartyTradeState) -> DraftTables | None:
 
 
 def _tabulate(state: PartyTradeState, changes: Iterable[FigureChange]) -> FundTable:
-    return tabulate_pairs((one.account, one.rows) for one in tabulate_changes(changes, is_bond=state.is_bond))
+    return tabulate_pairs(
+        (one.account, one.rows)
+        for one in tabulate_changes(changes, is_bond=state.is_bond, currency=state.currency)
+    )

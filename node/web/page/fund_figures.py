@@ -111,7 +111,7 @@ def compare_funds(
             next((PartValues({**one.block, **bond_values(one.terms)}) for one in side if one.block), _NOTHING)
             for side in both
         ]
-        yield _sheet(None, blocks, differences, reader, is_bond=is_bond)
+        yield _sheet(None, blocks, differences, reader, is_bond=is_bond, currency=shown.trade.currency)
     found = _funds(shown, both, calculation, reader, is_bond=is_bond)
     yield from sorted(found, key=lambda one: one.matched)
 
@@ -124,6 +124,7 @@ def _funds(
     *,
     is_bond: bool,
 ) -> Iterator[FundComparison]:
+    currency = shown.trade.currency
     step = 1 if reader is Role.BROKER else -1  # turns the reader's order into the broker's, and back
     stated_parts, by_rules = [_parts(side) for side in both[::step]], _calculated(calculation)
     codes = {
@@ -143,14 +144,18 @@ def _funds(
         for number, (state, parts) in enumerate(paired):
             rules = calculated[number] if number < len(calculated) else _NOTHING
             differences = parting(state.differences) if state is not None else ()
-            sheet = _sheet(code, parts[::step], differences, reader, rules, is_bond=is_bond)
+            sheet = _sheet(
+                code, parts[::step], differences, reader, rules, is_bond=is_bond, currency=currency
+            )
             if state is not None and state.status.is_matched:
                 within = (one for one in state.differences if one.within and not is_told_alone(one))
-                tolerated = _sheet(code, (_NOTHING, _NOTHING), within, reader, is_bond=is_bond).rows
-                relabelled = _list_relabelled(parts[::step], {row.field for row in tolerated})
+                tolerated = _sheet(
+                    code, (_NOTHING, _NOTHING), within, reader, is_bond=is_bond, currency=currency
+                ).rows
+                relabelled = _list_relabelled(parts[::step], {row.field for row in tolerated}, currency)
                 sheet = replace(sheet, matched=True, tolerated=tolerated, relabelled=relabelled)
             if (sheet.matched or state is None) and agreed.get(key):
-                sheet = _with_agreed(sheet, agreed[key].pop(0), is_bond=is_bond)
+                sheet = _with_agreed(sheet, agreed[key].pop(0), is_bond=is_bond, currency=currency)
                 sheet = replace(sheet, notes=tuple(_list_notes(next(figures[key]), sheet, is_bond=is_bond)))
             elif key in stepped_out:
                 note = AmountNote(
@@ -160,7 +165,9 @@ def _funds(
             yield sheet
 
 
-def _list_relabelled(parts: Sequence[PartValues], tolerated: set[str]) -> tuple[FigureRow, ...]:
+def _list_relabelled(
+    parts: Sequence[PartValues], tolerated: set[str], currency: str | None
+) -> tuple[FigureRow, ...]:
     """Compare the charges that matching has excused, as only their labels differ."""
     yours, theirs = (
         {
@@ -174,7 +181,10 @@ def _list_relabelled(parts: Sequence[PartValues], tolerated: set[str]) -> tuple[
         name for name in sorted({**yours, **theirs}, key=field_order) if yours.get(name) != theirs.get(name)
     ]
     sums = {total(Decimal(one.get(name, "0").partition(" ")[0]) for name in names) for one in (yours, theirs)}
-    rows = (build_figure_row(one, yours.get(one, ""), theirs.get(one, ""), {}, differs=True) for one in names)
+    rows = (
+        build_figure_row(one, yours.get(one, ""), theirs.get(one, ""), {}, differs=True, currency=currency)
+        for one in names
+    )
     return tuple(rows) if len(sums) == 1 else ()
 
 
@@ -183,7 +193,9 @@ def _list_notes(part: FundFigures, sheet: FundComparison, *, is_bond: bool) -> I
         if line.is_derived or not line.adds_to_net:
             name = line.kind if line.kind in FUND_AMOUNTS else f"fee {line.kind}"
             code = "trade_amount_derived" if line.is_derived else "trade_amount_included"
-            yield AmountNote(field_label(name), format_value(name, plain(line.money.amount)), code)
+            yield AmountNote(
+                field_label(name), format_value(name, plain(line.money.amount), line.money.currency), code
+            )
     for name in ("price", "gross", "accrued", "net"):
         if name in (part.derived or ()):
             yield AmountNote(field_label(name, is_bond=is_bond), sheet.figure(name), "trade_amount_derived")
@@ -216,9 +228,14 @@ def _pair_parts(
     yield from zip(states, zip(of_broker, of_investor, strict=True), strict=True)
 
 
-def _with_agreed(sheet: FundComparison, values: Texts, *, is_bond: bool) -> FundComparison:
+def _with_agreed(
+    sheet: FundComparison, values: Texts, *, is_bond: bool, currency: str | None
+) -> FundComparison:
     """Add a part's agreed figures, with an empty row for each that neither side has stated."""
-    agreed = {name: format_figure(name, one, is_bond=is_bond) for name, one in _spread(values).items()}
+    agreed = {
+        name: format_figure(name, one, is_bond=is_bond, currency=currency)
+        for name, one in _spread(values).items()
+    }
     unstated = sorted(agreed.keys() - {row.field for row in sheet.rows})
     rows = (build_figure_row(name, "", "", {}, differs=False, is_bond=is_bond) for name in unstated)
     return replace(sheet, matched=True, agreed=agreed, rows=(*sheet.rows, *rows))
@@ -268,6 +285,7 @@ def _sheet(
     rules: PartValues = _NOTHING,
     *,
     is_bond: bool,
+    currency: str | None,
 ) -> FundComparison:
     yours, theirs = (_spread(part.values) for part in parts)
     by_rules, parted = _spread(rules.values), set[str]()
@@ -281,7 +299,13 @@ def _sheet(
     ]
     rows = tuple(
         build_figure_row(
-            name, yours.get(name, ""), theirs.get(name, ""), by_rules, differs=name in parted, is_bond=is_bond
+            name,
+            yours.get(name, ""),
+            theirs.get(name, ""),
+            by_rules,
+            differs=name in parted,
+            is_bond=is_bond,
+            currency=currency,
         )
         for name in names
     )
@@ -312,20 +336,28 @@ def field_order(name: str) -> tuple[int, str]:
 
 
 def build_figure_row(
-    name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool, is_bond: bool = False
+    name: str,
+    yours: str,
+    theirs: str,
+    by_rules: Texts,
+    *,
+    differs: bool,
+    is_bond: bool = False,
+    currency: str | None = None,
 ) -> FigureRow:
     """Build the row that compares one figure, with the differing digits highlighted."""
     ours, others, calculated = (
-        format_figure(name, value, is_bond=is_bond) for value in (yours, theirs, by_rules.get(name, ""))
+        format_figure(name, value, is_bond=is_bond, currency=currency)
+        for value in (yours, theirs, by_rules.get(name, ""))
     )
     pieces = highlight_difference(ours, others) if differs else (split_figure(ours), split_figure(others))
     label = for_screen(field_label(name, is_bond=is_bond))
     return FigureRow(name, label, *pieces, differs, calculated, working=by_rules.get(f"{name}*", ""))
 
 
-def format_figure(field: str, value: str, *, is_bond: bool) -> str:
+def format_figure(field: str, value: str, *, is_bond: bool, currency: str | None = None) -> str:
     """Format a value for the row that `field_label` names: a bond's price is in percent."""
-    return format_value(field, in_percent(value) if is_bond and field == "price" else value)
+    return format_value(field, in_percent(value) if is_bond and field == "price" else value, currency)
 
 
 @lru_cache(1024)

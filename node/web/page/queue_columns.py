@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 
 from canonical.amounts import plain, total
 from canonical.diagnosis.cause import FIGURES
-from canonical.diagnosis.written import grouped
 from node.reporting.breaks.book_models import BookDifference
 from node.reporting.breaks.break_groups import DAYS
 from node.reporting.breaks.queue_models import (
@@ -17,7 +16,7 @@ from node.reporting.breaks.queue_models import (
     RevisedFund,
     total_by_currency,
 )
-from node.reporting.breaks.values import format_price, subtract_values
+from node.reporting.breaks.values import format_price, format_value, subtract_values
 from node.web.page.digits import Pieces, highlight_difference, split_figure
 from node.web.page.renderer import Translator, in_language
 
@@ -45,11 +44,12 @@ def format_columns(item: QueueItem, say: Translator) -> ColumnCells | None:
     if (values := _select_values(item)) is None:
         return None
     is_percent = values.field == "price" and item.trade is not None and item.trade.is_bond and not item.books
+    currency = item.currency
     first, second = (
-        _format_value(values, one, say, is_percent=is_percent) if one else ""
+        _format_value(values, one, say, currency, is_percent=is_percent) if one else ""
         for one in (values.yours, values.theirs)
     )
-    difference = _format_difference(values, say, is_percent=is_percent)
+    difference = _format_difference(values, say, currency, is_percent=is_percent)
     if not (item.figure or (first and second)):  # the one stated value is not at fault
         return ColumnCells(values, (split_figure(first), split_figure(second)), difference)
     return ColumnCells(values, highlight_difference(first, second), difference)
@@ -85,20 +85,24 @@ def _compare_revised(funds: Sequence[RevisedFund], *, is_settled: bool) -> Colum
     )
 
 
-def _format_value(values: ColumnValues, text: str, say: Translator, *, is_percent: bool) -> str:
+def _format_value(
+    values: ColumnValues, text: str, say: Translator, currency: str | None, *, is_percent: bool
+) -> str:
     field = values.field.removeprefix("total_")
     if values.currency is not None:
         return say.amount(text, values.currency)
     if field == "price":
         return format_price(text, is_bond=is_percent)
     if field in _NUMBERS:
-        return grouped(text)
+        return format_value(field, text, currency)
     if field in DAYS:
         return say.cell(text)
     return say.texts.get(f"value_{text}", text) if field in ("side", "quantity_type") else text
 
 
-def _format_difference(values: ColumnValues, say: Translator, *, is_percent: bool) -> str:
+def _format_difference(
+    values: ColumnValues, say: Translator, currency: str | None, *, is_percent: bool
+) -> str:
     if values.field in DAYS:
         try:
             days = (date.fromisoformat(values.theirs or "") - date.fromisoformat(values.yours or "")).days
@@ -111,7 +115,10 @@ def _format_difference(values: ColumnValues, say: Translator, *, is_percent: boo
     sign, digits = "−" if size.startswith("-") else "+" if Decimal(size) else "", size.lstrip("-")
     if values.currency is not None:
         return sign + say.amount(digits, values.currency)
-    return sign + format_price(digits, is_bond=is_percent)
+    if is_percent:
+        return sign + format_price(digits, is_bond=True)
+    named_currency = (values.yours or "").partition(" ")[2]
+    return sign + format_value(values.field, digits, named_currency or currency)
 
 
 def describe_note(item: QueueItem, say: Translator) -> str:

@@ -35,6 +35,7 @@ from node.web.uploads.plausibility import (
     collect_trades,
     describe_block,
     find_duplicate,
+    find_tariff_departures,
     find_warnings,
 )
 from node.web.uploads.preview import Preview
@@ -159,6 +160,7 @@ def build_page(
             shown.append(PreviewEntry(trade))
             continue
         warnings = [*trade.draft.warnings, *find_warnings(trade.after, preview.layout.known, own, today)]
+        warnings += find_tariff_departures(store, trade.draft.messages)
         if (
             trade.outcome is Outcome.NEW
             and trade.question is None

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from decimal import Decimal
+from itertools import chain
 from typing import NamedTuple
 
 from pydantic import ValidationError
@@ -146,6 +147,13 @@ class PartyTradeState:
     def is_disputed(self) -> bool:
         """Whether the party has rejected the counterparty's block or allocation."""
         return any(one.is_dispute for one in self.responses)
+
+    @property
+    def currency(self) -> str | None:
+        """The currency of the stated amounts; None if there are none, or if the sides differ in it."""
+        messages = (*chain.from_iterable(self.own_groups), *self.their_messages, *self.asked)
+        found = {fund.net.currency for message in messages for fund in getattr(message, "funds", ())}
+        return found.pop() if len(found) == 1 else None
 
     @property
     def is_bond(self) -> bool:

@@ -7,16 +7,21 @@ from decimal import Decimal
 from statistics import median_low
 from typing import Final
 
-from canonical.message import Role
+from canonical.amounts import plain
+from canonical.message import Message, Role
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.summary import UploadedTrade
+from node.reporting.breaks.signed_tariff import list_stated_departures
+from node.reporting.breaks.values import format_value
+from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
 
 RECENT_DAYS: Final = 30
 RECENT_TRADES_MAX: Final = 5_000
 PRICE_DEVIATION_MAX: Final = Decimal("0.2")
 _COMPARED_MAX: Final = 9  # the latest trades in a security
+_DEPARTURES_MAX: Final = 3  # funds of one trade
 _SATURDAY: Final = 5
 
 RecentTrades = Mapping[str, Sequence[IndexedTrade]]
@@ -65,6 +70,18 @@ def find_warnings(
         yield Finding("future", values={"day": trade.terms.trade_date})
     latest = recent.get(trade.terms.instrument.isin or "", ())[:_COMPARED_MAX]
     yield from _compare_price(trade, [(one.price, one.currency or "") for one in latest if one.price])
+
+
+def find_tariff_departures(view: StoreReader, messages: Iterable[Message]) -> Iterator[Finding]:
+    """Warn of the first funds whose charges are not those of the signed tariff."""
+    for compared in list_stated_departures(view, messages)[:_DEPARTURES_MAX]:
+        field = "commission" if compared.field == "commission" else "net"
+        stated, due = (
+            format_value(field, f"{plain(money.amount)} {money.currency}")
+            for money in (getattr(compared.stated, field), getattr(compared.due, field))
+        )
+        values = {"fund": compared.stated.account.code, "stated": stated, "due": due}
+        yield Finding(f"off_tariff_{field}", values=values)
 
 
 def _shown(trade: UploadedTrade, price: Decimal) -> Decimal:

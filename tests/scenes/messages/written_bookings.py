@@ -28,6 +28,7 @@ class Booking(NamedTuple):
 
     @property
     def amount(self) -> int:
+        """The gross and net amount."""
         return self.gross or self.quantity * self.price
 
 
@@ -43,9 +44,10 @@ def write_fix(trade: Booking) -> bytes:
 
 
 def write_mt(trade: Booking, number: int = 1, of: int = 1) -> bytes:
-    figures = {"price": f"{trade.price},", "quantity": str(trade.quantity)}
+    figures = {"price": f"{trade.price},"}
     raw = allocation(trade.reference, "F1", number, of, block=trade.order or f"K{trade.reference}", **figures)
     text = raw.decode().replace("SAFE//F1", f"SAFE//{trade.fund}").replace(TOYOTA, trade.isin)
+    text = text.replace("UNIT/20000", f"UNIT/{trade.quantity}")
     text = text.replace("TRAD//20261120", f"TRAD//{trade.traded.replace('-', '')}")
     text = text.replace("SETT//20261125", f"SETT//{trade.settles.replace('-', '')}")
     if trade.side == "sell":

@@ -1,5 +1,6 @@
 """Only the same trade ends a rejection's item on Today, in every format."""
 
+import tomllib
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from functools import partial
@@ -29,6 +30,7 @@ from canonical.contracts import NEWEST
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
 from node.reporting.breaks.rejections import build_rejection_key
 from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
 from node.web.uploads.arrivals import build_approved_arrival
 
@@ -76,15 +78,16 @@ class Desk:
 async def open_desk(folder, form):
     if form in TABLES:
         sample = TABLES[form](Booking("T100", 100, order="O1"), Booking("T101", 200, side="sell", order="O2"))
-        (folder / "trades.toml").write_text((drafted := Drafted(sample)).text)
-        kind = drafted.mapping.format
-        for name in ("result", "refusal"):
+        (folder / "trades.toml").write_text(text := Drafted(sample).text)
+        kind = tomllib.loads(text)["format"]
+        for name in ("result", "result_fund", "refusal"):
             (folder / f"{name}.toml").write_text(f'extends = "{kind}/{name}"\n')
         link = client("investor", format=kind, mappings=str(folder), reads={"trades": "trades"}, copies={})
     else:
         link = speaking_json("investor") if form == "api" else client("investor" if form == "csv" else form)
     scene = two_nodes(folder, MemoryLedger(), contract=NEWEST)
     scene.sp2.clients = (link.model_copy(update={"name": "desk"}),)
+    scene.sp2.desk = ActionDispatcher(scene.sp2.settings, scene.sp2.network)
     async with running(scene):
         yield Desk(scene, WRITERS[form])
 
@@ -125,7 +128,7 @@ async def test_a_resend_may_correct_any_rejected_value(tmp_path, form):
         {"traded": "2026-11-27"},
         {"settles": "2026-11-02"},
         {"quantity": 0},
-        *([] if form in ("mt", "api") else [{"gross": 5_000_000}, {"price": 8028, "gross": 1700 * 2870}]),
+        *([] if form not in TABLES else [{"gross": 5_000_000}, {"price": 8028, "gross": 1700 * 2870}]),
     ]
     meant = [Booking(f"A10{n}", 1000 + 100 * n, price=2800 + 10 * n) for n in range(len(faults))]
     async with open_desk(tmp_path, form) as desk:
@@ -149,7 +152,8 @@ async def test_one_resend_ends_one_of_several_equal_rejections(tmp_path, form):
 
 @pytest.mark.parametrize("form", ["csv", "json", "numbered", "keyed", "nameless"])
 async def test_a_files_rejections_stay_until_each_trade_is_resent(tmp_path, form):
-    first, second, sound = (Booking(f"A10{n}", 100 * n, price=2800 + n, order="ORDER1") for n in (1, 2, 3))
+    order = "" if form == "nameless" else "ORDER1"  # there, a further row of one order and fund is rejected
+    first, second, sound = (Booking(f"A10{n}", 100 * n, price=2800 + n, order=order) for n in (1, 2, 3))
     async with open_desk(tmp_path, form) as desk:
         await desk.send([spoil(first), spoil(second), sound])
         await desk.send(second)

@@ -7,8 +7,10 @@ from 56,910 and 28,455 to 28,455 and 22,764 yen, and with tax the funds pay 31,3
 import re
 from contextlib import closing
 from datetime import date
+from html import unescape
 
 import pytest
+from guest_provider import first_form
 from playwright.async_api import expect
 from scenes.messages import messages as samples
 from scenes.nodes.api_routes import call_operation
@@ -66,6 +68,21 @@ async def read_page(case, lei):
 async def find_item(case, lei):
     queue = await call_operation(case.firms[lei].node, "get_queue", person("system", lei).rights)
     return next((one for one in queue["items"] if one["key"] == case.name), None)
+
+
+@pytest.mark.parametrize("is_corrected", [True, False])
+async def test_send_warns_of_a_prefilled_commission_that_is_outdated(case, is_corrected):
+    await open_break(case)
+    if is_corrected:
+        await correct(case)
+    clerk = case.firms[INVESTOR].clerk
+    page = (await clerk.get(f"/send?trade={case.name}")).text
+    [lines] = re.findall("<textarea.*?>(.*)</textarea>", page, re.DOTALL)
+    path, form = first_form(page, "lines")
+    preview = plain((await clerk.get((await clerk.post(path, **form, lines=unescape(lines))).to)).text)
+    assert "56,972,601" in preview
+    warnings = re.findall(r"commission (\S+) JPY; the signed tariff gives (\S+) JPY", preview)
+    assert warnings == [("56,910", "28,455"), ("28,455", "22,764")] * is_corrected
 
 
 async def test_both_sides_are_led_to_the_corrected_tariff(case):

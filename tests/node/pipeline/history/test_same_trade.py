@@ -1,0 +1,128 @@
+"""Each clause of the comparison between a stopped message and a later one."""
+
+from dataclasses import replace
+from datetime import date
+from decimal import Decimal
+
+import pytest
+
+from node.pipeline.history.same_trade import compare_trades, may_be_among
+from node.pipeline.history.trade_outline import (
+    FundOutline,
+    TradeOutline,
+    echo_outlines,
+    load_outlines,
+    read_outline,
+)
+
+DAY, NEXT_DAY, GENERATED = date(2026, 11, 19), date(2026, 11, 20), "SAAAAAAAAAAAAAAA"
+
+
+def funds(*shares, amount=3000):
+    """Build funds from pairs of code and quantity."""
+    return tuple(
+        FundOutline(code, Decimal(quantity), gross=Decimal(amount), net=Decimal(amount))
+        for code, quantity in shares
+    )
+
+
+STOPPED = TradeOutline(
+    names=("A1",),
+    kinds=("confirmation",),
+    counterparty="MANAGER",
+    isin="TOYOTA",
+    side="buy",
+    trade_date=DAY,
+    settlement_date=date(2026, 11, 25),
+    quantity=Decimal(300),
+    price=Decimal(20),
+    funds=funds(("F1", 100), ("F2", 200)),
+    orders=("client_order=O1",),
+)
+LATER = replace(STOPPED, names=("B1",))
+LARGER = {"quantity": 900, "funds": funds(("F1", 400), ("F2", 500))}
+ONE_FUND = {"quantity": 100, "funds": funds(("F1", 100)), "is_part": True}
+NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("settlement_date",)}
+
+
+@pytest.mark.parametrize(
+    ("stopped", "later", "expected"),
+    [
+        ({}, {}, "SAME"),
+        ({}, {"counterparty": "RIVAL"}, "OTHER"),
+        ({}, {"isin": "SONY"}, "OTHER"),
+        ({}, {"side": "sell"}, "OTHER"),
+        ({}, {"trade_date": NEXT_DAY}, "OTHER"),
+        ({}, LARGER, "OTHER"),
+        ({"funds": ()}, LARGER, "OTHER"),
+        ({"funds": ()}, {}, "SAME"),
+        ({}, {"price": 21}, "POSSIBLY"),
+        ({}, {"settlement_date": NEXT_DAY}, "POSSIBLY"),
+        ({}, {"kinds": ("execution_notice",)}, "POSSIBLY"),
+        ({}, {"orders": ("client_order=O2",)}, "POSSIBLY"),
+        ({}, {"orders": ()}, "SAME"),
+        ({}, {"funds": funds(("F1", 200), ("F2", 100))}, "POSSIBLY"),
+        ({}, {"funds": funds(("F1", 100), ("F3", 200))}, "POSSIBLY"),
+        ({}, ONE_FUND, "POSSIBLY"),
+        # The reference
+        ({}, NAMED | LARGER, "SAME"),
+        ({}, NAMED | {"isin": "SONY"}, "OTHER"),
+        ({}, NAMED | {"kinds": ("affirmation",)}, "POSSIBLY"),
+        ({"names": (GENERATED,)}, {"names": (GENERATED,)} | LARGER, "OTHER"),
+        (ONE_FUND, NAMED | ONE_FUND | {"funds": funds(("F2", 100))}, "POSSIBLY"),
+        # Unreadable values
+        ({"isin": "", "side": ""}, {}, "SAME"),
+        ({"isin": "", "side": "", "trade_date": None}, {}, "POSSIBLY"),
+        ({"quantity": None, "price": None, "funds": ()}, {}, "OTHER"),
+        ({"quantity": None, "funds": (FundOutline("F1"),)}, {}, "OTHER"),
+        ({"funds": funds(("", 150), ("F1", 150))}, {"funds": funds(("F1", 150), ("F2", 150))}, "SAME"),
+        ({"isin": "", "price": Decimal(2000)}, {}, "SAME"),
+        ({"price": Decimal(2000)}, {}, "POSSIBLY"),
+        # Values that contradict each other: one of them may change
+        (DATE, {"settlement_date": NEXT_DAY}, "SAME"),
+        (DATE, {"trade_date": NEXT_DAY}, "SAME"),
+        (DATE, {"trade_date": NEXT_DAY, "settlement_date": NEXT_DAY}, "OTHER"),
+        ({"quantity": 900}, {}, "SAME"),
+        ({"quantity": 900}, LARGER, "SAME"),
+        ({"quantity": 800}, LARGER, "OTHER"),
+        (NET, {"price": 21}, "SAME"),
+        (NET, LARGER, "SAME"),
+        (NET, {"side": "sell"}, "SAME"),
+        (NET, LARGER | {"price": 21}, "OTHER"),
+        (NET, {"price": 21, "funds": funds(("F1", 100), ("F2", 200), amount=3150)}, "POSSIBLY"),
+        ({"disputed": ("gross",)}, {"price": 21}, "SAME"),
+        ({"disputed": ("gross",)}, {"side": "sell"}, "OTHER"),
+        # Responses
+        ({"answers": "C1"}, {"answers": "C1"}, "SAME"),
+        ({"answers": "C1"}, {"answers": "C2"}, "POSSIBLY"),
+        ({"answers": "C1"}, {"answers": "C1", "counterparty": "RIVAL"}, "OTHER"),
+        ({"answers": "C1"}, {"answers": "C1"} | ONE_FUND, "POSSIBLY"),
+    ],
+)
+def test_a_later_message_is_compared_apart_from_the_rejected_values(stopped, later, expected):
+    assert compare_trades(replace(STOPPED, **stopped), replace(LATER, **later)).name == expected
+
+
+@pytest.mark.parametrize(
+    ("quantities", "side", "expected"),
+    [((), "buy", False), ((120, 180), "buy", True), ((120, 170), "buy", False), ((120, 180), "sell", False)],
+)
+def test_a_trade_may_have_come_again_in_pieces(quantities, side, expected):
+    pieces = (replace(LATER, quantity=Decimal(quantity), side=side, funds=()) for quantity in quantities)
+    assert may_be_among(STOPPED, pieces) is expected
+
+
+@pytest.mark.parametrize(
+    "value", [None, True, [], [1], {}, "NaN", "sNaN", "1e999999", "-1", "\udc81", "9" * 21 + "." + "9" * 20]
+)
+def test_any_malformed_value_can_be_outlined_and_stored(value):
+    fund = {"account": value, "quantity": value, "price": {"value": value}}
+    document = {
+        "reference": "A1",
+        "terms": {"side": value, "trade_date": value, "instrument": value},
+        "block": value,
+        "links": [value, {"kind": value, "value": value}],
+        "funds": [fund, fund, value],
+    }
+    outline = read_outline("BROKER", [document])
+    assert (outline.names, load_outlines(echo_outlines([outline]))) == (("A1",), (outline,))
