@@ -3,6 +3,8 @@
 message_state               each client message's sender and state: pending, on the ledger, or answered
                             locally
 references                  resolves a reference to the state and the successor of its message
+trade_outline               the readable values of a message, by which its trade is recognised
+same_trade                  whether a later message states the trade of a rejected or waiting one
 after_restore               which deliveries a restored node repeats
 index_by_reference          an institution's earlier submissions, by reference
 pending_submissions         submissions that wait in the outbox, by reference or link

@@ -11,12 +11,13 @@ import sqlite3
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from canonical.contracts.facade import CONSENT_KINDS
+from canonical.contracts.facade import CONSENT_KINDS, relationship
 from canonical.message import Cancellation, Role
 from canonical.problems import Problem
 from canonical.result import Result
 from node.core.store import decrypted_table, outcome_table
 from node.pipeline.history.message_state import CANCELS, REPLACES, find_senders
+from node.pipeline.history.sides import find_linked_sides
 
 VERSIONS_MAX: Final = 20  # earlier versions of a changed message whose references are read
 _CHANGE_MARK: Final = re.compile(
@@ -103,6 +104,21 @@ def read_accepted_change(
     return AcceptedChange(
         position, message["reference"], frozenset(targets), frozenset(numbers | targets), opened
     )
+
+
+def has_other_block(connection: sqlite3.Connection, sender: str, change: AcceptedChange, before: int) -> bool:
+    """Return whether a changed trade's order has a further live trade of the firm from before a position."""
+    own = {change.reference, *change.targets}
+    versions = (sent for name in own for sent in decrypted_table.submissions_with(connection, name, sender))
+    for message in (sent.messages[0] for sent in versions):
+        between = relationship(message.broker.lei or "", message.investor.lei or "")
+        role = Role.BROKER if message.broker.lei == sender else Role.INVESTOR
+        for link in message.links:
+            for side in find_linked_sides(connection, between, link.kind, link.value):
+                is_other = own.isdisjoint(stated.source.reference for stated in side.statements)
+                if is_other and side.role is role and side.opened < before:
+                    return True
+    return False
 
 
 def _list_cancelled_references(connection: sqlite3.Connection, sender: str, position: int) -> set[str]:

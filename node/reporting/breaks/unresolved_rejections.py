@@ -35,7 +35,12 @@ from node.pipeline.trade_view.trade_summary import list_trade_names
 from node.reporting.breaks.continued_rejections import filter_continued
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade import RejectionSummary
-from node.reporting.breaks.rejected_changes import AcceptedChange, may_be_change, read_accepted_change
+from node.reporting.breaks.rejected_changes import (
+    AcceptedChange,
+    has_other_block,
+    may_be_change,
+    read_accepted_change,
+)
 from node.reporting.breaks.rejections import (
     CHECKPOINT,
     NUMBER_CHARACTERS_MIN,
@@ -378,7 +383,7 @@ class _LaterMessages:
         """Return whether the trade of a rejected change was changed after all. first: as in `_Waiting`.
 
         If the rejected reference names no message, a common order number decides. The changed trade must then
-        be older than the rejection, or it may be the rebooking.
+        be older than the rejection, or it may be the rebooking, and be the only such trade of its order.
         """
         assert rejection.change is not None
         target, is_cancellation = rejection.change
@@ -389,9 +394,12 @@ class _LaterMessages:
         words = {one for one in rejection.list_all_words() if len(one) >= NUMBER_CHARACTERS_MIN}
         for word in (*words, target.encode(), rejection.reference.encode()):
             for one in self._changes.get(word, ()):
-                is_named = target in one.targets or one.reference == rejection.reference
+                if not self._follows(one.position, rejection, since):
+                    continue
+                if target in one.targets or one.reference == rejection.reference:
+                    return True
                 is_by_order = one.opened < first and known is None
-                if (is_named or is_by_order) and self._follows(one.position, rejection, since):
+                if is_by_order and not has_other_block(self._connection, self._sender, one, first):
                     return True
         return False
 

@@ -57,6 +57,20 @@ async def test_only_a_change_of_its_trade_resolves_a_rejected_change(tmp_path, f
         assert await list_rejected_after(broker_cancellation("X-3", "B-1")) == set()
 
 
+@pytest.mark.parametrize("is_agreed", [False, True])
+async def test_a_change_of_another_block_of_its_order_does_not_resolve_a_typo(tmp_path, is_agreed):
+    other = edited(report("B-2", order=ORDER), "75=20261120", "75=20261119")
+    async with running(scene := two_nodes(tmp_path, MemoryLedger(), contract=NEWEST)):
+        if is_agreed:
+            await scene.sp2.arrives("investor", file(block("A-1", order=ORDER)))
+        for raw in (report("B-1", order=ORDER), other, cancelling("B-19"), broker_cancellation("X-2", "B-2")):
+            await scene.sp1.arrives("broker", raw)
+            await scene.settled()
+        with open_reader(scene.sp1) as view, TradeIndex(scene.sp1.folder) as index:
+            items = WorkQueueReader(BROKER).read(view, index, current_time(), 60).items
+    assert [item.message for item in items if item.cause == "rejected"] == ["X-1"]
+
+
 @pytest.mark.parametrize("action", ["Cancel", "Amend"])
 def test_a_tables_rejected_row_is_recorded_as_a_change(tmp_path, action):
     head = "Action,Trade ID,Side,Fund,Quantity"

@@ -7,8 +7,11 @@ from functools import partial
 
 import pytest
 from scenes.messages.json_client import speaking_json
+from scenes.messages.mapping_scene import fix_bytes
+from scenes.messages.mt_messages import confirmation
 from scenes.messages.one_fund_trade import rewrite
 from scenes.messages.own_documents import Drafted, as_xml
+from scenes.messages.single_funds import iso
 from scenes.messages.written_bookings import (
     Booking,
     list_cells,
@@ -21,7 +24,7 @@ from scenes.messages.written_bookings import (
     write_table,
 )
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import INVESTOR, client
+from scenes.nodes.network_setup import BROKER, INVESTOR, client
 from scenes.nodes.scene import running, two_nodes
 from scenes.stores.store_reader import open_reader
 
@@ -53,10 +56,11 @@ WRITERS = {
 
 
 class Desk:
-    """An asset manager with one link, and its Today."""
+    """A firm with one link, and its Today."""
 
-    def __init__(self, scene, write):
-        self.scene, self.node, self.write = scene, scene.sp2, write
+    def __init__(self, scene, write, lei=INVESTOR):
+        self.scene, self.node, self.write = scene, scene.sp2 if lei == INVESTOR else scene.sp1, write
+        self.lei = lei
 
     async def send(self, *trades):
         """Send each trade, or list of trades, as a file of its own."""
@@ -68,7 +72,7 @@ class Desk:
     def list_open(self, index_folder=None, days=0):
         """Return the numbers of the rejections on Today, counted from 1 as they came."""
         with open_reader(self.node) as view, TradeIndex(index_folder or self.node.folder) as index:
-            items = WorkQueueReader(INVESTOR).read(view, index, current_time() + timedelta(days), 60).items
+            items = WorkQueueReader(self.lei).read(view, index, current_time() + timedelta(days), 60).items
         shown = {item.dismissible for item in items}
         ids = self.node.rows("SELECT id FROM refused ORDER BY rowid")
         return [number for number, (name,) in enumerate(ids, 1) if build_rejection_key(name) in shown]
@@ -188,6 +192,42 @@ async def test_one_fund_of_a_series_is_resent_alone(tmp_path):
         await desk.send(write_mt(first, 1, 2), write_mt(second._replace(fund="NOFUND"), 2, 2))
         assert desk.list_open() == [1]
         await desk.send(write_mt(second._replace(reference="B102"), 2, 2))
+        assert desk.list_open() == []
+
+
+def confirm_in_fix(name, fund, net=28486300):
+    return fix_bytes(
+        f"35=AK|49=CLIENT|56=YAKUJO|34=2|52=20261120-01:00:00|664={name}|666=0|773=2|665=4|73=1|11=O1|54=1"
+        "|55=[N/A]|48=JP3633400001|22=4|75=20261120|64=20261125|453=1|448=ASMGJPJT|447=B|452=9|80=10000"
+        f"|79={fund}|6=2845.5|15=JPY|381=28455000|118={net}|12=28455|13=3|136=1|137=2845|138=JPY|139=9|"
+    )
+
+
+def confirm_in_mt(name, fund, net=28486300):
+    return confirmation(name, "F2", net=str(net)).replace(b"SAFE//F2", f"SAFE//{fund}".encode())
+
+
+def confirm_in_iso(name, fund, net=300330):
+    return iso(name, fund).replace(b">300330<", b">%d<" % net)
+
+
+@pytest.mark.parametrize(
+    ("link", "confirm"),
+    [
+        (client("broker"), confirm_in_fix),
+        (client("mt-broker"), confirm_in_mt),
+        (client("iso", institution=BROKER, reads={"setr.027.001.05": "setr.027.broker"}), confirm_in_iso),
+    ],
+    ids=["fix", "mt", "iso"],
+)
+async def test_a_brokers_other_fund_of_the_block_ends_no_rejection(tmp_path, link, confirm):
+    scene = two_nodes(tmp_path, MemoryLedger(), contract=NEWEST)
+    scene.sp1.clients = (link.model_copy(update={"name": "desk"}),)
+    async with running(scene):
+        desk = Desk(scene, None, BROKER)
+        await desk.send(confirm("C101", "F1", net=5), confirm("C102", "F2"))
+        assert desk.list_open() == [1]
+        await desk.send(confirm("C103", "F1"))
         assert desk.list_open() == []
 
 
