@@ -8,10 +8,11 @@ from typing import Any, Final
 
 from adapters.mapping.mapping import MappingResult
 from canonical.identifiers import Instrument, LinkKind, Party
-from canonical.message import Message, Role
+from canonical.message import Kind, Message, Role
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.history.same_trade import is_unbalanced
 from node.pipeline.history.trade_outline import (
     OUTLINES,
     TradeOutline,
@@ -126,6 +127,9 @@ def _divide(client: Client, name: str, echo: dict[str, str], whole: TradeOutline
         if list_unnumbered_keys(echo):
             return [replace(row, names=(row.funds[0].key,)) for row in rows]
         return rows
+    # A single confirmation may reach the ledger together with the block that it implies.
+    if whole.kinds == (Kind.CONFIRMATION,) and len(whole.funds) == 1 and not is_unbalanced(whole):
+        return whole.split()
     if client.format.unmapped or name not in client.settings.reads.values():
         return [whole]
     # Each report states the totals of its order so far, and takes the place of those before it.

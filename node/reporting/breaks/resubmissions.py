@@ -8,13 +8,16 @@ import sqlite3
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from functools import cached_property
 from itertools import product
 from typing import Any
 
+from canonical.amounts import total
 from node.core.store import decrypted_table, outcome_table, raw_table
 from node.pipeline.clients.rejection_log import find_rejections
 from node.pipeline.history.same_trade import (
+    UNKNOWN_MAX,
     Likeness,
     compare_trades,
     count_unknown,
@@ -26,6 +29,8 @@ from node.pipeline.history.same_trade import (
 from node.pipeline.history.trade_outline import TradeOutline, outline_messages, read_outline
 from node.reporting.breaks.rejected_changes import read_accepted_change
 from node.reporting.breaks.rejections import ScannedRejection
+
+_Key = tuple[str, Decimal | None, Decimal | None]  # ISIN or answered reference, quantity and price
 
 
 @dataclass(eq=False)
@@ -61,16 +66,18 @@ class ResendMatcher:
     ) -> None:
         self._connection, self._clients, self._replacing = connection, clients, replacing
         self._by_name = defaultdict[str, list[MissingTrade]](list)
-        self._by_values = defaultdict[object, list[MissingTrade]](list)
+        self._by_values = defaultdict[_Key, list[MissingTrade]](list)
         for trade in missing:
-            self._by_values[_build_key(trade.outline)].append(trade)
+            if trade.outline.answers or count_unknown(trade.outline) <= UNKNOWN_MAX:
+                self._by_values[_build_key(trade.outline)].append(trade)
             for name in list_own_names(trade.outline):
                 self._by_name[name].append(trade)
+        self._sought = {key[:2] for key in self._by_values}
 
     def take(self, position: int, submission: Mapping[str, Any]) -> None:
         """Mark the trades that a submission, given as its JSON, sends again."""
         sender, first = submission["sender"], submission["messages"][0]
-        if not self._by_values or first.get("cancels"):
+        if first.get("cancels") or not any(map(self._may_concern, submission["messages"])):
             return
         whole = read_outline(sender, submission["messages"])
         names = (*whole.names, *whole.orders)
@@ -88,6 +95,22 @@ class ResendMatcher:
         free = _take_by_name(self._select(named, position, submission["source"]), units, booked)
         if free and alike and not self._is_spoken_for(whole, first["reference"]):
             _take_by_values(self._select(alike, position, submission["source"]), free)
+
+    def _may_concern(self, message: Mapping[str, Any]) -> bool:
+        """Return False, without outlining it, for a message with no sought reference or quantity."""
+        if message.get("replaces") or (message.get("answers"), None) in self._sought:
+            return True
+        lines = (*message.get("allocations", ()), *message.get("funds", ()))
+        names = [message["reference"], *(line.get("reference") for line in lines)]
+        names += (f"{link['kind']}={link['value']}" for link in message.get("links", ()))
+        if not self._by_name.keys().isdisjoint(names):
+            return True
+        if "terms" not in message:
+            return False
+        shares = [Decimal(line["quantity"]) for line in lines]
+        block = Decimal(message["block"]["quantity"]) if message.get("block") else total(shares)
+        securities = ("", message["terms"]["instrument"].get("isin"))
+        return not self._sought.isdisjoint(product(securities, (None, block, *shares)))
 
     def _select(self, trades: Sequence[MissingTrade], position: int, source: str) -> list[MissingTrade]:
         """List the trades that were rejected before a submission arrived, by their rank."""
@@ -171,16 +194,16 @@ def _list_remaining(units: Sequence[TradeOutline], taken: TradeOutline) -> list[
     return [unit for unit in units if taken.is_part and unit.is_part and unit is not taken]
 
 
-def _build_key(stopped: TradeOutline) -> object:
+def _build_key(stopped: TradeOutline) -> _Key:
     """Return values that a resend must have, so that most submissions are compared with nothing."""
     if stopped.answers:
-        return stopped.answers
+        return stopped.answers, None, None
     if is_unbalanced(stopped) or "gross" in stopped.disputed or "net" in stopped.disputed:
         return stopped.isin, None, None
     return stopped.isin, stopped.quantity or None, (stopped.isin and stopped.price) or None
 
 
-def _list_keys(later: TradeOutline) -> Iterable[object]:
+def _list_keys(later: TradeOutline) -> Iterable[_Key]:
     quantities = {None, later.quantity, *(fund.quantity for fund in later.funds)}
     prices = {None, later.price, *(fund.price for fund in later.funds)}
-    return later.answers, *product({"", later.isin}, quantities, prices)
+    return product({"", later.isin, later.answers}, quantities, prices)

@@ -331,7 +331,7 @@ def _resolve_resent(
     """Note the trades that were sent again, and drop the rejections that have no others."""
     sought = (trade for trade in chain.from_iterable(missing.values()) if not trade.is_change)
     matcher = ResendMatcher(connection, sought, state.clients[0], set(state.replacing))
-    for position, submission in later.submissions.items():
+    for position, submission in later.iter_submissions() if missing else ():
         matcher.take(position, submission)
     for name, trades in missing.items():
         state.waiting[name].resent = [trade.number for trade in trades if trade.is_resent]
@@ -349,15 +349,19 @@ def _leaves_trade_live(view: StoreReader, institution: str, rejection: ScannedRe
 
 
 class _LaterMessages:
-    """A firm's submissions in a range of the ledger. submissions: their JSON, by position."""
+    """A firm's submissions in a range of the ledger."""
 
     def __init__(self, connection: sqlite3.Connection, sender: str, first: int, last: int) -> None:
         self._connection, self._sender = connection, sender
         texts = sorted(decrypted_table.texts_from(connection, first, sender, last), key=lambda row: row[0])
-        self.submissions: dict[int, Mapping[str, Any]] = {at: from_json(text) for at, text in texts}
+        self._texts = dict(texts)
+
+    def iter_submissions(self) -> Iterator[tuple[int, Mapping[str, Any]]]:
+        """Yield each position and submission, as JSON. Keeping them all would slow the garbage collector."""
+        return ((position, from_json(text)) for position, text in self._texts.items())
 
     def _iter_messages(self) -> Iterator[tuple[int, Mapping[str, Any]]]:
-        for position, submission in self.submissions.items():
+        for position, submission in self.iter_submissions():
             yield from ((position, message) for message in submission["messages"])
 
     @cached_property
@@ -389,7 +393,7 @@ class _LaterMessages:
         target, is_cancellation = rejection.change
         known = decrypted_table.find_first_position(self._connection, target, self._sender)
         is_own_number = not is_cancellation and target == rejection.reference
-        if is_own_number and known in self.submissions and self._follows(known, rejection, since):
+        if is_own_number and known in self._texts and self._follows(known, rejection, since):
             return True  # a row corrected a trade that had never been sent, and has come again as new
         words = {one for one in rejection.list_all_words() if len(one) >= NUMBER_CHARACTERS_MIN}
         for word in (*words, target.encode(), rejection.reference.encode()):
@@ -426,7 +430,7 @@ class _LaterMessages:
 
     def _follows(self, position: int, rejection: ScannedRejection, since: int) -> bool:
         """Return whether a submission was sent after a rejected message, and not in the same file."""
-        source = self.submissions[position]["source"]
+        source = from_json(self._texts[position])["source"]
         arrivals = raw_table.list_arrivals_of(self._connection, source)
         return position >= since and rejection.precedes(source, arrivals)
 
