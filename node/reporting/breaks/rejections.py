@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import cache
 from typing import Any, NamedTuple
 
+from adapters.messages import code_of
 from canonical.message import Role
 from canonical.problems import Problem
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
@@ -59,6 +60,7 @@ class ScannedRejection(NamedTuple):
     """A rejected message, split into tokens for finding its trade. words: all of its tokens.
 
     arrival: the number of its received bytes. outlines: of its trades; None if none were stored.
+    overtaken: the last arrival during its wait, if it was rejected because such a message may restate it.
     rows: the tokens of each row with a digit, if a whole table was rejected unread.
     text: its own lines, with its reference and the rejected values.
     change: what it was to cancel or replace. change_rows: those of `rows` that seem to be changes.
@@ -76,6 +78,7 @@ class ScannedRejection(NamedTuple):
     client: str = ""
     source: str = ""
     arrival: int = 0
+    overtaken: int = 0
     outlines: Sequence[TradeOutline] | None = None
 
     def precedes(self, source: str, arrivals: Sequence[int]) -> bool:
@@ -83,7 +86,7 @@ class ScannedRejection(NamedTuple):
 
         Two trades of one file are two trades. A message without an arrival came through another provider.
         """
-        return source == self.source or not arrivals or max(arrivals) > self.arrival
+        return source == self.source or not arrivals or max(arrivals) > max(self.arrival, self.overtaken)
 
     def list_all_words(self) -> set[bytes]:
         """Return the tokens of all its lines, also of those without its reference."""
@@ -153,6 +156,7 @@ class RejectionFinder:
                     client=client,
                     source=source,
                     arrival=raw,
+                    overtaken=_find_overtaking(view, scanned),
                     outlines=_load_outlines(view, client, source),
                 )
                 if arrivals[raw].is_final:
@@ -214,6 +218,14 @@ def list_custodian_clients(view: StoreReader, institution: str) -> list[str]:
 def build_rejection_key(name: str) -> str:
     """Return the work queue's key of the rejection with this id."""
     return build_item_key("rejected", name)
+
+
+def _find_overtaking(view: StoreReader, rejection: ScannedRejection) -> int:
+    """Return `overtaken`. The rejection asks a person whether that message is the same trade."""
+    if all(code_of(problem.text).get("code") != "waiting_restated" for problem in rejection.refusal.problems):
+        return 0
+    statement = declare("SELECT id FROM raw WHERE received <= ? ORDER BY id DESC LIMIT 1", "raw")
+    return next((raw for (raw,) in fetch_all(view.connection, statement, rejection.at)), 0)
 
 
 def _load_outlines(view: StoreReader, client: str, source: str) -> Sequence[TradeOutline] | None:

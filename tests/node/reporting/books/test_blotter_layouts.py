@@ -103,12 +103,12 @@ async def test_a_truncated_last_row_is_unread(view, rows, cut):
 @pytest.mark.parametrize(
     ("row", "expected"),
     [
-        (f"{SONY},NOFUND,5,2000,10000", "not_booked"),
+        (f"{SONY},F99,5,2000,10000", "not_booked"),
         (f"{SONY},F1,5,x,10000", "not_booked"),
-        (f"{SONY},F1,5,x,y", "incomplete"),
-        (f"{TOYOTA},NOFUND,5,2000,10000", "incomplete"),
+        (f"{SONY},F99,5,x,10000", "incomplete"),
+        (f"{TOYOTA},F99,5,2000,10000", "incomplete"),
         ("JP36,F1,5,2000,10000", "incomplete"),
-        (f"{SONY},NOFUND,5,2000,10000\nPage 1 of 2", "incomplete"),
+        (f"{SONY},F99,5,2000,10000\nPage 1 of 2", "incomplete"),
     ],
 )
 async def test_an_unread_row_hides_an_unbooked_trade_only_in_its_own_security(view, row, expected):
