@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import Final
 
 from canonical.identifiers import LinkKind
-from node.pipeline.history.trade_outline import FundOutline, TradeOutline, add_up
+from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up
 
 UNKNOWN_MAX: Final = 2  # of counterparty, security, side, trade date, quantity, price and funds
 _GENERATED: Final = re.compile(r"S[A-Z2-7]{15}")  # see upload_defaults.generate_reference
@@ -139,7 +139,7 @@ def _repeats_amount(stopped: TradeOutline, later: TradeOutline, name: str) -> bo
     return amount is not None and amount == add_up(getattr(fund, name) for fund in later.funds)
 
 
-def _without_quantities(outline: TradeOutline) -> tuple[FundOutline, ...]:
+def _without_quantities(outline: TradeOutline) -> tuple[OutlinedFund, ...]:
     return tuple(replace(fund, quantity=None) for fund in outline.funds)
 
 

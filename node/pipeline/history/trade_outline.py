@@ -26,7 +26,7 @@ _ORDERS: Final = (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)
 
 
 @dataclass(frozen=True, slots=True)
-class FundOutline:
+class OutlinedFund:
     """One fund's part of a trade. key: its own reference."""
 
     code: str = ""
@@ -57,7 +57,7 @@ class TradeOutline:
     settlement_date: date | None = None
     quantity: Decimal | None = None
     price: Decimal | None = None
-    funds: tuple[FundOutline, ...] = ()
+    funds: tuple[OutlinedFund, ...] = ()
     orders: tuple[str, ...] = ()
     answers: str = ""
     changes: str = ""
@@ -138,13 +138,13 @@ def list_entries(tree: object, name: str) -> list[dict[str, Any]]:
     return [entry for entry in entries if isinstance(entry, dict)]
 
 
-def _read_funds(documents: Sequence[Mapping[str, Any]]) -> tuple[FundOutline, ...]:
+def _read_funds(documents: Sequence[Mapping[str, Any]]) -> tuple[OutlinedFund, ...]:
     """Read the funds with amounts, or else the allocations, or else the fund of a response."""
     with_amounts = [line for document in documents for line in list_entries(document, "funds")]
     allocated = [line for document in documents for line in list_entries(document, "allocations")]
     answered = [document for document in documents if document.get("account")]
     return tuple(
-        FundOutline(
+        OutlinedFund(
             code=_read_text(line, "account", "code"),
             quantity=_read_number(line, "quantity"),
             price=_read_number(line, "price", "value"),

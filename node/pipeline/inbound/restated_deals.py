@@ -16,7 +16,7 @@ from canonical.submission import SUBMISSION, Submission
 from node.core.store import decrypted_table, raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
-from node.pipeline.history.trade_outline import FundOutline, TradeOutline, outline_messages
+from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, outline_messages
 from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.tables.trade_figures import TradeFigures
 
@@ -38,7 +38,7 @@ def read_table_deal(counterparty: str, figures: TradeFigures) -> TradeOutline:
         side=figures.side,
         trade_date=figures.trade_date,
         quantity=figures.quantity,
-        funds=tuple(FundOutline(code, share.quantity) for code, share in sorted(figures.funds.items())),
+        funds=tuple(OutlinedFund(code, share.quantity) for code, share in sorted(figures.funds.items())),
     )
 
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from canonical.identifiers import LinkKind
 from canonical.message import Role
-from node.pipeline.history.trade_outline import FundOutline, TradeOutline, add_up
+from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up
 from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.layout import Layout
@@ -72,17 +72,17 @@ def _outline_draft(layout: Layout, draft: Draft) -> TradeOutline:
     )
 
 
-def _iter_funds(layout: Layout, draft: Draft) -> Iterator[FundOutline]:
+def _iter_funds(layout: Layout, draft: Draft) -> Iterator[OutlinedFund]:
     if layout.fund_columns:
         for _, code, quantity in draft.shares:
-            yield FundOutline(layout.known.own_fund(code) or code, quantity)
+            yield OutlinedFund(layout.known.own_fund(code) or code, quantity)
         return
     allocated = {row.line: quantity for row, _, quantity in draft.shares}  # ratios have become quantities
     for row in draft.rows:
         if ACCOUNT not in layout.columns and ACCOUNT not in row.values:
             continue
         values = _read_row(layout, draft, row)
-        yield FundOutline(
+        yield OutlinedFund(
             code=_find_fund(layout, draft, values.get(ACCOUNT, "")),
             quantity=allocated.get(row.line, values[QUANTITY]) if values.get(QUANTITY) else None,
             gross=row.values.get(GROSS),

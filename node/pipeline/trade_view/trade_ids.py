@@ -13,7 +13,7 @@ from canonical.contracts.facade import (
     messages_key,
     relationship,
 )
-from canonical.message import Role
+from canonical.message import Message, Role
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.sides import (
@@ -108,6 +108,17 @@ def find_block_trades(
     ]
     sides.sort(key=lambda one: one.opened, reverse=True)
     return list(dict.fromkeys(resolve_trade_id(connection, one.id) for one in sides))
+
+
+def iter_linked_references(
+    connection: sqlite3.Connection, message: Message, role: Role, before: int
+) -> Iterator[set[str]]:
+    """Yield the references of each of a party's halves from before a position that has a message's link."""
+    between = relationship(message.broker.lei or "", message.investor.lei or "")
+    for link in message.links:
+        for side in find_linked_sides(connection, between, link.kind, link.value):
+            if side.role is role and side.opened < before:
+                yield {stated.source.reference for stated in side.statements}
 
 
 def find_half(connection: sqlite3.Connection, message: MessageName, kind: str) -> str | None:

@@ -11,13 +11,13 @@ import sqlite3
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from canonical.contracts.facade import CONSENT_KINDS, relationship
+from canonical.contracts.facade import CONSENT_KINDS
 from canonical.message import Cancellation, Role
 from canonical.problems import Problem
 from canonical.result import Result
 from node.core.store import decrypted_table, outcome_table
 from node.pipeline.history.message_state import CANCELS, REPLACES, find_senders
-from node.pipeline.history.sides import find_linked_sides
+from node.pipeline.trade_view.trade_ids import iter_linked_references
 
 VERSIONS_MAX: Final = 20  # earlier versions of a changed message whose references are read
 _CHANGE_MARK: Final = re.compile(
@@ -111,13 +111,9 @@ def has_other_block(connection: sqlite3.Connection, sender: str, change: Accepte
     own = {change.reference, *change.targets}
     versions = (sent for name in own for sent in decrypted_table.submissions_with(connection, name, sender))
     for message in (sent.messages[0] for sent in versions):
-        between = relationship(message.broker.lei or "", message.investor.lei or "")
         role = Role.BROKER if message.broker.lei == sender else Role.INVESTOR
-        for link in message.links:
-            for side in find_linked_sides(connection, between, link.kind, link.value):
-                is_other = own.isdisjoint(stated.source.reference for stated in side.statements)
-                if is_other and side.role is role and side.opened < before:
-                    return True
+        if any(map(own.isdisjoint, iter_linked_references(connection, message, role, before))):
+            return True
     return False
 
 

@@ -184,6 +184,7 @@ def _listed(
     broker, investor = sides
     opening = find_trade_start(view.connection, name)
     changed = last.position if last is not None else None
+    funds = list(chain(*state.funds.values()))
     named = len({line.account for one in statements for line in one.funds})
     return ListedTrade(
         trade=name,
@@ -201,10 +202,8 @@ def _listed(
         currency=block.get("currency"),
         bond=bond_terms_of(view.network_state, terms.instrument.isin, terms.bond),
         funds_matched=last.funds_matched if last is not None else 0,
-        funds_total=(last.funds_total or sum(map(len, state.funds.values()))) if last is not None else named,
-        differing=list_mismatched_fields(
-            state.status, state.block, state.standing, chain(*state.funds.values())
-        ),
+        funds_total=(last.funds_total or len(funds)) if last is not None else named,
+        differing=list_mismatched_fields(state.status, state.block, state.standing, funds),
         broker_references=others if copy_scope.role is Role.INVESTOR else own,
         investor_references=own if copy_scope.role is Role.INVESTOR else others,
         opened=opening[0] if opening is not None else changed or 0,

@@ -8,7 +8,7 @@ import pytest
 
 from node.pipeline.history.same_trade import compare_trades, may_be_among
 from node.pipeline.history.trade_outline import (
-    FundOutline,
+    OutlinedFund,
     TradeOutline,
     echo_outlines,
     load_outlines,
@@ -21,7 +21,7 @@ DAY, NEXT_DAY, GENERATED = date(2026, 11, 19), date(2026, 11, 20), "SAAAAAAAAAAA
 def funds(*shares, amount=3000):
     """Build funds from pairs of code and quantity."""
     return tuple(
-        FundOutline(code, Decimal(quantity), gross=Decimal(amount), net=Decimal(amount))
+        OutlinedFund(code, Decimal(quantity), gross=Decimal(amount), net=Decimal(amount))
         for code, quantity in shares
     )
 
@@ -74,7 +74,7 @@ NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("se
         ({"isin": "", "side": ""}, {}, "SAME"),
         ({"isin": "", "side": "", "trade_date": None}, {}, "POSSIBLY"),
         ({"quantity": None, "price": None, "funds": ()}, {}, "OTHER"),
-        ({"quantity": None, "funds": (FundOutline("F1"),)}, {}, "OTHER"),
+        ({"quantity": None, "funds": (OutlinedFund("F1"),)}, {}, "OTHER"),
         ({"funds": funds(("", 150), ("F1", 150))}, {"funds": funds(("F1", 150), ("F2", 150))}, "SAME"),
         ({"isin": "", "price": Decimal(2000)}, {}, "SAME"),
         ({"price": Decimal(2000)}, {}, "POSSIBLY"),
