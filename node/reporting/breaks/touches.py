@@ -167,10 +167,15 @@ def _select_incidents(
     found: Sequence[Incident], acted: Sequence[Incident], *, was_stopped: bool
 ) -> list[Incident]:
     """Keep one incident for each cause of a trade. acted: its users' actions."""
-    # A break has not passed by itself if a user changed the trade.
-    was_changed = any(one.cause is TouchCause.MANUAL_CHANGE for one in acted)
-    kept = {one.cause: one for one in found if not one.is_passing or (was_changed and one.cause in _BREAKS)}
     steps = {one.cause: one for one in acted}
+    ended_by_user = set[TouchCause]()
+    # A break has not passed by itself if a user changed the trade.
+    if TouchCause.MANUAL_CHANGE in steps:
+        ended_by_user |= _BREAKS
+    # Nor has a rounding, if a user affirmed or confirmed the other side's amounts.
+    if _STEPS & steps.keys():
+        ended_by_user.add(TouchCause.ROUNDING)
+    kept = {one.cause: one for one in found if not one.is_passing or one.cause in ended_by_user}
     # A step that a user took, or whose message was rejected, is not counted again for being late.
     if was_stopped or _STEPS & steps.keys():
         kept = {cause: one for cause, one in kept.items() if cause not in _STEPS}

@@ -1,12 +1,13 @@
 """Find the touches in one trade's results: its breaks, and the steps that were missing at its deadline."""
 
+import sqlite3
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from canonical.message import Kind, Role
+from canonical.message import Kind, Reminder, Role
 from canonical.result import Difference, Result, Source, TradeStatus, parting
 from node.consortium.network_state.ledger_time import to_microseconds
-from node.core.store.decrypted_table import rows_for_message
+from node.core.store.decrypted_table import rows_for_message, submissions_at
 from node.pipeline.history.trade_results import RELEASED, is_reply_only, read_history
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.shares import read_coverage
@@ -40,17 +41,17 @@ def list_matching_incidents(view: StoreReader, trade: IndexedTrade, now: int) ->
     times = LedgerTimeCache(view.connection)
     released = (one for one, finality in read_history(view.connection, trade.id) if finality in RELEASED)
     results = [one for one in released if one.deadline or not is_reply_only(one)]
-    found = list(_list_breaks(results, EntryTimes(view.connection)))
+    found = list(_list_breaks(view.connection, results))
     # A break explains the delay, so the missed deadline is no further touch.
     if all(one.is_passing for one in found) and (step := _find_missed_step(view, trade, results, times, now)):
         found.append(Incident(step))
     return [*found, *_list_requests(view, trade, results, times, now)]
 
 
-def _list_breaks(results: Sequence[Result], times: EntryTimes) -> Iterator[Incident]:
+def _list_breaks(store: sqlite3.Connection, results: Sequence[Result]) -> Iterator[Incident]:
     """Yield each break with its cause. It lasts until a result has another cause, or nothing differs."""
     current: Incident | None = None
-    began = 0
+    times, began = EntryTimes(store), 0
     for result in (one for one in results if one.change is None):
         found = _classify_result(result)
         # A result lists only the funds that have changed, so it may not repeat the difference.
@@ -58,10 +59,18 @@ def _list_breaks(results: Sequence[Result], times: EntryTimes) -> Iterator[Incid
             continue
         if current is not None:
             is_short = times.at(result.position) - began <= PASSING
-            yield current._replace(is_passing=is_short and current.cause in _MAY_PASS)
+            yield current._replace(is_passing=is_short and _may_pass(store, current.cause, result))
         current, began = found, times.at(result.position)
     if current is not None:
         yield current
+
+
+def _may_pass(store: sqlite3.Connection, cause: TouchCause, end: Result) -> bool:
+    """Return whether the firms' systems may have ended a break by themselves, with this result."""
+    if cause is not TouchCause.ROUNDING:
+        return cause in _MAY_PASS
+    # A system affirms or restates within its own tolerance. A rematch follows rules that people have signed.
+    return not any(isinstance(one.messages[0], Reminder) for one in submissions_at(store, end.position))
 
 
 def _classify_result(result: Result) -> Incident | None:
