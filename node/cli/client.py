@@ -33,7 +33,7 @@ from node.operations.enrolment.activation import (
 )
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentConsent, read_consent, read_request
-from node.operations.rehearsal.report_files import load_summary
+from node.operations.rehearsal.report_files import describe_if_outdated, load_summary
 from node.reporting.inspection.store_reader import load_current_state
 
 
@@ -85,10 +85,11 @@ def _start_ready(
     drafted = (each for one in drafts for each in load_client_settings(one.draft).list_per_firm())
     firms = sorted({one.institution for one in drafted if one.name not in {c.name for c in settings.clients}})
     reports = {lei: load_summary(folder, lei) for lei in firms}
+    outdated = {lei: describe_if_outdated(folder, lei, one) for lei, one in reports.items() if one}
     if every:
         _start_clients(settings, drafts)
     for lei, report in reports.items():
-        print_prose(report.describe() if report else f"{lei} has no readiness report.")
+        print_prose((outdated[lei] or report.describe()) if report else f"{lei} has no readiness report.")
     has_obstacles = any(one.obstacles for one in reports.values() if one)
     caveat = (
         ", but not every trade will go through yet"

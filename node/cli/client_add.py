@@ -28,6 +28,7 @@ from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import write_private
 from node.core.base.toml_files import validate_model
 from node.core.keys.files import load_keys
+from node.core.rules.document import RulesDocument
 from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.blotter_client import list_blotter_remarks, mark_as_blotter
 from node.onboarding.new_client.client_files import REQUEST_SUFFIX, ClientFiles, NewClient
@@ -58,6 +59,7 @@ from node.operations.enrolment.request import (
 )
 from node.operations.enrolment.sample_codes import infer_counterparty_codes
 from node.operations.enrolment.sample_guests import GUEST_COLUMNS, list_guest_rows
+from node.operations.rehearsal.tariff_files import read_tariff, save_tariffs
 from node.operations.securities.importer import ImportOptions
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.settlement.ssi import SsiProposal
@@ -70,6 +72,7 @@ PROBLEMS_SHOWN_MAX = 20
 _BIC_OF_BANK = 8  # characters before the branch code
 _COUNTERPARTY_HELP = "A firm it trades with, and the client's code for it. Repeatable."
 _SAMPLE_HELP = "A file as the client sends it, its FIX log, or a folder of them. Repeatable."
+_TARIFF_HELP = "Rules (TOML) with a counterparty's tariff, only to rehearse. Repeatable."
 _CUSTODIAN_HELP = (
     "Instead of --sample: a custodian that gets files. Repeat it for its BIC in each market."
     " If CLIENT exists, the firm is added to it."
@@ -96,6 +99,7 @@ def add(
     funds: Annotated[Path | None, _option("FILE", "A new firm's list of funds.")] = None,
     ssis: Annotated[Path | None, _option("FILE", "A new firm's list of SSIs.")] = None,
     securities: Annotated[Path | None, _option("FILE", "A list of securities, imported at once.")] = None,
+    tariff: Annotated[list[Path] | None, _option("FILE", _TARIFF_HELP)] = None,
     prepared_by: Annotated[str, _option("NAME", "The firm's person who prepared these lists.")] = "",
     fields: Annotated[Path | None, _option("LIST", "The field list of a fixed-width sample.")] = None,
     column: Columns = None,
@@ -113,13 +117,14 @@ def add(
     """Draft a client from a sample, with its mappings and one signing request, and rehearse it.
 
     The rehearsal lists each obstacle with its remedy, and writes the firm's readiness report. With no option
-    but --institution, an existing draft is only rehearsed again.
+    but --institution and --tariff, an existing draft is only rehearsed again.
     For a table it prints the contract, and asks all questions at the terminal or in a command to complete.
     For a column of a list, write --column funds.FIELD=HEADING or ssis.FIELD=HEADING. A sponsor also gets a
     guest import. The node ignores the draft until `yakujo client activate`. Exit code 1: correct the draft.
     """
     refuse_on_standby(folder)
-    if _add_further_firm(context, folder) or _rehearse_again(context, folder, client, institution):
+    tariffs = [read_tariff(path) for path in tariff or ()]
+    if _add_further_firm(context, folder) or _rehearse_again(context, folder, client, institution, tariffs):
         return
     details = {"name": name, "role": role, "bic": bic, "codes": [*map(_split_code, code or ())]}
     new = _Addition(folder, ClientFiles(folder, client), institution, details, counterparty or ())
@@ -135,6 +140,8 @@ def add(
     if securities:
         run_import(securities, folder, ImportOptions())
     new.save(mark_as_blotter(draft) if blotter else draft, proposals)
+    if tariffs:
+        save_tariffs(PlannedNode(folder, load_owner_settings(folder), institution), tariffs)
     if draft.mappings.get(INBOUND_FILE) == "":
         draft = new.add_table_mapping(draft, options, [*_quote_command(context)])
     new.prove(draft)
@@ -299,18 +306,22 @@ def _add_further_firm(context: typer.Context, folder: Path) -> bool:
     return True
 
 
-def _rehearse_again(context: typer.Context, folder: Path, client: str, lei: str) -> bool:
+def _rehearse_again(
+    context: typer.Context, folder: Path, client: str, lei: str, tariffs: Sequence[RulesDocument]
+) -> bool:
     """Rehearse a draft as it is, if the command names one and changes nothing. Return whether it does."""
     given, draft = (
         {name for name, value in context.params.items() if value},
         ClientFiles(folder, client).draft,
     )
-    if given - {"client", "folder", "institution"} or not draft.exists():
+    if given - {"client", "folder", "institution", "tariff"} or not draft.exists():
         return False
     names = {one.institution: one.name for one in load_client_settings(draft).list_per_firm()}
     if lei not in names:
         raise SetupError(f"{draft} is a client of {' or '.join(names)}: give that as --institution")
-    run_rehearsal(PlannedNode(folder, load_owner_settings(folder), lei), names[lei])
+    plan = PlannedNode(folder, load_owner_settings(folder), lei)
+    save_tariffs(plan, tariffs)
+    run_rehearsal(plan, names[lei])
     return True
 
 

@@ -38,7 +38,7 @@ def run_rehearsal(plan: PlannedNode, client: str, on_rejection: Callable[[], Non
     _print_obstacles(obstacles := [*readiness.signatures, *readiness.obstacles])
     for line in propose_terms(plan, readiness.terms):
         _print(line)
-    _print(save_report(plan.folder, readiness).describe())
+    _print(save_report(plan, readiness).describe())
     if readiness.rejected:
         on_rejection()
     return bool(obstacles)
@@ -55,7 +55,7 @@ def print_renewals(plan: PlannedNode) -> None:
 
 def _print_result(readiness: Readiness) -> None:
     report, written = readiness.report, len(readiness.instructions)
-    counts = f"trades: {sum(report.tally) - readiness.rejected}; rejected messages: {readiness.rejected}"
+    counts = f"trades: {readiness.accepted}; rejected messages: {readiness.rejected}"
     _print(f"Rehearsal: {counts}; instructions: {written}. Nothing is sent.")
     for one in (each for each in report.relationships if sum(each.tally)):
         causes = ", ".join(f"{name_cause(row.cause).en}: {len(row.references)}" for row in one.causes)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
@@ -33,6 +34,7 @@ class WeekCures:
         meanings: Mapping[str, str],
         converse: Callable[[], Awaitable[None]],
     ) -> None:
+        self.tariffs = dict[str, str]()  # unsigned rules as TOML, by "broker manager"
         self.setup, self.network, self.meanings, self._converse = setup, network, meanings, converse
 
     async def settled(self) -> None:
@@ -59,6 +61,8 @@ class WeekCures:
         if (link := offer.link) is None:
             return False  # only the provider can act
         asked = dict(parse_qsl(urlsplit(link).query))
+        if link.startswith("/rules/tariffs/"):
+            return await self._sign_tariff(firm, offer, asked["step"])
         async with self._sign_in(firm) as users:
             if offer.kind in (CureKind.TOLERANCE, CureKind.AGREEING_RULE):
                 sign = partial(sign_request, firm)
@@ -74,6 +78,17 @@ class WeekCures:
                     return bool(await accept_ssi(users, link, **typed))
             fund = self.meanings.get(asked.get("code", ""))
             return bool(fund and await accept_alias(users, link, fund))
+
+    async def _sign_tariff(self, firm: Firm, offer: CureOffer, step: str) -> bool:
+        """Sign two firms' tariff with the offered step. They use a document, as the editor has no fees."""
+        other = next(one for one in self.setup.members if one.lei == offer.counterparty_lei)
+        broker, manager = (firm, other) if firm.role == "broker" else (other, firm)
+        if (text := self.tariffs.pop(f"{broker.code} {manager.code}", None)) is None:
+            return False
+        provider = self.network.get_provider(broker.code)
+        await self.setup.sign_rules(replace(broker, counterparties={manager.code: ""}), text, provider, step)
+        await self.settled()
+        return True
 
     def _answer(self, question: str, options: list[str]) -> str:
         known = [

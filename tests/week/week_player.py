@@ -34,6 +34,7 @@ from adapters.link import Delivery
 from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import Act
 from node.core.store.instruction_table import find_row
+from node.reporting.breaks.cures import CURES
 from node.reporting.breaks.models import SettlementState
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.touches import list_touches
@@ -53,13 +54,15 @@ GUESTS_STEPS = (Act.AFFIRM, Act.CONFIRM, Act.CONSENT, Act.CANCEL)
 class Practice(NamedTuple):
     """What the firms do besides trading. accepts_terms: they sign those that the rehearsal proposes.
 
-    meanings: what a firm answers if Today asks about one of its codes. The rest: as in `Setup`.
+    meanings: what a firm answers if Today asks about one of its codes.
+    tariffs: rules that two firms sign only if Today leads them to their tariff. The rest: as in `Setup`.
     """
 
     accepts_terms: bool = True
     meanings: Mapping[str, str] = {}
     late_ssis: Collection[tuple[str, str]] = ()
     aliases: Mapping[str, str] = {}
+    tariffs: Mapping[str, str] = {}
 
 
 async def play_week(
@@ -95,6 +98,7 @@ async def play_week(
             }
             assert current_time() < week.messages[0].at, "the test's clock must start before the week"
             player = WeekPlayer(setup, network, guests, practice.meanings)
+            player.cures.tariffs.update(practice.tariffs)
             await player.play()
     return player.outcome
 
@@ -238,6 +242,11 @@ class WeekPlayer:
             for one in touches:
                 trades = self._find_trades(one.reference) or self._read_trades(firm.lei, one.trade)
                 self._touch(trades, f"{code} counts {one.cause} {one.subject}".strip())
+                if CURES[one.cause]:
+                    other = next(
+                        (name for name, each in self.members.items() if each.lei == one.counterparty), ""
+                    )
+                    self.outcome.curable[f"{code} with {other or 'a guest'}: {one.cause}"].add(one.day)
         self.outcome.touches += noted
 
     async def _affirm(self, guest: Guest, trade: Trade) -> None:

@@ -5,6 +5,7 @@ import textwrap
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from datetime import date
 from typing import NamedTuple
 
 from week_traffic import Trade, Week
@@ -29,6 +30,7 @@ class Outcome:
     """The result of a week. touches: in their order. wrong: the wrong instructions. alarms: by key.
 
     cures: the offers that the firms accepted.
+    curable: the trade dates on which a firm counts a cause that has a cure, by firm, counterparty and cause.
     objections: the references of the instructions that were rejected or unmatched, by the reason.
     unsettled: the sound trades that have not settled when the last one is due, each with the cause.
     """
@@ -38,6 +40,7 @@ class Outcome:
     wrong: list[str] = field(default_factory=list)
     alarms: dict[str, str] = field(default_factory=dict)
     cures: list[str] = field(default_factory=list)
+    curable: dict[str, set[date]] = field(default_factory=lambda: defaultdict(set))
     instructions: int = 0
     objections: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     unsettled: dict[Trade, str] = field(default_factory=dict)

@@ -147,10 +147,13 @@ class Setup:
     def _list_served(self, home: Path) -> list[Firm]:
         return [firm for firm in self.members if self.get_home(firm) == home]
 
-    async def sign_rules(self, broker: Firm, rules: str, provider: Provider | None = None) -> None:
+    async def sign_rules(
+        self, broker: Firm, rules: str, provider: Provider | None = None, step: str = ""
+    ) -> None:
         """Have a broker sign some rules with each member that it trades with. rules: as TOML.
 
         provider: the broker's, if the rules are to keep the terms that the firms have signed.
+        step: an automatic step to add to them.
         """
         for manager in (one for one in self.members if one.code in broker.counterparties):
             name = f"{broker.code}-{manager.code}"
@@ -159,7 +162,7 @@ class Setup:
             text = f"{parties}\nversion = 2\nfrom_trade_date = {self.week.days[0]}\n{rules}"
             Path(f"{name}.toml").write_text(text, encoding="utf-8")  # noqa: ASYNC240 - a few bytes
             if provider is not None:
-                keep_terms(provider, Path(f"{name}.toml"))
+                keep_terms(provider, Path(f"{name}.toml"), step)
             proposal = ("propose", "rules", f"{broker.code}-identity", f"{name}.toml", "--network", ours)
             await type_command(*proposal, "--output", f"{name}.json")
             document = f"--document={name}.document.json"
@@ -241,13 +244,14 @@ async def log_command(*arguments: str | Path) -> CommandResult:
     return done
 
 
-def keep_terms(provider: Provider, path: Path) -> None:
+def keep_terms(provider: Provider, path: Path, step: str) -> None:
     """Make a document the next version, with the signed tolerances and steps, as the tariff editor does."""
     document = load_rules(path)
     with provider.open_view() as view:
         state, sides = view.network_state, (document.broker, document.investor)
         terms = read_cure(state.rules_for(*sides, document.from_trade_date))
-        terms = terms._replace(agreeing=read_cure(document.rules).agreeing or terms.agreeing)
+        steps = (step,) if step else read_cure(document.rules).agreeing
+        terms = terms._replace(agreeing=steps or terms.agreeing)
         changes = {"rules": apply_cure(document.rules, terms), "version": state.agreed.next_version(*sides)}
     path.write_bytes(format_rules(document.model_copy(update=changes)))
 

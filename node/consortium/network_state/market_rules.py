@@ -78,8 +78,11 @@ def reads_by_currency(state: NetworkState) -> bool:
 
 def can_sign_tolerances(state: NetworkState, tolerances: Iterable[RoundingTolerance]) -> bool:
     """Return whether the chosen matching version, and every member's release, support some tolerances."""
-    if all(one.field != "fees" for one in tolerances):
-        return True
+    return all(one.field != "fees" for one in tolerances) or can_tolerate_fees(state)
+
+
+def can_tolerate_fees(state: NetworkState) -> bool:
+    """Return whether firms can sign a tolerance on fees."""
     versions = list_versions_with(Feature.FEE_TOLERANCE)
     try:
         check_feature("tolerances on fees", versions, state.contracts, state.installed, state.public)

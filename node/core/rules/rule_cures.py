@@ -1,7 +1,7 @@
 """The cures that are part of a relationship's rules: tolerances for rounding, and automatic steps."""
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -17,6 +17,7 @@ from canonical.rules.tolerance import Code, Holder, Tolerance
 ROUNDED_FIELDS: Final = ("gross", "commission", "consumption_tax", "fees", "accrued", "net")
 """The amounts that may have a tolerance. That of the fees needs matching/8."""
 AGREEING_RULES: Final = ("confirm_by_acceptance", "confirm_by_calculation", "auto_affirm")
+TARIFF_RULES: Final = ("confirm_by_calculation", "auto_affirm")  # these need a signed tariff
 _PLACES: Final = (("block", "gross"), *(("fund", field) for field in ROUNDED_FIELDS))
 
 
@@ -48,8 +49,7 @@ def apply_cure(
     # A fund's amounts add up to its net amount, so they all come from the side that the rules name already.
     holds = _find_holder(rules) or cure.holds
     for one in merge_tolerances(cure.tolerances):
-        written = _get_tolerance(rules, one.level, one.field)
-        if written.code not in (Code.EXCT, Code.MNMX):
+        if not takes_limits(rules, one):
             return None  # the firms have chosen another way to compare it
         read = read_rules(rules, one.currency, is_in_tokyo=is_in_tokyo) if by_currency else rules
         now = _get_tolerance(read, one.level, one.field).limits
@@ -68,6 +68,11 @@ def apply_cure(
         return Rules.model_validate_json(json.dumps(tree))
     except ValidationError:
         return None
+
+
+def takes_limits(rules: Rules, tolerance: RoundingTolerance) -> bool:
+    """Return whether some rules compare a tolerance's amount exactly, or within absolute limits."""
+    return _get_tolerance(rules, tolerance.level, tolerance.field).code in (Code.EXCT, Code.MNMX)
 
 
 def withdraw_cure(rules: Rules, subject: str) -> Rules:
@@ -118,11 +123,20 @@ def merge_tolerances(tolerances: Iterable[RoundingTolerance]) -> tuple[RoundingT
 
 def describe_rule_cure(cure: RuleCure) -> Iterator[CodedText]:
     """Say in plain sentences what a cure no longer checks."""
-    for one in cure.tolerances:
-        yield CodedText(f"cure_within_{one.level}_{one.field}", limit=plain(one.limit), currency=one.currency)
+    for level, field in _PLACES:
+        limits = {
+            one.currency: one.limit for one in cure.tolerances if (one.level, one.field) == (level, field)
+        }
+        if limits:
+            yield CodedText(f"cure_within_{level}_{field}", amounts=format_limits(limits))
     if cure.tolerances:
         yield CodedText(f"cure_holds_{cure.holds}")
     yield from (CodedText(f"cure_rule_{name}") for name in cure.agreeing)
+
+
+def format_limits(limits: Mapping[str, Decimal]) -> str:
+    """Write limits by currency as "5 JPY, 0.05 USD"."""
+    return ", ".join(f"{plain(limits[currency])} {currency}" for currency in sorted(limits))
 
 
 def _dump(rules: Rules) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from node.consortium.encryption.document import DocumentDisclosure
 from node.consortium.network_state.rules_history import LATEST
 from node.consortium.setup.cards import SetupError
 from node.core.base.private_file import write_private
-from node.core.rules.rule_cures import RuleCure, apply_cure
+from node.core.rules.rule_cures import TARIFF_RULES, RuleCure, apply_cure
 from node.onboarding.new_client.client_files import DRAFTS_FOLDER, ClientFiles
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import (
@@ -24,8 +24,6 @@ from node.operations.enrolment.request import (
 from node.operations.enrolment.signed_terms import iter_kept_terms
 from node.operations.enrolment.terms_document import TERMS_MAX, build_terms, describe_terms, open_terms
 from node.operations.governance.statements import read_opening
-
-_NEEDS_TARIFF = ("confirm_by_calculation", "auto_affirm")
 
 
 def propose_terms(plan: PlannedNode, cures: Mapping[str, RuleCure]) -> list[str]:
@@ -54,9 +52,9 @@ class _TermsProposal:
         partner = {plan.firm.lei: other, other: plan.firm.lei}
         requests = [one for one in self._requests.values() if partner.get(one.firm.lei) in one.counterparties]
         cure = cure or RuleCure()
-        for rule in (one for one in cure.agreeing if one in _NEEDS_TARIFF):
+        for rule in (one for one in cure.agreeing if one in TARIFF_RULES):
             yield f"Terms with {name}: {rule} needs a tariff. Sign both together after the activation."
-        free = cure._replace(agreeing=tuple(one for one in cure.agreeing if one not in _NEEDS_TARIFF))
+        free = cure._replace(agreeing=tuple(one for one in cure.agreeing if one not in TARIFF_RULES))
         rules, document = apply_cure(Rules(), free), None
         assert rules is not None, "only the rules that need a tariff can conflict"
         if problem := self._find_problem(requests, partner):

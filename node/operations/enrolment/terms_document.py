@@ -20,6 +20,7 @@ from node.consortium.network_state.rules_history import FIRST_VERSION
 from node.consortium.setup.cards import SetupError
 from node.core.keys.identity import InstitutionIdentity
 from node.core.rules.document import RulesDocument
+from node.core.rules.rounding_term import describe_loss
 from node.core.rules.rule_cures import apply_cure, describe_rule_cure, read_cure
 from node.operations.governance.statements import add_signature, build_document
 
@@ -79,6 +80,7 @@ def describe_terms(rules: Rules) -> Iterator[str]:
     if not agreeing.auto_affirm:
         yield "The asset manager states its own amounts, or affirms the broker's."
     yield from describe_rule_cure(cure)
+    yield from describe_loss(rules, cure.tolerances)
     yield f"No {'other ' if cure.tolerances else ''}rounding difference is tolerated."
 
 

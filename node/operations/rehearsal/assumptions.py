@@ -13,10 +13,12 @@ from canonical.rules import Rules
 from canonical.settlement.participants import find_custodian, is_among, is_bic
 from node.consortium.network.network_file import FundEntry, Institution, Network, Relationship, copy_network
 from node.consortium.setup.settings import ClientSettings
+from node.core.rules.rule_cures import apply_cure, read_cure
 from node.onboarding.new_client.drafts import draft_custodian
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.sample_guests import list_stated_parties
 from node.operations.rehearsal.readiness import join_examples
+from node.operations.rehearsal.tariff_files import load_tariffs
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 MADE_UP_FUND: Final = FundAccount(code="MADE-UP")
@@ -27,6 +29,7 @@ class Assumptions:
     """A plan, completed so that the firm's samples can run. notes: what is assumed, for the firm.
 
     counterparties: by LEI, including the assumed ones. unseen: those whose settlement details are made up.
+    tariffs: the unsigned rules that the rehearsal was given, by counterparty.
     """
 
     def __init__(self, plan: PlannedNode) -> None:
@@ -35,6 +38,7 @@ class Assumptions:
         self.rules = {
             self.get_other(one.broker, one.investor): one.rules for one in plan.network.relationships
         }
+        self.tariffs = load_tariffs(plan)
         self._assumed, self._funds = [*plan.absent], defaultdict[str, dict[str, FundAccount]](dict)
         if plan.remote or plan.is_sponsor:
             self._read_samples()
@@ -50,6 +54,19 @@ class Assumptions:
     def get_name(self, lei: str) -> str:
         """Return the name of the firm or of a counterparty."""
         return (self.plan.current.guests.get(lei) or self.counterparties.get(lei) or self.plan.firm).name
+
+    def get_planned_rules(self, lei: str) -> Rules:
+        """Return a relationship's signed rules, or its given tariff with the cures that are signed."""
+        signed = self.rules.get(lei, Rules())
+        if (given := self.tariffs.get(lei)) is None:
+            return signed
+        return apply_cure(given, read_cure(signed)) or given
+
+    def can_sign(self, lei: str) -> bool:
+        """Return whether a counterparty can sign rules. A sponsor's present and future guests cannot."""
+        if lei in self.plan.firms:
+            return not self.plan.current.guests.get(lei)
+        return lei in self.counterparties and not self.plan.is_sponsor
 
     def find_fund(self, investor: str) -> FundAccount | None:
         """Return any fund of an asset manager."""

@@ -17,14 +17,12 @@ from canonical.market import market_for
 from canonical.message import AllocationInstruction, Confirmation, ExecutionNotice, InvestorCalculation, Role
 from canonical.settlement.annotations import list_parts
 from canonical.settlement.participants import is_bic
-from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import Allocation, BlockFigures, FundFigures, Settlement, Side, Terms, TransactionType
-from node.consortium.securities.markets import HOME_CURRENCIES
 from node.consortium.securities.trade_market import list_currency_countries
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import MADE_UP_FUND
 from node.operations.rehearsal.stand_in import TradeMessage
-from node.pipeline.settlement.ssi_gaps import find_ssi_country, select_current
+from node.pipeline.settlement.ssi_gaps import find_ssi_country, find_ssi_currency, select_current
 
 _FRIDAY: Final = 4
 _PRICE, _COMMISSION = Decimal(20), Decimal(10)
@@ -51,11 +49,6 @@ def list_markets(plan: PlannedNode, stated: Sequence[TradeMessage]) -> list[Case
             found[one.name] = one
     traded = {(one.terms.instrument.isin or "")[:2] for one in stated}
     return sorted(found.values(), key=lambda one: one.isin[:2] not in traded)
-
-
-def find_ssi_currency(ssi: StandingDetail) -> str:
-    """Return an SSI's currency, or else that of its market; empty if it has neither."""
-    return ssi.currency or HOME_CURRENCIES.get(find_ssi_country(ssi), "")
 
 
 def _read_ssis(plan: PlannedNode) -> Iterator[CaseMarket]:

@@ -24,7 +24,6 @@ from canonical.rules.timetable import Deadlines
 from canonical.security import SecurityKind
 from canonical.trade import Side
 from node.consortium.network.network_file import FundEntry, Security, copy_network
-from node.core.rules.rule_cures import RoundingTolerance
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import MADE_UP_BIC, Assumptions, make_up_firm, relate
 from node.operations.rehearsal.case_trades import CaseMarket, CaseTrade
@@ -36,7 +35,6 @@ from node.operations.rehearsal.stand_in import add_details
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.table_client import TableClient
 from node.reporting.breaks.cures import describe_cure
-from node.reporting.breaks.rounding import find_rounding
 from node.reporting.breaks.touch_causes import TouchCause
 
 _RULES: Final = Rules(deadlines=Deadlines(allege_at_once=True))
@@ -51,12 +49,11 @@ _OUTCOMES: Final = {
 
 @dataclass(slots=True)
 class PlayedCases:
-    """The cases' results. rounding: the tolerances that would end a difference of one minor unit."""
+    """The cases' results."""
 
     cases: list[CaseResult] = field(default_factory=list[CaseResult])
     styles: list[CaseResult] = field(default_factory=list[CaseResult])
     specimens: dict[tuple[str, str], Specimen] = field(default_factory=dict[tuple[str, str], Specimen])
-    rounding: tuple[RoundingTolerance, ...] = ()
 
 
 def play_cases(
@@ -135,7 +132,6 @@ class _Player:
         self._state(other)
         self._record("the counterparty reports a trade that the firm has not sent", TradeStatus.UNMATCHED)
         self._state(own, units=1)
-        self.played.rounding = find_rounding(result) if (result := self._find_result()) else ()
         self._record("a commission is one cent or yen off, without a tolerance", TradeStatus.MISMATCHED)
         self._state(own, version=2)
         record_change("the firm replaces its wrong message", TradeStatus.MATCH_AGREED)

@@ -12,7 +12,7 @@ EXAMPLES_MAX: Final = 5
 
 
 class RehearsalCounts(NamedTuple):
-    """A firm's trades and rejected messages, each counted once.
+    """A firm's trades, each counted once however many of its messages are rejected.
 
     straight: the samples alone agree it, and nobody has to act. made_up: nobody has to act, but it is agreed
     only with made-up messages. unknown: the samples have too little of it.
@@ -43,17 +43,18 @@ class CauseCount:
     """One cause of touches. references: the firm's own, one for each trade. details: fit for the firm."""
 
     cause: TouchCause
+    cure: str
     references: list[str] = field(default_factory=list[str])
     details: list[str] = field(default_factory=list[str])
 
 
 class RelationshipResult(NamedTuple):
-    """The trades with one counterparty. under_terms: once both firms have signed the proposed terms."""
+    """The trades with one counterparty. terms: the proposed ones in words. under_terms: once signed."""
 
     name: str
     tally: RehearsalCounts
     causes: list[CauseCount]
-    terms: RuleCure
+    terms: list[str]
     under_terms: RehearsalCounts
 
 
@@ -80,7 +81,10 @@ class Specimen(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class FirmReport:
-    """All that the firm is told. period: the samples' first and last trade date."""
+    """All that the firm is told. period: the samples' first and last trade date.
+
+    unchecked: the counterparties without a sample here. has_tariff: the terms include an unsigned tariff.
+    """
 
     name: str
     lei: str
@@ -94,6 +98,8 @@ class FirmReport:
     ssi_gaps: list[str]
     made_up: list[str]
     unknown: list[str]
+    unchecked: list[str]
+    has_tariff: bool
 
     @property
     def tally(self) -> RehearsalCounts:
@@ -111,7 +117,7 @@ class Readiness:
     """A rehearsal as the provider sees it. obstacles, instructions: may quote a counterparty's sample.
 
     terms: proposed, by the counterparty's LEI. signatures: those that no signing request asks for.
-    rejected: the number of the firm's rejected messages.
+    rejected: the number of the firm's rejected messages. accepted: of its trades with an accepted one.
     """
 
     report: FirmReport
@@ -120,6 +126,7 @@ class Readiness:
     signatures: list[str]
     instructions: list[Specimen]
     rejected: int
+    accepted: int
 
 
 def add_tallies(tallies: Iterable[RehearsalCounts]) -> RehearsalCounts:

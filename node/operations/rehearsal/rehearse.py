@@ -1,23 +1,29 @@
 """Rehearse a firm: its samples under today's rules and under the proposed terms, and the go-live cases."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from decimal import Decimal
 from typing import Final
 
-from canonical.currencies import MINOR_UNITS
 from canonical.message import Kind, Role
 from canonical.rules import Rules
-from node.consortium.network_state.market_rules import can_sign_tolerances
-from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, merge_tolerances
+from node.consortium.network_state.market_rules import can_sign_tolerances, can_tolerate_fees
+from node.core.rules.rounding_term import build_rounding_term, describe_loss
+from node.core.rules.rule_cures import (
+    TARIFF_RULES,
+    RuleCure,
+    apply_cure,
+    describe_rule_cure,
+    find_added_cure,
+    merge_tolerances,
+)
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import Assumptions
-from node.operations.rehearsal.case_trades import CaseMarket, find_ssi_currency, list_markets
+from node.operations.rehearsal.case_trades import CaseMarket, list_markets
 from node.operations.rehearsal.cases import PlayedCases, play_cases
 from node.operations.rehearsal.readiness import FirmReport, Readiness, RelationshipResult, join_examples
 from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.samples import GUESTS_ADVICE, Progress, Samples
 from node.operations.rehearsal.stage import RehearsalStage
-from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.pipeline.settlement.ssi_gaps import describe_gaps, list_ssi_currencies
 from node.reporting.breaks.cures import CURES, CureKind
 from node.reporting.breaks.relationship_items import list_missing_signatures
 from node.reporting.breaks.rounding import find_rounding
@@ -38,11 +44,11 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
     today = run_samples({})
     markets = list_markets(plan, today.stated)
     played = play_cases(assumed, markets[:MARKETS_MAX], samples, today)
-    cents = [_move(one, market.currency) for market in markets for one in played.rounding]
-    terms = {lei: _propose_terms(assumed, today, lei, cents) for lei in assumed.counterparties}
+    terms = {lei: _propose_terms(assumed, today, lei) for lei in assumed.counterparties}
     changed = {lei: rules for lei, cure in terms.items() if (rules := _apply(assumed, lei, cure))}
     curable = {CURES[one.cause] for lei in changed for one in today.rank_causes(lei)}
-    cured = run_samples(changed) if curable & {CureKind.TOLERANCE, CureKind.AGREEING_RULE} else today
+    may_differ = assumed.tariffs or curable & {CureKind.TOLERANCE, CureKind.AGREEING_RULE}
+    cured = run_samples(changed) if may_differ else today
     names = {lei: assumed.get_name(lei) for lei in terms} | (
         {"": "unknown counterparty"} if "" in today.trades else {}
     )
@@ -56,7 +62,7 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
                 name,
                 today.count(lei),
                 today.rank_causes(lei),
-                terms[lei] if lei in changed else RuleCure(),
+                _describe_terms(assumed, lei, changed[lei]) if lei in changed else [],
                 cured.count(lei),
             )
             for lei, name in names.items()
@@ -67,56 +73,81 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
         ssi_gaps=[english for english, _ in gaps],
         made_up=[*_list_made_up(assumed, today), *assumed.notes],
         unknown=[*_list_unknown(plan, today, markets), *_list_unseen_acceptances(assumed, today, changed)],
+        unchecked=_list_unchecked(plan),
+        has_tariff=bool(assumed.tariffs),
     )
     obstacles = [*dict.fromkeys(_list_obstacles(plan, today, played))]
+    if assumed.tariffs:
+        obstacles += (
+            f"under the tariff, {one}" for one in dict.fromkeys(cured.obstacles) if one not in today.obstacles
+        )
+    accepted = sum(not one.is_rejected for trades in today.trades.values() for one in trades)
     proposed = {lei: terms[lei] for lei in changed if lei in plan.firms}
     return Readiness(
-        report, proposed, obstacles, [*_check_relationships(plan)], today.instructions, today.rejected
+        report,
+        proposed,
+        obstacles,
+        [*_check_relationships(plan)],
+        today.instructions,
+        today.rejected,
+        accepted,
     )
 
 
-def _move(tolerance: RoundingTolerance, currency: str) -> RoundingTolerance:
-    """Return a tolerance of one minor unit in another currency."""
-    return tolerance._replace(currency=currency, limit=Decimal(1).scaleb(-MINOR_UNITS[currency]))
-
-
-def _propose_terms(
-    assumed: Assumptions, run: SampleRun, lei: str, cents: Sequence[RoundingTolerance]
-) -> RuleCure:
-    """Propose the cures for a relationship's causes. cents: for a rounding that the samples need not have."""
-    firm, trades = assumed.plan.firm, run.trades.get(lei, ())
+def _propose_terms(assumed: Assumptions, run: SampleRun, lei: str) -> RuleCure:
+    """Propose the automatic steps that a relationship lacks, and its rounding term."""
+    if not assumed.can_sign(lei):
+        return RuleCure()
+    state, rules, trades = assumed.plan.current, assumed.get_planned_rules(lei), run.trades.get(lei, ())
     causes = {cause for one in trades for cause in one.causes}
-    investor = run.kinds[firm.lei if firm.role is Role.INVESTOR else lei, lei]
-    has_tariff, agreeing = assumed.rules.get(lei, Rules()).commission is not None, list[str]()
-    if TouchCause.UNCONFIRMED in causes:
-        # A signed tariff still checks the asset manager's amounts, which an acceptance does not.
-        if has_tariff:
-            agreeing.append("confirm_by_calculation")
-        # An acceptance confirms only amounts that the asset manager states. Without its sample, it may.
-        elif Kind.INVESTOR_CALCULATION in investor or not investor:
-            agreeing.append("confirm_by_acceptance")
-    # Without a tariff, nothing could check the broker's amounts in the asset manager's stead.
-    if TouchCause.UNAFFIRMED in causes and has_tariff:
-        agreeing.append("auto_affirm")
-    # Only a diagnosed rounding between two real messages gets a tolerance of its size.
+    has_tariff, agreeing = rules.commission is not None, list[str]()
+    for cause in (TouchCause.UNCONFIRMED, TouchCause.UNAFFIRMED):
+        step = run.find_step(lei, cause, rules) if cause in causes else None
+        if step and (has_tariff or step not in TARIFF_RULES):
+            agreeing.append(step)
+
+    # Only a diagnosed rounding between two real messages gets a wider tolerance than the term's.
     rounded = (one.result for one in trades if one.result and TouchCause.ROUNDING in one.causes)
-    cures = (one for one in map(find_rounding, rounded) if can_sign_tolerances(assumed.plan.current, one))
+    cures = (one for one in map(find_rounding, rounded) if can_sign_tolerances(state, one))
     tolerances = [each for one in cures for each in one]
-    # Two firms that both calculate will round apart one day. A guest signs no terms.
-    is_compared = TouchCause.UNCONFIRMED not in causes and (
-        Kind.INVESTOR_CALCULATION in investor or not investor
-    )
-    if is_compared and lei in assumed.plan.firms and not assumed.plan.current.guests.get(lei):
-        shared = {*map(find_ssi_currency, assumed.plan.list_ssis(lei))}
-        tolerances += (one for one in cents if not shared or one.currency in shared)
+    # Two calculations, by both firms or by one and the tariff, will round apart one day.
+    both_calculate = TouchCause.UNCONFIRMED not in causes and run.may_state_amounts(lei)
+    if (both_calculate or has_tariff) and lei in assumed.plan.firms:
+        currencies = _list_currencies(assumed.plan, run, lei)
+        tolerances += build_rounding_term(rules, currencies, with_fees=can_tolerate_fees(state))
     return RuleCure(merge_tolerances(tolerances), tuple(agreeing))
 
 
+def _list_currencies(plan: PlannedNode, run: SampleRun, lei: str) -> set[str]:
+    """List the currencies of both firms' samples and SSIs, so that both rehearsals propose the same term."""
+    own, theirs = (list_ssi_currencies(plan.list_ssis(firm), plan.today) for firm in (plan.firm.lei, lei))
+    return own | theirs | run.currencies[lei]
+
+
 def _apply(assumed: Assumptions, lei: str, cure: RuleCure) -> Rules | None:
-    """Return a relationship's rules with a cure; None if they have it already, or conflict with it."""
-    rules = assumed.rules.get(lei, Rules())
-    cured = apply_cure(rules, cure)
-    return cured if cured != rules else None
+    """Return a relationship's rules with its tariff and a cure; None if all that can apply is signed."""
+    planned = assumed.get_planned_rules(lei)
+    cured = apply_cure(planned, cure) or planned
+    return cured if cured != assumed.rules.get(lei, Rules()) else None
+
+
+def _describe_terms(assumed: Assumptions, lei: str, rules: Rules) -> list[str]:
+    """Describe what the proposed rules add to the signed ones."""
+    added = find_added_cure(assumed.rules.get(lei, Rules()), rules)
+    texts: list[str] = [*describe_rule_cure(added), *describe_loss(rules, added.tolerances)]
+    if lei in assumed.tariffs:
+        texts.append("The firms sign their tariff, and any step that needs it, after the activation.")
+    return texts
+
+
+def _list_unchecked(plan: PlannedNode) -> list[str]:
+    """Name the counterparties of which the provider has no sample. A guest has no system to check."""
+    sampled = {one.institution for one in plan.senders}
+    return [
+        one.name
+        for one in plan.counterparties
+        if one.lei not in sampled and not plan.current.guests.get(one.lei)
+    ]
 
 
 def _list_obstacles(plan: PlannedNode, run: SampleRun, played: PlayedCases) -> Iterator[str]:

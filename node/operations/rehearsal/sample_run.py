@@ -12,6 +12,7 @@ from canonical.message import Kind, Role
 from canonical.result import BlockState, FundState, Result, TradeStatus, parting
 from canonical.rules import Rules
 from canonical.source import Source
+from node.core.rules.rule_cures import TARIFF_RULES, RuleCure
 from node.core.store.part_table import list_incomplete
 from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.readiness import CauseCount, RehearsalCounts, Specimen, join_examples
@@ -21,13 +22,22 @@ from node.operations.rehearsal.stand_in import (
     TradeMessage,
     add_details,
     build_missing_messages,
+    get_currency,
     get_sender,
     group_open_trades,
     list_current_results,
 )
+from node.operations.rehearsal.trade_names import NamedTrades, name_accepted
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.settlement.fund_status import list_settlement_statuses
-from node.reporting.breaks.cures import describe_cure, name_cause
+from node.reporting.breaks.cures import (
+    RULE_CAUSES,
+    choose_step,
+    describe_cure,
+    describe_rule_advice,
+    name_cause,
+)
+from node.reporting.breaks.message_touches import classify_problems
 from node.reporting.breaks.touch_causes import Touch, TouchCause
 
 
@@ -69,13 +79,17 @@ _REJECTIONS: Final = (
 
 @dataclass(slots=True)
 class JudgedTrade:
-    """A trade or rejected message of the firm. causes: each with details that quote no other firm."""
+    """A trade of the firm. causes: each with details that quote no other firm.
+
+    is_rejected: none of its messages was accepted.
+    """
 
     counterparty: str
     reference: str
     causes: dict[TouchCause, list[str]] = field(default_factory=dict[TouchCause, list[str]])
     result: Result | None = None
     is_made_up: bool = False
+    is_rejected: bool = False
 
     @property
     def verdict(self) -> str:
@@ -102,6 +116,9 @@ class SampleRun:
         self.obstacles, self.instructions, self.rejected = list[str](), list[Specimen](), 0
         self.stated, self.kinds = list[TradeMessage](), defaultdict[tuple[str, str], set[Kind]](set)
         self.mirrored, self.orphans, self.origins = set[str](), list[str](), list[SampleOrigin]()
+        self.currencies = defaultdict[str, set[str]](set)  # of both sides' samples, by counterparty
+        self._named = NamedTrades[JudgedTrade]()
+        self._stated_in = defaultdict[str, list[TradeMessage]](list)  # the firm's messages, by source
         self._real = set[str]()  # the sources of the samples' messages
         self._marked = defaultdict[tuple[str, str], list[TouchCause]](list)  # by counterparty and reference
         self._held = defaultdict[tuple[str, str], list[str]](list)  # funds, by firm and reason
@@ -125,13 +142,13 @@ class SampleRun:
         stated = (getattr(one.messages[0], "terms", None) for one in run.submissions)
         for touch in self._stage.list_touches([terms.trade_date for terms in stated if terms]):
             touches[touch.trade].append(touch)
-        self._judge_rejections(rejected, [one for each in touches.values() for one in each])
         paired = [one for one in list_current_results(run).values() if one.status not in _LONE]
         for result in paired:
-            self._judge(result, touches[result.trade], is_made_up=before.get(result.trade) is not result)
+            self._judge(result, touches[result.trade], before.get(result.trade))
         for trade in group_open_trades(run):
             if {*map(get_sender, trade)} == {self._firm.role} and trade[0] in self.stated:
-                self._add_trade(self._get_other(trade[0]), [one.reference for one in trade])
+                self._add_trade(self._get_other(trade[0]), [one.reference for one in trade], trade)
+        self._judge_rejections(rejected, touches[None])
         self.obstacles += self._describe_holds()
         self.obstacles += self._describe_incomplete()
         self.instructions = self._list_instructions(paired, client)
@@ -145,10 +162,31 @@ class SampleRun:
         found = dict[TouchCause, CauseCount]()
         for trade in self.trades.get(lei, ()):
             for cause, details in trade.causes.items():
-                row = found.setdefault(cause, CauseCount(cause))
+                row = found.setdefault(cause, CauseCount(cause, self._advise(lei, cause)))
                 row.references.append(trade.reference)
                 row.details += details
         return sorted(found.values(), key=lambda one: -len(one.references))
+
+    def may_state_amounts(self, lei: str) -> bool:
+        """Return whether a relationship's asset manager states amounts. Without its sample, it may."""
+        shown = self.kinds[self._firm.lei if self._firm.role is Role.INVESTOR else lei, lei]
+        return Kind.INVESTOR_CALCULATION in shown or not shown
+
+    def find_step(self, lei: str, cause: TouchCause, rules: Rules) -> str | None:
+        """Name the rule that would take a relationship's missing step; None if none may."""
+        if not self._assumed.can_sign(lei):
+            return None
+        # A tariff still checks the asset manager's amounts, which an acceptance does not.
+        return choose_step(cause, rules, can_accept=rules.commission is None and self.may_state_amounts(lei))
+
+    def _advise(self, lei: str, cause: TouchCause) -> str:
+        """Say what ends a cause, without the rules that cannot apply to this counterparty."""
+        if cause not in RULE_CAUSES:
+            return describe_cure(cause).en
+        if cause is TouchCause.ROUNDING:
+            return describe_rule_advice(cause, RuleCure() if self._assumed.can_sign(lei) else None).en
+        step = self.find_step(lei, cause, self._assumed.get_planned_rules(lei))
+        return describe_rule_advice(cause, RuleCure(agreeing=(step,)) if step else None).en
 
     def _get_other(self, message: TradeMessage) -> str:
         return self._assumed.get_other(message.broker.lei, message.investor.lei)
@@ -159,8 +197,11 @@ class SampleRun:
             for message in one.messages:
                 other = self._assumed.get_other(message.broker.lei, message.investor.lei)
                 self.kinds[one.sender, other].add(message.kind)
+                if isinstance(message, TradeMessage):
+                    self.currencies[other].add(get_currency(message))
                 if one.sender == self._firm.lei and isinstance(message, TradeMessage):
                     self.stated.append(message)
+                    self._stated_in[one.source].append(message)
         for each in rejected:  # its counterparty may be any
             self.kinds[each.sender, ""].update(each.kinds)
 
@@ -196,7 +237,10 @@ class SampleRun:
             if shown.isdisjoint(step.kinds) and not any(getattr(agreeing, one) for one in step.rules):
                 self._mark(trade, step.cause)
                 gap = step.gap.format(name(receiver))
-                advice = f"{describe_cure(step.cause).en} If it does send them, add them to its sample"
+                advice = f"{self._advise(other, step.cause)} If it does send them, add them to its sample"
+                planned = self._assumed.get_planned_rules(other)
+                if planned.commission is None and self.find_step(other, step.cause, planned) in TARIFF_RULES:
+                    advice += ". To rehearse under their tariff, give --tariff FILE"
                 self.obstacles.append(f"the sample of {name(sender)} {gap}. {advice}")
 
     def _mirror(self, trades: Sequence[Sequence[TradeMessage]]) -> None:
@@ -218,17 +262,21 @@ class SampleRun:
             self._stage.send(lei, *submissions)
 
     def _judge_rejections(self, rejected: Sequence[SampleRejection], touches: Sequence[Touch]) -> None:
-        by_reference = {one.reference: one for one in touches if one.cause in _REJECTIONS}
+        """Add each rejection to its trade, which is a further one only if no other message names it."""
+        counterparties = {one.reference: one.counterparty for one in touches}
         for one in (each for each in rejected if each.sender == self._firm.lei):
             if one.is_orphan:
                 self.orphans.append(one.reference)
                 continue
             self.rejected += 1
-            touch = by_reference.get(one.reference)
-            cause, other = (touch.cause, touch.counterparty) if touch else (TouchCause.REJECTED, "")
-            other = other if other in self._assumed.counterparties else ""
-            details = [*describe_rejections([one], has_remedy=False)]
-            self.trades[other].append(JudgedTrade(other, one.reference, {cause: details}))
+            if (trade := self._named.find(one.names)) is None:
+                other = counterparties.get(one.reference, "")
+                other = other if other in self._assumed.counterparties else ""
+                self.trades[other].append(trade := JudgedTrade(other, one.reference, is_rejected=True))
+            self._named.add(one.names, trade)
+            incident = classify_problems(one.problems)
+            details = trade.causes.setdefault(incident.cause if incident else TouchCause.REJECTED, [])
+            details += describe_rejections([one], has_remedy=False)
         self.obstacles[:0] = (
             f"the sample of {firm.name} is {text}"
             for lei, firm in self._assumed.plan.firms.items()
@@ -237,16 +285,25 @@ class SampleRun:
             )
         )
 
-    def _add_trade(self, other: str, references: Sequence[str]) -> JudgedTrade:
+    def _add_trade(
+        self, other: str, references: Sequence[str], stated: Sequence[TradeMessage]
+    ) -> JudgedTrade:
         causes = {cause: list[str]() for one in references for cause in self._marked.get((other, one), ())}
         self.trades[other].append(trade := JudgedTrade(other, next(iter(references), ""), causes))
+        self._named.add(name_accepted(stated), trade)
         return trade
 
-    def _judge(self, result: Result, touches: Sequence[Touch], *, is_made_up: bool) -> None:
+    def _judge(self, result: Result, touches: Sequence[Touch], sampled: Result | None) -> None:
+        """Judge a paired trade. sampled: its result before any message was made up."""
         other, sources = self._assumed.get_other(result.broker, result.investor), _list_sources(result)
         own = [one.reference for one in sources if one.author is self._firm.role and one.raw in self._real]
-        trade = self._add_trade(other, own)
+        stated = [message for one in sources for message in self._stated_in.get(one.raw, ())]
+        trade, is_made_up = self._add_trade(other, own, stated), sampled is not result
         trade.result, trade.is_made_up = result, is_made_up
+        # The tariff would affirm, but the broker departs from it. Made-up amounts must not hide that.
+        if sampled is not None and sampled.status is TradeStatus.PENDING and sampled.unaffirmed is not None:
+            trade.causes[TouchCause.CHARGES] = ["the broker's amounts depart from the tariff"]
+            self.obstacles.append(f"the broker's amounts for {trade.reference} depart from the tariff")
         # Each sample is sent whole, so a break that has ended may come from that order alone.
         if result.status in _FINISHED:
             self._judge_instructions(trade, result, touches)
@@ -261,7 +318,7 @@ class SampleRun:
                 one.cause for one in touches if one.cause not in (*_REJECTIONS, TouchCause.CUSTODIAN)
             ):
                 trade.causes[cause] = [f"differs in: {join_examples(fields)}"] if fields else []
-            advice = " ".join(f"{name_cause(one).en}: {describe_cure(one).en}" for one in trade.causes)
+            advice = " ".join(f"{name_cause(one).en}: {self._advise(other, one)}" for one in trade.causes)
             self.obstacles.append(f"{_describe_break(result)}. {advice}".strip())
 
     def _judge_instructions(self, trade: JudgedTrade, result: Result, touches: Sequence[Touch]) -> None:

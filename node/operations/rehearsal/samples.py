@@ -12,6 +12,7 @@ from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.sample_codes import FIX_ANSWERS, read_statements
 from node.operations.rehearsal.readiness import join_examples
 from node.operations.rehearsal.stage import BATCH
+from node.operations.rehearsal.trade_names import TradeNames, name_rejected
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import decode_with_sources
 from node.pipeline.clients.rejection_log import load_problems
@@ -42,6 +43,7 @@ class SampleRejection(NamedTuple):
     reference: str
     kinds: tuple[Kind, ...]
     problems: tuple[Problem, ...]
+    names: TradeNames = TradeNames()
 
     @property
     def is_orphan(self) -> bool:
@@ -83,7 +85,7 @@ class Samples:
     def _add_kinds(
         self, run: DryRun, name: str, rejected: dict[str, SampleRejection]
     ) -> Iterable[SampleRejection]:
-        """Read a client's rejected messages again for their kinds. rejected: by source."""
+        """Read a client's rejected messages again for their kinds and names. rejected: by source."""
         client = build_client(
             self._clients[name], run.parser.directory.network, self._plan.settings.provider_bic
         )
@@ -93,8 +95,8 @@ class Samples:
             ):
                 is_wanted = source in rejected and (decoded.fields or not decoded.problems)
                 if is_wanted and (mapping := client.mapping_name(decoded.message)):
-                    kinds = client.read(mapping, (decoded,), client.given(None, source)).kinds
-                    rejected[source] = rejected[source]._replace(kinds=kinds)
+                    read = client.read(mapping, (decoded,), client.given(None, source))
+                    rejected[source] = rejected[source]._replace(kinds=read.kinds, names=name_rejected(read))
         return rejected.values()
 
 

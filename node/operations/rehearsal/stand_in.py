@@ -138,6 +138,13 @@ def get_sender(message: TradeMessage) -> Role:
     return Role.BROKER if isinstance(message, ExecutionNotice | Confirmation) else Role.INVESTOR
 
 
+def get_currency(message: TradeMessage) -> str:
+    """Return the currency of a message's trade."""
+    if isinstance(message, Confirmation | InvestorCalculation):
+        return message.funds[0].price.currency
+    return message.block.price.currency
+
+
 def add_details(
     message: TradeMessage, stated: Sequence[TradeMessage], ssis: Sequence[StandingDetail]
 ) -> TradeMessage:

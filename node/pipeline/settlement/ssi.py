@@ -404,7 +404,7 @@ def _parse_ssi(text: str) -> StandingDetail:
 def list_ssis(connection: sqlite3.Connection, institution: str) -> list[StandingDetail]:
     """Return all approved SSIs of an institution."""
     rows = fetch_all(connection, "SELECT detail FROM standing_detail WHERE institution = ?", institution)
-    return [StandingDetail.model_validate_json(text) for (text,) in rows]
+    return [_parse_ssi(text) for (text,) in rows]
 
 
 def has_ssis(connection: sqlite3.Connection, institution: str) -> bool:

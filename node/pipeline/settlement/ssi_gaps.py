@@ -19,6 +19,7 @@ from canonical.message import Role
 from canonical.settlement.participants import is_bic
 from canonical.settlement.standing_details import Keys, StandingDetail
 from node.consortium.network.network_file import Network
+from node.consortium.securities.markets import HOME_CURRENCIES
 from node.consortium.setup.profiles import find_profile
 from node.core.store.store import fetch_all
 
@@ -64,7 +65,7 @@ def _find_gaps(
     # Such an entry ends an SSI, or leaves all parties to the firm's messages.
     if ssi.own is None:
         return
-    place = _get_place(ssi)
+    place = get_place(ssi)
     unmet = tuple(find_profile((), place).list_unmet_needs(ssi.own, place, bic))
     if unmet:
         yield SsiGap(is_blocking=True, required_by=place or "", details=unmet)
@@ -78,7 +79,8 @@ def _find_gaps(
         yield SsiGap(is_blocking=False, required_by=market.name, details=missing)
 
 
-def _get_place(ssi: StandingDetail) -> str | None:
+def get_place(ssi: StandingDetail) -> str | None:
+    """Return the depository that an SSI names, as its place or as its market."""
     return ssi.place or (ssi.market if is_bic(ssi.market) else None)
 
 
@@ -86,6 +88,16 @@ def find_ssi_country(ssi: StandingDetail) -> str:
     """Return the country of an SSI's market, else of its securities or depository; empty if it has none."""
     code = ssi.market or (ssi.security or "")[:2] or ssi.place or ""
     return code[4:6] if is_bic(code) else code
+
+
+def find_ssi_currency(ssi: StandingDetail) -> str:
+    """Return an SSI's currency, or else that of its market; empty if it has neither."""
+    return ssi.currency or HOME_CURRENCIES.get(find_ssi_country(ssi), "")
+
+
+def list_ssi_currencies(ssis: Iterable[StandingDetail], today: date) -> set[str]:
+    """List the currencies of the SSIs that are in force today or later."""
+    return {find_ssi_currency(one) for one in select_current(ssis, today) if not one.is_end} - {""}
 
 
 def select_current(ssis: Iterable[StandingDetail], today: date) -> list[StandingDetail]:
@@ -123,7 +135,7 @@ def describe_gaps(
 
 def _describe_unknown_places(ssis: Iterable[StandingDetail]) -> Iterator[tuple[str, str]]:
     """Warn of each unknown place in a country with known depositories. It may still be right."""
-    places = Counter(_get_place(one) or "" for one in ssis if not one.is_end)
+    places = Counter(get_place(one) or "" for one in ssis if not one.is_end)
     for place, count in sorted(places.items()):
         country = place[4:6]
         known = ", ".join(f"{one.bic} ({one.name})" for one in DEPOSITORIES if one.bic[4:6] == country)

@@ -1,5 +1,6 @@
 """Parse SSIs as users enter them: in a form on the page, or as rows of a CSV file."""
 
+import hashlib
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
@@ -9,6 +10,7 @@ from adapters.mapping.human_input import parse_typed_date
 from adapters.mapping.market_names import find_country
 from canonical.chain import ChainParty, ChainRole
 from canonical.chain_comparison import flatten_side
+from canonical.encoding import canonical_bytes
 from canonical.settlement.participants import build_side, is_bic
 from canonical.settlement.standing_details import StandingDetail
 from node.core.base.list_files import ListRow
@@ -168,3 +170,8 @@ def _day(text: str) -> str:
 def _field(place: tuple[int | str, ...]) -> str:
     """Return the input field for a canonical path."""
     return "safekeeping" if place == ("own", "account") else str(place[-1])
+
+
+def mark_ssi(detail: StandingDetail) -> str:
+    """Return the name by which an address selects an SSI for editing. It shows none of its details."""
+    return hashlib.sha256(canonical_bytes(detail)).hexdigest()[:16]

@@ -8,7 +8,9 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Final
 
+from canonical.rules import Rules
 from node.core.base.output_model import OutputModel
+from node.core.rules.rule_cures import RuleCure
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.touch_causes import TouchCause
@@ -42,7 +44,7 @@ CURES: Final[Mapping[TouchCause, CureKind | None]] = {
     TouchCause.PAIRING: None,
     TouchCause.REFUSED: None,
     TouchCause.MISSING_SSI: CureKind.SSI,
-    TouchCause.HELD: None,
+    TouchCause.HELD: None,  # but see ssi_holds for a field of the firm's own SSI
     TouchCause.CUSTODIAN: None,
     TouchCause.POSSIBLE_DUPLICATE: None,
     TouchCause.LATE_RELEASE: None,
@@ -52,6 +54,8 @@ CURES: Final[Mapping[TouchCause, CureKind | None]] = {
     TouchCause.CONSENT: None,
     TouchCause.MANUAL_CHANGE: None,
 }
+RULE_CAUSES: Final = (TouchCause.ROUNDING, TouchCause.UNCONFIRMED, TouchCause.UNAFFIRMED)
+"""The causes whose cure both firms sign. Whether it applies depends on their rules and messages."""
 
 
 class CureOffer(OutputModel):
@@ -82,3 +86,27 @@ def name_cause(cause: TouchCause) -> Words:
 def describe_cure(cause: TouchCause) -> Words:
     """Say how a cause is cured, or else who must change what."""
     return words(f"cure_{cause}")
+
+
+def choose_step(cause: TouchCause, rules: Rules, *, can_accept: bool) -> str | None:
+    """Name the rule that would take a missing step; None if none may.
+
+    can_accept: the broker's system sees the asset manager's amounts, and accepts them.
+    """
+    # The firms have signed that each states its amounts blind. An automatic step would end that unnoticed.
+    if rules.agreeing.speaks_first:
+        return None
+    # Only a tariff can check the broker's amounts in the asset manager's stead.
+    if cause is TouchCause.UNAFFIRMED:
+        return "auto_affirm"
+    # The acceptance can be the confirmation, unless the firms have chosen the tariff's stricter check.
+    if can_accept and not rules.agreeing.confirm_by_calculation:
+        return "confirm_by_acceptance"
+    return "confirm_by_calculation"
+
+
+def describe_rule_advice(cause: TouchCause, cure: RuleCure | None) -> Words:
+    """Say what ends one of RULE_CAUSES in a relationship. cure: None if its firms can sign none."""
+    if cure is None:
+        return words(f"cure_without_rule_{cause}")
+    return words(f"cure_advice_{cure.agreeing[0]}") if cure.agreeing else describe_cure(cause)

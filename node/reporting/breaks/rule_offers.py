@@ -11,12 +11,21 @@ from canonical.message import Kind, Role
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.rules.tolerance import Holder
-from node.consortium.network_state.market_rules import can_sign_tolerances, has_tokyo_time, reads_by_currency
+from node.consortium.network_state.market_rules import (
+    can_sign_tolerances,
+    can_tolerate_fees,
+    has_tokyo_time,
+    reads_by_currency,
+)
 from node.core.rules.document import RulesDocument
-from node.core.rules.rule_cures import RuleCure, apply_cure, merge_tolerances
+from node.core.rules.rounding_term import build_rounding_term, fit_to_mandate
+from node.core.rules.rule_cures import TARIFF_RULES, RuleCure, apply_cure, merge_tolerances
 from node.core.store import outcome_table
 from node.core.store.archive_table import count_entries
+from node.pipeline.settlement.ssi import list_ssis
+from node.pipeline.settlement.ssi_gaps import list_ssi_currencies
 from node.pipeline.trade_view.sides import read_side
+from node.reporting.breaks.cures import RULE_CAUSES, choose_step
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade
 from node.reporting.breaks.rounding import choose_holder, find_rounding
 from node.reporting.breaks.touch_causes import Touch, TouchCause
@@ -27,20 +36,25 @@ from node.reporting.trade_index.search_query import SearchQuery
 
 RECENT: Final = timedelta(days=7)  # a cause whose trades were mended by hand keeps its offer for so long
 _EXAMINED_MAX: Final = 200  # trades of one cause that are read from the store
-_CAUSES: Final = (TouchCause.ROUNDING, TouchCause.UNCONFIRMED, TouchCause.UNAFFIRMED)
+_TRADED: Final = timedelta(days=30)  # the rounding term names the currencies of this period
 
 Sides = tuple[str, str]
+_Group = tuple[TouchCause, str]  # a cause and a counterparty
 
 
 class RuleOffer(NamedTuple):
-    """A cure of one cause in one relationship. trades: the open ones, or else the recent ones."""
+    """A cure of one cause in one relationship. trades: the open ones, or else the recent ones.
+
+    since: the first trade date to cure. document: None if the firms must first enter their tariff.
+    """
 
     cause: TouchCause
     counterparty: str
     cure: RuleCure
     open_trades: Sequence[OpenTrade]
     trades: int
-    document: RulesDocument
+    since: date
+    document: RulesDocument | None
 
     @property
     def key(self) -> str:
@@ -58,14 +72,7 @@ def list_rule_offers(
     touches: Iterable[Touch],
 ) -> Iterator[RuleOffer]:
     """Yield an offer for each cause and counterparty that other rules would cure."""
-    waiting = defaultdict[tuple[TouchCause, str], list[OpenTrade]](list)
-    touched = defaultdict[tuple[TouchCause, str], dict[str, date]](dict)
-    for trade in open_trades:
-        if (found := _classify(trade)) is not None:
-            waiting[found, trade.investor if trade.broker == institution else trade.broker].append(trade)
-    for one in touches:
-        if one.cause in _CAUSES and one.trade:
-            touched[one.cause, one.counterparty][one.trade] = one.day
+    waiting, touched = _group_open_trades(institution, open_trades), _group_touches(touches)
     for cause, other in sorted({*waiting, *touched}):
         trades, sides = waiting[cause, other], find_sides(view, institution, other)
         if sides is None:
@@ -75,14 +82,41 @@ def list_rule_offers(
             continue
         days = {one.id: one.trade_date for one in trades} | touched[cause, other]
         first = min(today, *(one.trade_date for one in trades), max(days.values()))
-        cure = _find_cure(view, cause, view.network_state.rules_for(*sides, today), trades, days)
-        if cure and (document := draft_cure(view, sides, cure, first, today)):
-            yield RuleOffer(cause, other, cure, trades, len(trades) or len(days), document)
+        rules, count = view.network_state.rules_for(*sides, today), len(trades) or len(days)
+        cure = find_cure(view, cause, rules, trades, days)
+        if cure is None:
+            continue
+        if rules.commission is None and set(cure.agreeing) & set(TARIFF_RULES):
+            # A tariff that is signed for a later date need not be entered again.
+            if view.network_state.rules_for(*sides, date.max).commission is None:
+                yield RuleOffer(cause, other, cure, trades, count, first, None)
+            continue
+        # Differences that are tolerated already are no reason to sign anything further.
+        if cure.tolerances and add_cure(view, rules, cure, today) not in (None, rules):
+            cure = _add_rounding_term(view, index, institution, sides, cure, today=today)
+        if document := draft_cure(view, sides, cure, first, today):
+            yield RuleOffer(cause, other, cure, trades, count, first, document)
 
 
 def get_recent_days(today: date) -> tuple[date, date]:
     """Return the first and last trade date whose touches count. A market may be a day ahead."""
     return today - RECENT, today + timedelta(days=1)
+
+
+def _group_open_trades(institution: str, trades: Iterable[OpenTrade]) -> defaultdict[_Group, list[OpenTrade]]:
+    groups = defaultdict[_Group, list[OpenTrade]](list)
+    for trade in trades:
+        if (cause := _classify(trade)) is not None:
+            groups[cause, trade.investor if trade.broker == institution else trade.broker].append(trade)
+    return groups
+
+
+def _group_touches(touches: Iterable[Touch]) -> defaultdict[_Group, dict[str, date]]:
+    groups = defaultdict[_Group, dict[str, date]](dict)
+    for touch in touches:
+        if touch.cause in RULE_CAUSES and touch.trade:
+            groups[touch.cause, touch.counterparty][touch.trade] = touch.day
+    return groups
 
 
 def _classify(trade: OpenTrade) -> TouchCause | None:
@@ -111,7 +145,7 @@ def _agrees(index: TradeIndex, sides: Sides, today: date) -> bool:
     return next(index.search_all(sides[0], query), None) is not None
 
 
-def _find_cure(
+def find_cure(
     view: StoreReader, cause: TouchCause, rules: Rules, trades: Sequence[OpenTrade], days: Mapping[str, date]
 ) -> RuleCure | None:
     """Choose the cure that the trades' own messages support. days: of all of them, open or closed, by id."""
@@ -126,26 +160,49 @@ def _find_cure(
         return (
             RuleCure(tolerances, holds=Holder.INVESTOR if is_investor else Holder.BROKER) if breaks else None
         )
-    # The firms have signed that each states its amounts blind. An automatic step would end that unnoticed.
-    if rules.agreeing.speaks_first:
-        return None
-    examined = list(days)[:_EXAMINED_MAX]
-    # The broker's system has seen the amounts and accepted them, so that answer can be its confirmation.
-    if cause is TouchCause.UNCONFIRMED and any(_has_accepted_amounts(view, one) for one in examined):
-        return RuleCure(agreeing=("confirm_by_acceptance",))
-    # Otherwise only a signed tariff can stand for the silent firm.
-    if rules.commission is None:
-        return None
-    return RuleCure(agreeing=("auto_affirm" if cause is TouchCause.UNAFFIRMED else "confirm_by_calculation",))
+    examined = list(days)[:_EXAMINED_MAX] if cause is TouchCause.UNCONFIRMED else ()
+    # Once an acceptance confirms, a trade that has the asset manager's amounts only waits for that answer.
+    needs_answer = not rules.agreeing.confirm_by_acceptance
+    can_accept = any(_has_amounts(view, one, accepted=needs_answer) for one in examined)
+    step = choose_step(cause, rules, can_accept=can_accept)
+    return RuleCure(agreeing=(step,)) if step else None
 
 
-def _has_accepted_amounts(view: StoreReader, trade: str) -> bool:
+def _has_amounts(view: StoreReader, trade: str, *, accepted: bool) -> bool:
+    """Return whether the asset manager has stated amounts. accepted: and the broker has accepted them."""
     side = read_side(view.connection, trade)
     if side is not None and side.role is Role.BROKER:
         side = read_side(view.connection, side.other)
-    if side is None or not any(one.agreed for one in side.responses):
+    if side is None or (accepted and not any(one.agreed for one in side.responses)):
         return False
     return any(one.kind is Kind.INVESTOR_CALCULATION for one in side.sources)
+
+
+def _add_rounding_term(
+    view: StoreReader, index: TradeIndex, institution: str, sides: Sides, seen: RuleCure, *, today: date
+) -> RuleCure:
+    """Widen the tolerances for the differences seen so far to the rounding term, so that no other follows."""
+    state = view.network_state
+    # Before matching/6 a limit has no currency, so five yen would also be five dollars.
+    if not reads_by_currency(state):
+        return seen
+    currencies = {one.currency for one in seen.tolerances}
+    currencies |= index.list_currencies(*sides, today - _TRADED)
+    # The counterparty's SSIs are private, even where this node has them.
+    currencies |= list_ssi_currencies(list_ssis(view.connection, institution), today)
+    term = build_rounding_term(state.rules_for(*sides, today), currencies, with_fees=can_tolerate_fees(state))
+    for lei in sides:
+        term = fit_to_mandate(term, seen.tolerances, state.mandates.get_bounds(lei))
+    # A fund that gets the remainders of all others differs by more than the term allows.
+    return seen._replace(tolerances=merge_tolerances((*term, *seen.tolerances)))
+
+
+def add_cure(view: StoreReader, rules: Rules, cure: RuleCure, day: date) -> Rules | None:
+    """Add a cure to some rules, as the network reads them on a day; None if it conflicts with them."""
+    state = view.network_state
+    return apply_cure(
+        rules, cure, is_in_tokyo=has_tokyo_time(state.now, day), by_currency=reads_by_currency(state)
+    )
 
 
 def draft_cure(
@@ -154,8 +211,7 @@ def draft_cure(
     """Draft the rules with a cure, from the trade date `first` if possible; None if nothing would change."""
     state, draft = view.network_state, draft_unchanged(view, sides, max(first, today), today)
     since = draft.from_trade_date
-    is_in_tokyo, by_currency = has_tokyo_time(state.now, since), reads_by_currency(state)
-    cured = apply_cure(draft.rules, cure, is_in_tokyo=is_in_tokyo, by_currency=by_currency)
+    cured = add_cure(view, draft.rules, cure, since)
     if cured is None or cured == draft.rules:
         return None
     # A document replaces all rules from its date on. So it goes back only over versions that differ in

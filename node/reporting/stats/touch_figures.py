@@ -14,7 +14,8 @@ from typing import Final
 from canonical.guest_ids import is_guest_id
 from canonical.identifiers import Lei
 from node.core.base.output_model import OutputModel
-from node.reporting.breaks.cures import CURES, CureKind, describe_cure, name_cause
+from node.reporting.breaks.cure_advice import choose_advice
+from node.reporting.breaks.cures import CureKind, name_cause
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_touches import list_open_touches
 from node.reporting.breaks.queue_models import QueueItem
@@ -41,7 +42,8 @@ class RankedCause(OutputModel):
     """The touches of one cause with one counterparty, which is None if it is unknown.
 
     trades: those among the touches; the rest are messages without a trade. trend: None for a single day.
-    subjects: the most frequent codes, fields, markets or currencies. cure_kind: None if no setting cures it.
+    subjects: the most frequent codes, fields, markets or currencies.
+    cure_kind: None if no setting is left to cure it.
     subject_touches: the touches with one of these subjects. A wait that has ended no longer has its code.
     """
 
@@ -148,7 +150,7 @@ def build_touch_report(
     for one in touches:
         groups[one.cause, one.counterparty].append(one)
     active = sorted({*trades, *(one.day for one in touches)})
-    causes = [_rank(view, group, active) for group in groups.values()]
+    causes = [_rank(view, lei, group, active) for group in groups.values()]
     # A rejected file has no reference, so each counts by itself.
     messages = len({(one.day, one.reference or place) for place, one in enumerate(touches) if not one.trade})
     touched = len({one.trade for one in touches if one.trade})
@@ -168,11 +170,12 @@ def build_touch_report(
     )
 
 
-def _rank(view: StoreReader, group: Sequence[Touch], days: Sequence[date]) -> RankedCause:
+def _rank(view: StoreReader, lei: str, group: Sequence[Touch], days: Sequence[date]) -> RankedCause:
     cause, other, half = group[0].cause, group[0].counterparty, len(days) // 2
     earlier = sum(one.day < days[half] for one in group)
     later = _average(len(group) - earlier, len(days) - half)
     subjects = Counter(one.subject for one in group if one.subject).most_common(SUBJECTS_MAX)
+    advice = choose_advice(view, lei, group)
     return RankedCause(
         cause=cause,
         name=name_cause(cause),
@@ -183,8 +186,8 @@ def _rank(view: StoreReader, group: Sequence[Touch], days: Sequence[date]) -> Ra
         trend=TouchTrend(earlier=_average(earlier, half), later=later) if half else None,
         subjects=tuple(name for name, _ in subjects),
         subject_touches=sum(count for _, count in subjects),
-        cure=describe_cure(cause),
-        cure_kind=CURES[cause],
+        cure=advice.text,
+        cure_kind=advice.kind,
     )
 
 

@@ -323,6 +323,12 @@ class TradeIndex:
         with self._file.open() as index:
             return read_cash_lines(index, institution, settles, funds)
 
+    def list_currencies(self, broker: str, investor: str, since: date) -> set[str]:
+        """List the currencies of two firms' trades that settle on a day or later."""
+        query = """SELECT DISTINCT currency FROM cash JOIN relationship USING (relationship)
+            WHERE settlement_date >= ? AND broker = ? AND investor = ?"""
+        return {currency for (currency,) in self._rows(query, since.toordinal(), broker, investor)}
+
     def deduplicated_cash(self, view: StoreReader, institution: str, settles: DateRange) -> list[CashLine]:
         """Return the cash totals of all funds, counting two trades that nearly match as one."""
         with self._file.open() as index:

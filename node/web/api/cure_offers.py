@@ -5,7 +5,7 @@ from contextlib import suppress
 from datetime import date, datetime, timedelta
 from typing import Final
 
-from canonical.amounts import plain
+from node.core.rules.rule_cures import format_limits
 from node.core.store.archived_days import skip_if_unreadable
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.cures import CURES, CureOffer, name_cause
@@ -72,13 +72,20 @@ def _describe(builder: QueueItemBuilder, offers: Sequence[RuleOffer], today: dat
             counterparty=view.name_of(one.counterparty),
             counterparty_lei=one.counterparty,
             items=tuple(trade.id for trade in one.open_trades),
-            link=f"/rules#{anchor}" if anchor else f"/habits/{one.key}",
+            link=f"/rules#{anchor}" if anchor else _link_screen(one),
         )
 
 
+def _link_screen(offer: RuleOffer) -> str:
+    if offer.document is None:
+        return f"/rules/tariffs/{offer.counterparty}?step={offer.cure.agreeing[0]}&since={offer.since}"
+    return f"/habits/{offer.key}"
+
+
 def _describe_step(offer: RuleOffer) -> Words:
+    if offer.document is None:
+        return words(f"cure_step_tariff_{offer.cure.agreeing[0]}")
     if offer.cure.agreeing:
         return words(f"cure_step_{offer.cure.agreeing[0]}")
     largest = {one.currency: one.limit for one in sorted(offer.cure.tolerances, key=lambda one: one.limit)}
-    amounts = ", ".join(f"{plain(limit)} {currency}" for currency, limit in sorted(largest.items()))
-    return words("cure_step_tolerance", amounts=amounts)
+    return words("cure_step_tolerance", amounts=format_limits(largest))

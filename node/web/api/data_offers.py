@@ -5,31 +5,26 @@ security, a calendar or a link's code for a counterparty, so those offers state 
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from itertools import islice
 from typing import Final
 from urllib.parse import urlencode
 
-from canonical.guest_ids import is_guest_id
-from canonical.settlement.standing_details import Traded
-from canonical.settlement.would_fail import lacking
+from canonical.settlement.standing_details import StandingDetail
 from node.consortium.securities.markets import HOME_CURRENCIES
-from node.consortium.securities.trade_market import find_euro_listing, find_stated_country
-from node.core.store.instruction_table import incomplete_trades
-from node.pipeline.settlement.final_results import last_final_result
-from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.ssi import find_ssis
-from node.pipeline.settlement.ssi_market import choose_by_terms
-from node.pipeline.trade_notes.clearance import find_trade, list_ssi_requests
-from node.reporting.breaks.bilingual_text import words
+from node.pipeline.settlement.ssi import list_ssis
+from node.pipeline.settlement.ssi_gaps import get_place, select_current
+from node.pipeline.settlement.ssi_input import format_ssi, mark_ssi
+from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.cures import CURES, CureKind, CureOffer
 from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.rejections import build_rejection_key
+from node.reporting.breaks.ssi_holds import SsiHold, list_asked_trades, list_held_trades, list_ssi_holds
 from node.reporting.breaks.touch_causes import TouchCause
 from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.breaks.waiting_items import describe_fund_step
@@ -38,6 +33,7 @@ from node.reporting.inspection.unknown_codes import list_awaited_codes
 from node.web.uploads.rejected_messages import CurableRejection, MissingData, list_rejected
 
 HELD_MAX: Final = 100  # trades that are searched for a missing SSI; the others follow as these go on
+_FUNDS_NAMED_MAX: Final = 10
 _REREADING_PATH: Final = f"{QUESTIONS_PATH}#rejected"
 _MARKET_FILES: Final = {
     "AUD": ("sydney", "australia"),
@@ -182,58 +178,63 @@ def _list_ssi_offers(builder: QueueItemBuilder, items: Mapping[str, QueueItem]) 
     ]
     if not failing:
         return
-    requests = list_ssi_requests(connection, lei, since=builder.at.date() - timedelta(days=1))
-    asked = {find_trade(connection, one, one.trade) for one in requests}
-    held = asked.union(incomplete_trades(connection, lei))
-    groups = defaultdict[tuple[str, str], list[tuple[str, str, Traded]]](list)
+    asked = list_asked_trades(connection, lei, builder.at.date() - timedelta(days=1))
+    held = asked | list_held_trades(connection, lei)
+    groups = defaultdict[tuple[str, ...], list[tuple[str, str, SsiHold]]](list)
     for trade, item in islice((one for one in failing if one[0] in held), HELD_MAX):
-        for owner, market, traded in _list_uncovered(
-            view, lei, trade, item.currency or "", is_asked=trade in asked
-        ):
-            groups[owner, market].append((trade, item.key, traded))
-    for (owner, market), found in groups.items():
-        funds = sorted({one.account for _, _, one in found} - {""})
-        form = {
-            "market": market,
-            "account": (*funds, "")[0],
-            "since": min(one.settles for _, _, one in found),
-        }
-        step = words("offer_add_fund_ssis", funds=", ".join(funds[:10])) if funds else words("offer_add_ssi")
-        guest = owner if owner != lei else None
+        for hold in list_ssi_holds(view, lei, trade, item.currency or "", is_asked=trade in asked):
+            groups[hold.owner, hold.market, *hold.fields].append((trade, item.key, hold))
+    for key, found in groups.items():
+        holds = [hold for _, _, hold in found]
+        first = holds[0]
+        if first.ssi is None:
+            title, step, form = _describe_missing_ssi(holds)
+        else:
+            title, step, form = _describe_incomplete_ssi(builder, first, first.ssi)
+        guest = first.owner if first.owner != lei else None
         yield CureOffer(
-            key=build_item_key("cure", "ssi", owner, market),
-            cause=TouchCause.MISSING_SSI,
+            key=build_item_key("cure", "ssi", *key),
+            cause=TouchCause.MISSING_SSI if first.ssi is None else TouchCause.HELD,
             kind=CureKind.SSI,
-            title=words("offer_missing_ssi", subject=market),
+            title=title,
             step=step,
             count=len({trade for trade, _, _ in found}),
             counterparty=guest and view.name_of(guest),
             counterparty_lei=guest,
-            items=tuple(dict.fromkeys(key for _, key, _ in found)),
+            items=tuple(dict.fromkeys(item for _, item, _ in found)),
             link=f"/settings/guests/edit?{urlencode({'id': guest})}"
             if guest
             else f"/settlement?{urlencode(form)}#change",
         )
 
 
-def _list_uncovered(
-    view: StoreReader, lei: str, trade: str, currency: str, *, is_asked: bool
-) -> Iterator[tuple[str, str, Traded]]:
-    """Yield owner, market and keys of each SSI that a trade lacks. is_asked: by the counterparty."""
-    if (result := last_final_result(view.connection, trade)) is None:
-        return
-    latest = (records[-1].instruction for records in load_instructions(view.connection, lei, trade).values())
-    # A firm whose messages state its details needs no SSI.
-    needs_own = is_asked or any({"settlement_place", "broker_account"} & {*lacking(one)} for one in latest)
-    terms = result.terms
-    # A held instruction chooses its SSI by its terms alone, so an imported listing does not count.
-    market = find_euro_listing(terms, currency) or find_stated_country(terms, currency)
-    for owner in (result.broker, result.investor):
-        for fund in result.funds if (needs_own if owner == lei else is_guest_id(owner)) else ():
-            traded = Traded(fund.account.code, currency, terms.instrument.isin, None, terms.settlement_date)
-            if (
-                choose_by_terms(find_ssis(view.connection, owner, traded.account), terms, traded, None)
-                is None
-            ):
-                keys = traded if owner == result.investor else traded._replace(account="")
-                yield owner, market, keys
+def _describe_missing_ssi(holds: Sequence[SsiHold]) -> tuple[Words, Words, dict[str, str]]:
+    """Return the title, the step and the query that fills in the form of a new SSI."""
+    funds, market = sorted({one.traded.account for one in holds} - {""}), holds[0].market
+    since = min(one.traded.settles for one in holds)
+    form = {"market": market, "account": (*funds, "")[0], "since": str(since)}
+    step = words("offer_add_fund_ssis", funds=_name_funds(funds)) if funds else words("offer_add_ssi")
+    return words("offer_missing_ssi", subject=market), step, form
+
+
+def _describe_incomplete_ssi(
+    builder: QueueItemBuilder, hold: SsiHold, ssi: StandingDetail
+) -> tuple[Words, Words, dict[str, str]]:
+    """Return the title, the step and the query that opens an SSI at the field that holds instructions."""
+    names = join_words("join_comma", (words(f"details_{one}") for one in hold.fields))
+    # Another fund's SSI with the same gap would hold that fund's first trade in this market.
+    book = select_current(list_ssis(builder.view.connection, hold.owner), builder.at.date())
+    alike = (
+        one for one in book if not one.is_end and (one.market, get_place(one)) == (ssi.market, get_place(ssi))
+    )
+    incomplete = (one for one in alike if not all(format_ssi(one)[name] for name in hold.fields))
+    funds = sorted({one.account for one in (ssi, *incomplete) if one.account})
+    step = (
+        words("offer_complete_fund_ssis", funds=_name_funds(funds)) if funds else words("offer_complete_ssi")
+    )
+    form = {"like": mark_ssi(ssi), "fields": " ".join(hold.fields)}
+    return words("offer_incomplete_ssi", subject=hold.market, fields=names), step, form
+
+
+def _name_funds(funds: Sequence[str]) -> str:
+    return ", ".join(funds[:_FUNDS_NAMED_MAX]) + (", …" if funds[_FUNDS_NAMED_MAX:] else "")

@@ -122,7 +122,7 @@ def _draft_offer(
         if break_key(group) == key and group.is_recurring:
             key = f"{TouchCause.ROUNDING}-{group.counterparty}"
     for one in list_rule_offers(store, index, firm, at.date(), open_trades=trades, touches=touches):
-        if one.key == key:
+        if one.key == key and one.document is not None:
             sides = one.document.broker, one.document.investor
             return draft_cure(store, sides, one.cure, since, at.date()) if since else one.document
     return None

@@ -10,7 +10,9 @@ from adapters.messages import CodedText
 from canonical.amounts import difference, total
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
+from node.consortium.network_state.market_rules import has_tokyo_time
 from node.core.rules.document import RulesDocument
+from node.core.rules.rounding_term import describe_loss
 from node.core.rules.rule_cures import describe_rule_cure, find_added_cure
 from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.rules_preview import preview_rematch
@@ -69,8 +71,11 @@ def find_effects(
 ) -> RuleEffects:
     """Compare a document with the rules that it replaces, and try it on the open trades that it covers."""
     new = document.rules
+    added = (one for old in replaced for one in find_added_cure(old, new).tolerances)
+    is_in_tokyo = has_tokyo_time(store.network_state.now, document.from_trade_date)
+    loss = describe_loss(new, added, is_in_tokyo=is_in_tokyo)
     effects = RuleEffects(
-        unchecked=_describe_additions((old, new) for old in replaced),
+        unchecked=[*loss, *_describe_additions((old, new) for old in replaced)],
         withdrawn=_describe_additions((new, old) for old in replaced),
     )
     # An automatic step would show the counterparty's amounts to a firm that has not stated its own.

@@ -1,6 +1,5 @@
 """The SSI section of Settings: current SSIs, changes that await approval, a form, import and export."""
 
-import hashlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -17,7 +16,6 @@ from adapters.formats.delimited.recogniser import IGNORED
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error, see_other
 from adapters.messages import LANGUAGES
 from canonical.currencies import MINOR_UNITS
-from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.cards import SetupError
@@ -33,6 +31,7 @@ from node.pipeline.settlement.ssi_input import (
     KEYS,
     VALUES,
     format_ssi,
+    mark_ssi,
     normalize_ssi_fields,
 )
 from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
@@ -136,7 +135,10 @@ def _show_list(values: Mapping[str, Any]) -> ViewResult:
 
 
 def _list(sources: PageData, reader: Viewer, store: StoreReader, query: Mapping[str, str]) -> dict[str, Any]:
-    """Build the section's values. query: `search`, and `like`, the mark of the SSI that fills the form."""
+    """Build the section's values. query: `search`, and `like`, the mark of the SSI that fills the form.
+
+    `fields` names those of its fields for which instructions are held.
+    """
     reviewer, search = _open(sources, reader, store), query.get("search", "").strip()[:_ID_CHARACTERS]
     every = list_ssi_changes(store.connection, reader.rights.institution)
     approved, funds = dict(list_approved_ssis(every)), reviewer.funds.search(search, FUNDS_MAX)
@@ -148,7 +150,9 @@ def _list(sources: PageData, reader: Viewer, store: StoreReader, query: Mapping[
             if one.account in codes or text in fold_text(" ".join(format_ssi(one).values()))
         ]
     rows = [_build_row(reviewer, one, approved[one]) for one in found[:LISTED_MAX]]
-    edited = next((row.fields for row in rows if row.mark == query.get("like")), None)
+    like = query.get("like")
+    edited = next((format_ssi(one) for one in approved if mark_ssi(one) == like), None) if like else None
+    holding = [name for name in query.get("fields", "").split() if edited and name in VALUES]
     offered = {name: query.get(name, "")[:_ID_CHARACTERS] for name in _OFFERED}
     pending = [one for one in every if one.answer is None and not one.proposed.funds]
     return {
@@ -169,7 +173,7 @@ def _list(sources: PageData, reader: Viewer, store: StoreReader, query: Mapping[
         "typed": edited or dict.fromkeys(FIELDS, "") | offered,
         "is_edited": edited is not None,
         "is_typed": False,
-        "wrong": {},
+        "wrong": dict.fromkeys(holding, "offer_field_holds"),
         "can_propose": reader.person.may(Permission.ACT),
     }
 
@@ -177,7 +181,7 @@ def _list(sources: PageData, reader: Viewer, store: StoreReader, query: Mapping[
 def _build_row(reviewer: SsiReviewer, detail: StandingDetail, change: SsiChange) -> SsiRow:
     return SsiRow(
         format_ssi(detail),
-        hashlib.sha256(canonical_bytes(detail)).hexdigest()[:16],
+        mark_ssi(detail),
         detail.is_end,
         bool(reviewer.funds.list_unknown([detail])),
         tuple(

@@ -84,6 +84,14 @@ def draft_rules(rules: Rules, language: str) -> TariffDraft:
     return TariffDraft(tabulate_tariffs(rules, language), settings)
 
 
+def switch_on(draft: TariffDraft, step: str, language: str) -> TariffDraft:
+    """Return a draft with an automatic step, such as auto_affirm."""
+    settings = {**draft.settings, f"agreeing.{step}": label_choice(Switch.ON, language)}
+    if step == "confirm_by_calculation":  # only one rule can confirm for the broker
+        settings["agreeing.confirm_by_acceptance"] = label_choice(Switch.OFF, language)
+    return replace(draft, settings=settings)
+
+
 def read_draft(form: Form) -> TariffDraft:
     """Read the editor's fields, without judging them."""
     tariffs, line = list[list[dict[str, str]]](), 1

@@ -6,6 +6,7 @@ from datetime import date
 from functools import partial
 from http import HTTPStatus
 from typing import Final
+from urllib.parse import urlencode
 
 from adapters.bounded_problem import build_problem
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error
@@ -15,6 +16,7 @@ from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from node.consortium.encryption.document import TEXT_BYTES_MAX, DocumentKind
 from node.core.rules.document import RulesDocument
+from node.core.rules.rule_cures import TARIFF_RULES
 from node.core.store.archive_table import count_entries
 from node.operations.governance.documents import find_signing_problem
 from node.operations.governance.signing_requests import build_signing_request
@@ -42,6 +44,7 @@ from node.web.page.tariff_form import (
     edit_rows,
     read_draft,
     replace_tariffs,
+    switch_on,
 )
 from node.web.page.tariff_sheet import FILE_BYTES_MAX, ImportedTariffs, export_tariffs, import_tariffs
 from node.web.page.tariff_table import ROWS_MAX, TariffParser, tabulate_tariffs
@@ -71,6 +74,7 @@ class _Editor:
     """One request to the editor, on a snapshot of the store.
 
     opened: the version from which the table starts: today's, or a later one that the address names.
+    step, since: the automatic step and the first trade date that Today's offer fills in, if any.
     """
 
     store: StoreReader
@@ -79,6 +83,8 @@ class _Editor:
     sides: Sides
     opened: SignedVersion
     today: date
+    step: str = ""
+    since: str = ""
 
     @property
     def next_version(self) -> int:
@@ -92,6 +98,10 @@ class _Editor:
             rules = replace_tariffs(rules, imported.tariffs)
         since = max(next_weekday(self.today), self.opened.since or self.today)
         draft = draft_rules(rules, self.reader.language)
+        if self.step:
+            draft = switch_on(draft, self.step, self.reader.language)
+            offered, problems = self._parse_start(self.since)
+            since = since if problems else offered
         draft = replace(draft, since=since.isoformat(), version=str(self.next_version))
         return self._show(draft, imported.problems if imported else (), imported)
 
@@ -172,7 +182,9 @@ class _Editor:
     def _render(self, template: str, /, **values: object) -> ViewResult:
         called = self.store.name_of(self.counterparty)
         values["address"] = f"{PATH.format(name=self.counterparty)}?version={self.opened.number}"
-        return ViewResult(template, {**values, "called": called})
+        if self.step:  # an import opens the editor anew
+            values["address"] = f"{values['address']}&{urlencode({'step': self.step, 'since': self.since})}"
+        return ViewResult(template, {**values, "called": called, "step": self.step})
 
 
 def _report(text: str, field: str = "", value: str = "") -> Problem:
@@ -189,7 +201,10 @@ def _load_editor(sources: PageData, store: StoreReader, call: HttpRequest, reade
     if not (versions := list_versions(store, sides, today)):
         raise http_error(HTTPStatus.NOT_FOUND, CodedText("tariff_unreadable"))
     opened = next((one for one in versions if str(one.number) == call.query.get("version")), versions[0])
-    return _Editor(store, reader, counterparty, sides, opened, today)
+    editor = _Editor(store, reader, counterparty, sides, opened, today)
+    if (step := call.query.get("step", "")) in TARIFF_RULES:
+        return replace(editor, step=step, since=call.query.get("since", ""))
+    return editor
 
 
 async def _show(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:

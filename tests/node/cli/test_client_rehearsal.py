@@ -10,6 +10,7 @@ from scenes.trading.tariff_examples import points, tariffs
 
 from canonical.rules import Rules
 from node.consortium.network_state.state import NetworkState
+from node.operations.rehearsal.report_files import describe_if_outdated, load_summary
 
 pytestmark = pytest.mark.heavy
 
@@ -126,7 +127,7 @@ def test_a_broker_that_never_confirms_is_an_obstacle_for_both_firms():
     for shown in (add_broker(fill("A"), "P|70=JA|87=0"), add_manager(allocate("A"))):
         assert "Obstacle: the sample of Minato has execution reports but no confirmation" in shown
         assert "stay pending, also after it accepts the allocation (35=P with 87=0)" in shown
-        assert "sign confirm_by_acceptance, or tariffs with confirm_by_calculation" in shown
+        assert "or both firms sign confirm_by_acceptance." in shown
         assert "need a person: 1." in shown
     assert "rate 0% (under the proposed terms: 100%)" in shown
 
@@ -200,7 +201,7 @@ def test_the_terms_end_a_rounding_but_no_real_difference():
     assert "Rounding difference: 1" in shown
     assert "Charges differ: 1" in shown
     assert "rate 0% (under the proposed terms: 50%)" in shown
-    assert "net amount may differ by up to 1 JPY" in read_report(MANAGER)
+    assert "A fund can lose at most 5 JPY on each allocation." in read_report(MANAGER)
 
 
 def test_a_report_has_nothing_of_another_firms_sample_or_ssis():
@@ -231,3 +232,61 @@ def test_a_correction_of_a_trade_before_the_sample_is_unknown():
     shown = add_manager(allocate("A"), allocate("B").replace("71=0", "71=2|72=EARLIER"))
     assert "Unknown: the messages JB" in shown
     assert "Obstacle" not in shown
+
+
+@pytest.mark.parametrize(
+    ("rejected", "touched"),
+    [
+        pytest.param((fill("B"), confirm("B", "F8"), confirm("B", "F9")), 1, id="a reported block's funds"),
+        pytest.param((confirm("B", "F8"), confirm("B", "F9")), 1, id="all of a block"),
+        pytest.param((confirm("B", "F8"), confirm("B", "F2").replace("80=100", "80=x")), 1, id="malformed"),
+        pytest.param((confirm("B", "F8"), confirm("C", "F9")), 2, id="two orders"),
+        pytest.param((confirm("B", "F8"), confirm("B", "F9").replace("1120", "1119")), 2, id="two days"),
+        pytest.param(
+            (confirm("B", "F8"), confirm("B", "F9").replace("3633400001", "3242800005")), 2, id="a basket"
+        ),
+    ],
+)
+def test_a_trade_counts_once_however_many_of_its_messages_are_rejected(rejected, touched):
+    add_manager(allocate("A"))
+    shown = add_broker(*CONFIRMED, *rejected)
+    assert f"With new funds: straight through: 1; need a person: {touched}. Unknown fund code" in shown
+    assert f"rate {100 // (1 + touched)}%;" in shown
+
+
+def test_a_report_of_one_side_says_so_and_is_outdated_by_the_other():
+    def check(lei):
+        return describe_if_outdated(Path("sp1").absolute(), lei, load_summary(Path("sp1"), lei))
+
+    shown = add_broker(*CONFIRMED)
+    assert ("only its own side was checked" in shown, "obstacles:" in shown) == (True, False)
+    assert ("Only your own side was checked" in read_report(BROKER), check(BROKER)) == (True, None)
+    assert "rate 100%; obstacles: 0." in add_manager(allocate("A"))
+    assert check(BROKER).endswith("is outdated. Added or changed since: new.")
+    assert check(MANAGER) is None
+    Path("sp1/onboarding/new.sample").write_text("")
+    assert "is outdated" in check(MANAGER)
+
+
+def test_a_given_tariff_affirms_only_the_amounts_that_follow_it():
+    def rehearse(*options):
+        done = yakujo("client", "add", "new", "sp1", f"--institution={MANAGER}", *options)
+        return " ".join((done.stdout + done.stderr).split())
+
+    charged = {"A": 280, "B": 350}  # 10 basis points of 280,000 yen are 280
+    confirmations = (charge(confirm(one, fund), charged[one]) for one in charged for fund in ("F1", "F2"))
+    add_broker(fill("A"), fill("B"), *confirmations)
+    assert "give --tariff FILE" in add_manager(*(allocate(one, has_amounts=False) for one in charged))
+    head = f'broker = "{BROKER}"\ninvestor = "{MANAGER}"\nversion = 3\nfrom_trade_date = 2026-11-20\n'
+    head += "rules.consumption_tax.rates = [{ since = 2019-10-01, rate = 0 }]\n"
+    whole = head + "rules.commission.tariffs = [{ bands = [{ rate = 0.001 }] }]"
+    for text, expected in (
+        (head, "has no tariff"),
+        (whole.replace(BROKER, THIRD), "one of its counterparties"),
+        (whole, "under the tariff, the broker's amounts for JB depart"),
+    ):
+        Path("tariff.toml").write_text(text)
+        assert expected in rehearse("--tariff=tariff.toml")
+    shown = rehearse()
+    assert "rate 0% (under the proposed terms and the tariff: 50%)" in shown
+    assert "auto_affirm needs a tariff. Sign both together" in shown
