@@ -2362,7 +2362,8 @@ class RankedCause(TypedDict):
     """The touches of one cause with one counterparty, which is None if it is unknown.
 
     trades: those among the touches; the rest are messages without a trade. trend: None for a single day.
-    subjects: the most frequent codes, fields, markets or currencies. cure_kind: None if no setting cures it.
+    subjects: the most frequent codes, fields, markets or currencies.
+    cure_kind: None if no setting is left to cure it.
     subject_touches: the touches with one of these subjects. A wait that has ended no longer has its code.
     """
 

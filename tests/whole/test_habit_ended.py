@@ -68,7 +68,7 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
             assert found, today
             shown = await seen.text(f"{found[1]}?day=2026-11-20", reader)
             assert "once both firms have signed: 1." in shown
-            assert "net amount may differ by up to 1 JPY" in shown
+            assert "net amount may differ by up to 5 JPY" in shown
             kept = re.search(r'href="([^"]+rules.toml[^"]+)"', shown)
             assert kept, shown
             reply = await seen.reply(kept[1].replace("&amp;", "&"), reader)

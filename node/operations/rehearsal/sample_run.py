@@ -148,7 +148,7 @@ class SampleRun:
         for trade in group_open_trades(run):
             if {*map(get_sender, trade)} == {self._firm.role} and trade[0] in self.stated:
                 self._add_trade(self._get_other(trade[0]), [one.reference for one in trade], trade)
-        self._judge_rejections(rejected, touches[None])
+        self._judge_rejections(rejected)
         self.obstacles += self._describe_holds()
         self.obstacles += self._describe_incomplete()
         self.instructions = self._list_instructions(paired, client)
@@ -261,17 +261,15 @@ class SampleRun:
             self.mirrored.add(lei)
             self._stage.send(lei, *submissions)
 
-    def _judge_rejections(self, rejected: Sequence[SampleRejection], touches: Sequence[Touch]) -> None:
+    def _judge_rejections(self, rejected: Sequence[SampleRejection]) -> None:
         """Add each rejection to its trade, which is a further one only if no other message names it."""
-        counterparties = {one.reference: one.counterparty for one in touches}
         for one in (each for each in rejected if each.sender == self._firm.lei):
             if one.is_orphan:
                 self.orphans.append(one.reference)
                 continue
             self.rejected += 1
             if (trade := self._named.find(one.names)) is None:
-                other = counterparties.get(one.reference, "")
-                other = other if other in self._assumed.counterparties else ""
+                other = one.counterparty if one.counterparty in self._assumed.counterparties else ""
                 self.trades[other].append(trade := JudgedTrade(other, one.reference, is_rejected=True))
             self._named.add(one.names, trade)
             incident = classify_problems(one.problems)

@@ -5,6 +5,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from adapters.mapping.mapping import MappingResult
+from canonical.identifiers import Party
 from canonical.message import Kind, Role
 from canonical.problems import Problem, Rule
 from node.core.store.store import fetch_all
@@ -17,6 +19,7 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import decode_with_sources
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.preview.dry_run import DryRun
+from node.pipeline.terms.code_lookup import try_validate
 
 Progress = Callable[[int, int], None]
 """Takes the steps that are done, and their total."""
@@ -37,13 +40,14 @@ _REJECTED: Final = "SELECT client, source, reference, problems, codes FROM refus
 
 
 class SampleRejection(NamedTuple):
-    """A rejected message of a sample. sender: an LEI. kinds: empty if it cannot be read that far."""
+    """A rejected message of a sample. sender, counterparty: LEIs. What cannot be read is empty."""
 
     sender: str
     reference: str
     kinds: tuple[Kind, ...]
     problems: tuple[Problem, ...]
     names: TradeNames = TradeNames()
+    counterparty: str = ""
 
     @property
     def is_orphan(self) -> bool:
@@ -96,8 +100,23 @@ class Samples:
                 is_wanted = source in rejected and (decoded.fields or not decoded.problems)
                 if is_wanted and (mapping := client.mapping_name(decoded.message)):
                     read = client.read(mapping, (decoded,), client.given(None, source))
-                    rejected[source] = rejected[source]._replace(kinds=read.kinds, names=name_rejected(read))
+                    rejected[source] = rejected[source]._replace(
+                        kinds=read.kinds,
+                        names=name_rejected(read),
+                        counterparty=self._find_counterparty(run, name, read),
+                    )
         return rejected.values()
+
+    def _find_counterparty(self, run: DryRun, client: str, read: MappingResult) -> str:
+        sender = self._plan.firms[self._clients[client].institution]
+        other = "investor" if sender.role is Role.BROKER else "broker"
+        party = (
+            getattr(read.messages[0], other)
+            if read.messages
+            else try_validate(Party, read.document.get(other))
+        )
+        firm = run.parser.directory.for_firm(sender.lei).institution(party) if party else None
+        return firm.lei if firm else ""
 
 
 def describe_rejections(messages: Iterable[SampleRejection], *, has_remedy: bool) -> Iterator[str]:

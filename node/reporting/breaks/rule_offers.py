@@ -19,7 +19,7 @@ from node.consortium.network_state.market_rules import (
 )
 from node.core.rules.document import RulesDocument
 from node.core.rules.rounding_term import build_rounding_term, fit_to_mandate
-from node.core.rules.rule_cures import TARIFF_RULES, RuleCure, apply_cure, merge_tolerances
+from node.core.rules.rule_cures import TARIFF_RULES, RoundingTolerance, RuleCure, apply_cure, merge_tolerances
 from node.core.store import outcome_table
 from node.core.store.archive_table import count_entries
 from node.pipeline.settlement.ssi import list_ssis
@@ -126,7 +126,7 @@ def _classify(trade: OpenTrade) -> TouchCause | None:
         return None
     if MissingInput.FIGURES in trade.lacks:
         return TouchCause.UNCONFIRMED
-    return TouchCause.UNAFFIRMED if MissingInput.WORD in trade.lacks else None
+    return TouchCause.UNAFFIRMED if trade.lacks & {MissingInput.WORD, MissingInput.OWN} else None
 
 
 def find_sides(view: StoreReader, institution: str, other: str) -> Sides | None:
@@ -155,8 +155,11 @@ def find_cure(
         breaks: list[OpenTrade | Result] = [*trades, *filter(find_rounding, results)]
         breaks = [one for one in breaks if can_sign_tolerances(view.network_state, find_rounding(one))]
         tolerances = merge_tolerances(one for each in breaks for one in find_rounding(each))
-        # One odd trade must not choose whose amounts settle for all.
-        is_investor = all(choose_holder(one) is Holder.INVESTOR for one in breaks)
+        # One odd trade must not choose whose amounts settle for all. Nor may the default rounding, which
+        # firms without a tariff have never chosen.
+        is_investor = rules.commission is not None and all(
+            choose_holder(one) is Holder.INVESTOR for one in breaks
+        )
         return (
             RuleCure(tolerances, holds=Holder.INVESTOR if is_investor else Holder.BROKER) if breaks else None
         )
@@ -182,19 +185,32 @@ def _add_rounding_term(
     view: StoreReader, index: TradeIndex, institution: str, sides: Sides, seen: RuleCure, *, today: date
 ) -> RuleCure:
     """Widen the tolerances for the differences seen so far to the rounding term, so that no other follows."""
+    currencies = {one.currency for one in seen.tolerances}
+    term = draft_rounding_term(view, index, institution, sides, today, further=currencies)
+    for lei in sides:
+        term = fit_to_mandate(term, seen.tolerances, view.network_state.mandates.get_bounds(lei))
+    # A fund that gets the remainders of all others differs by more than the term allows.
+    return seen._replace(tolerances=merge_tolerances((*term, *seen.tolerances)))
+
+
+def draft_rounding_term(
+    view: StoreReader,
+    index: TradeIndex,
+    institution: str,
+    sides: Sides,
+    today: date,
+    *,
+    further: Iterable[str] = (),
+) -> tuple[RoundingTolerance, ...]:
+    """Return the term in the currencies of two firms' trades, of one's SSIs, and in some further ones."""
     state = view.network_state
     # Before matching/6 a limit has no currency, so five yen would also be five dollars.
     if not reads_by_currency(state):
-        return seen
-    currencies = {one.currency for one in seen.tolerances}
-    currencies |= index.list_currencies(*sides, today - _TRADED)
+        return ()
+    currencies = {*further, *index.list_currencies(*sides, today - _TRADED)}
     # The counterparty's SSIs are private, even where this node has them.
     currencies |= list_ssi_currencies(list_ssis(view.connection, institution), today)
-    term = build_rounding_term(state.rules_for(*sides, today), currencies, with_fees=can_tolerate_fees(state))
-    for lei in sides:
-        term = fit_to_mandate(term, seen.tolerances, state.mandates.get_bounds(lei))
-    # A fund that gets the remainders of all others differs by more than the term allows.
-    return seen._replace(tolerances=merge_tolerances((*term, *seen.tolerances)))
+    return build_rounding_term(state.rules_for(*sides, today), currencies, with_fees=can_tolerate_fees(state))
 
 
 def add_cure(view: StoreReader, rules: Rules, cure: RuleCure, day: date) -> Rules | None:

@@ -50,7 +50,10 @@ class CureOffers:
         rules = list(
             list_rule_offers(view, index, lei, today, open_trades=open_trades, touches=self._touches)
         )
-        offers = (*(_describe(builder, rules, today) if rules else ()), *list_data_offers(builder, items))
+        offers = (
+            *(_describe(builder, rules, today) if rules else ()),
+            *list_data_offers(builder, index, items),
+        )
         return tuple(sorted(offers, key=lambda one: (-one.count, one.key)))
 
 

@@ -12,10 +12,11 @@ from itertools import islice
 from typing import Final
 from urllib.parse import urlencode
 
+from canonical.result import TradeStatus
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.securities.markets import HOME_CURRENCIES
 from node.pipeline.settlement.ssi import list_ssis
-from node.pipeline.settlement.ssi_gaps import get_place, select_current
+from node.pipeline.settlement.ssi_gaps import get_place, load_gaps, select_current
 from node.pipeline.settlement.ssi_input import format_ssi, mark_ssi
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.cures import CURES, CureKind, CureOffer
@@ -30,6 +31,7 @@ from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.breaks.waiting_items import describe_fund_step
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.unknown_codes import list_awaited_codes
+from node.reporting.trade_index.index import TradeIndex
 from node.web.uploads.rejected_messages import CurableRejection, MissingData, list_rejected
 
 HELD_MAX: Final = 100  # trades that are searched for a missing SSI; the others follow as these go on
@@ -57,7 +59,9 @@ class _Stopped:
     clients: set[str] = field(default_factory=set)
 
 
-def list_data_offers(builder: QueueItemBuilder, items: Mapping[str, QueueItem]) -> list[CureOffer]:
+def list_data_offers(
+    builder: QueueItemBuilder, index: TradeIndex, items: Mapping[str, QueueItem]
+) -> list[CureOffer]:
     """List one offer for each missing piece of data behind a queue's items."""
     view, lei = builder.view, builder.institution
     keys = {one.dismissible: one.key for one in items.values() if one.cause is QueueCause.REJECTED}
@@ -69,7 +73,7 @@ def list_data_offers(builder: QueueItemBuilder, items: Mapping[str, QueueItem]) 
     return [
         *(_build_offer(view, lei, *one) for one in _group(view, lei, rejected).items()),
         *_list_rereadings(rejected),
-        *_list_ssi_offers(builder, items),
+        *_list_ssi_offers(builder, index, items),
     ]
 
 
@@ -170,20 +174,14 @@ def _list_rereadings(rejected: Iterable[tuple[CurableRejection, str]]) -> Iterat
         )
 
 
-def _list_ssi_offers(builder: QueueItemBuilder, items: Mapping[str, QueueItem]) -> Iterator[CureOffer]:
+def _list_ssi_offers(
+    builder: QueueItemBuilder, index: TradeIndex, items: Mapping[str, QueueItem]
+) -> Iterator[CureOffer]:
     """Yield an offer for each market in which an instruction is held for the firm's SSI, or its guest's."""
-    view, lei, connection = builder.view, builder.institution, builder.view.connection
-    failing = [
-        (one.trade.id, one) for one in items.values() if one.cause is QueueCause.SETTLEMENT and one.trade
-    ]
-    if not failing:
-        return
-    asked = list_asked_trades(connection, lei, builder.at.date() - timedelta(days=1))
-    held = asked | list_held_trades(connection, lei)
+    view, lei = builder.view, builder.institution
     groups = defaultdict[tuple[str, ...], list[tuple[str, str, SsiHold]]](list)
-    for trade, item in islice((one for one in failing if one[0] in held), HELD_MAX):
-        for hold in list_ssi_holds(view, lei, trade, item.currency or "", is_asked=trade in asked):
-            groups[hold.owner, hold.market, *hold.fields].append((trade, item.key, hold))
+    for trade, item, hold in _list_holds(builder, index, items):
+        groups[hold.owner, hold.market, *hold.fields].append((trade, item, hold))
     for key, found in groups.items():
         holds = [hold for _, _, hold in found]
         first = holds[0]
@@ -201,11 +199,44 @@ def _list_ssi_offers(builder: QueueItemBuilder, items: Mapping[str, QueueItem]) 
             count=len({trade for trade, _, _ in found}),
             counterparty=guest and view.name_of(guest),
             counterparty_lei=guest,
-            items=tuple(dict.fromkeys(item for _, item, _ in found)),
+            items=tuple(dict.fromkeys(item for _, item, _ in found if item)),
             link=f"/settings/guests/edit?{urlencode({'id': guest})}"
             if guest
             else f"/settlement?{urlencode(form)}#change",
         )
+
+
+def _list_holds(
+    builder: QueueItemBuilder, index: TradeIndex, items: Mapping[str, QueueItem]
+) -> Iterator[tuple[str, str, SsiHold]]:
+    """Yield each SSI that holds a trade, after the trade's id and the key of its item, if it has one."""
+    view, lei, connection, today = (
+        builder.view,
+        builder.institution,
+        builder.view.connection,
+        builder.at.date(),
+    )
+    failing = [
+        (one.trade.id, one) for one in items.values() if one.cause is QueueCause.SETTLEMENT and one.trade
+    ]
+    network = view.network_state.now
+    gaps = (
+        load_gaps(connection, lei, today, network, network.by_lei[lei].role) if lei in network.by_lei else ()
+    )
+    holds_others = any(one.is_blocking for one in gaps)
+    if not failing and not holds_others:
+        return
+    asked = list_asked_trades(connection, lei, today - timedelta(days=1))
+    held = asked | list_held_trades(connection, lei)
+    for trade, item in islice((one for one in failing if one[0] in held), HELD_MAX):
+        for hold in list_ssi_holds(view, lei, trade, item.currency or "", is_asked=trade in asked):
+            yield trade, item.key, hold
+    # An SSI without its depository's needs holds only the counterparty, so the trade is no item here.
+    unlisted = sorted(asked - {trade for trade, _ in failing}) if holds_others else []
+    for name, trade in index.find_trades(lei, unlisted[:HELD_MAX]).items():
+        if trade.status is TradeStatus.MATCH_AGREED:
+            holds = list_ssi_holds(view, lei, name, trade.currency or "", is_asked=True)
+            yield from ((name, "", hold) for hold in holds if hold.ssi is not None)
 
 
 def _describe_missing_ssi(holds: Sequence[SsiHold]) -> tuple[Words, Words, dict[str, str]]:

@@ -16,13 +16,13 @@ from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from node.consortium.encryption.document import TEXT_BYTES_MAX, DocumentKind
 from node.core.rules.document import RulesDocument
-from node.core.rules.rule_cures import TARIFF_RULES
+from node.core.rules.rule_cures import TARIFF_RULES, RuleCure
 from node.core.store.archive_table import count_entries
 from node.operations.governance.documents import find_signing_problem
 from node.operations.governance.signing_requests import build_signing_request
 from node.operations.governance.statements import build_document
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.rule_offers import next_weekday
+from node.reporting.breaks.rule_offers import add_cure, draft_rounding_term, next_weekday
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.access import Form, PageAccess
@@ -120,6 +120,8 @@ class _Editor:
         found = self._build_document(draft)
         if not isinstance(found, RulesDocument):
             return self._show(replace(draft, version=str(self.next_version)), found)
+        if self.step:
+            found = self._add_rounding_term(index, found)
         firm, text = self.reader.rights.institution, canonical_bytes(found)
         if len(text) > TEXT_BYTES_MAX:
             return self._show(draft, [_report(CodedText("tariff_bad_size", limit=TEXT_BYTES_MAX // 1024))])
@@ -135,6 +137,12 @@ class _Editor:
         return self._render(
             "tariff_review.html", offer=offer, review=review, trial=trial, document=found, draft=draft
         )
+
+    def _add_rounding_term(self, index: TradeIndex, document: RulesDocument) -> RulesDocument:
+        """Complete Today's offer: the tariff and a firm's system will round apart one day."""
+        term = draft_rounding_term(self.store, index, self.reader.rights.institution, self.sides, self.today)
+        rules = add_cure(self.store, document.rules, RuleCure(term), document.from_trade_date)
+        return document.model_copy(update={"rules": rules or document.rules})
 
     def _make_parser(self, rules: Rules) -> TariffParser:
         contract = self.store.network_state.contracts.at(count_entries(self.store.connection)).contract

@@ -201,7 +201,8 @@ def test_the_terms_end_a_rounding_but_no_real_difference():
     assert "Rounding difference: 1" in shown
     assert "Charges differ: 1" in shown
     assert "rate 0% (under the proposed terms: 50%)" in shown
-    assert "A fund can lose at most 5 JPY on each allocation." in read_report(MANAGER)
+    # Fees are not among the amounts, as this node has never announced its release.
+    assert "A fund can lose at most 4 JPY on each allocation." in read_report(MANAGER)
 
 
 def test_a_report_has_nothing_of_another_firms_sample_or_ssis():
@@ -234,24 +235,18 @@ def test_a_correction_of_a_trade_before_the_sample_is_unknown():
     assert "Obstacle" not in shown
 
 
-@pytest.mark.parametrize(
-    ("rejected", "touched"),
-    [
-        pytest.param((fill("B"), confirm("B", "F8"), confirm("B", "F9")), 1, id="a reported block's funds"),
-        pytest.param((confirm("B", "F8"), confirm("B", "F9")), 1, id="all of a block"),
-        pytest.param((confirm("B", "F8"), confirm("B", "F2").replace("80=100", "80=x")), 1, id="malformed"),
-        pytest.param((confirm("B", "F8"), confirm("C", "F9")), 2, id="two orders"),
-        pytest.param((confirm("B", "F8"), confirm("B", "F9").replace("1120", "1119")), 2, id="two days"),
-        pytest.param(
-            (confirm("B", "F8"), confirm("B", "F9").replace("3633400001", "3242800005")), 2, id="a basket"
-        ),
-    ],
-)
-def test_a_trade_counts_once_however_many_of_its_messages_are_rejected(rejected, touched):
+def test_a_trade_counts_once_however_many_of_its_messages_are_rejected():
     add_manager(allocate("A"))
-    shown = add_broker(*CONFIRMED, *rejected)
-    assert f"With new funds: straight through: 1; need a person: {touched}. Unknown fund code" in shown
-    assert f"rate {100 // (1 + touched)}%;" in shown
+    shown = add_broker(
+        *CONFIRMED,
+        *(fill("B"), confirm("B", "F4"), confirm("B", "F5")),  # the funds of a reported block
+        *(confirm("C", "F4"), confirm("C", "F5")),  # all of a block
+        confirm("C", "F6").replace("20261120", "20261119"),  # that order on another day
+        confirm("C", "F7").replace("JP3633400001", "JP3242800005"),  # and in another security
+    )
+    assert "trades: 2; rejected messages: 6;" in shown
+    assert "With new funds: straight through: 1; need a person: 4. Unknown fund code: 4." in shown
+    assert "rate 20%;" in shown
 
 
 def test_a_report_of_one_side_says_so_and_is_outdated_by_the_other():

@@ -10,8 +10,9 @@ from canonical.contracts import NEWEST
 from canonical.rules import Rules
 from canonical.rules.reading import read_rules
 from node.core.rules.mandate import measure_change, parse_bounds
+from node.core.rules.rounding_term import build_rounding_term, describe_loss, fit_to_mandate
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, withdraw_cure
-from node.reporting.breaks.cures import CURES, describe_cure, name_cause
+from node.reporting.breaks.cures import CURES, choose_step, describe_cure, name_cause
 from node.reporting.breaks.rounding import find_rounding
 from node.reporting.breaks.touch_causes import TouchCause
 
@@ -118,3 +119,67 @@ def test_a_cure_leaves_other_currencies_alone_and_can_be_withdrawn(net):
 def test_each_cause_has_a_row_and_says_who_must_change_what(cause):
     assert cause in CURES
     assert all(one.en and one.ja != one.en for one in (name_cause(cause), describe_cure(cause)))
+
+
+def add_term(rules, *currencies):
+    return apply_cure(rules, RuleCure(build_rounding_term(rules, currencies, with_fees=True)))
+
+
+@pytest.mark.parametrize(
+    ("broker", "currency", "status"),
+    [
+        ("commission=301 levy=301", "JPY", "MAGR"),
+        ("commission=299 levy=299", "JPY", "MAGR"),
+        ("commission=302 levy=300", "JPY", "MISM"),
+        ("commission=300 levy=302", "JPY", "MISM"),
+        ("commission=301 levy=300", "USD", "MISM"),
+    ],
+)
+def test_the_term_tolerates_a_unit_on_each_amount_in_its_currencies(broker, currency, status):
+    assert match_fees(add_term(Rules(), currency), broker, "commission=300 levy=300").status == status
+
+
+@pytest.mark.parametrize(
+    ("net", "loss"),
+    [
+        ("EXCT", "at most 5 JPY, 0.005 KWD, 0.05 USD on"),
+        ({"code": "MNMX", "below": 0, "above": 100}, "at most 100 JPY, 0.005 KWD, 0.05 USD on"),
+        ({"code": "PTOL", "percent": 1}, "no fixed limit"),
+        ("NUFM", "no fixed limit"),
+    ],
+)
+def test_the_term_narrows_nothing_and_states_the_loss_under_the_whole_rules(net, loss):
+    rules = Rules.model_validate({"currency": "JPY", "compare": {"fund": {"net": net}}}, strict=False)
+    term = build_rounding_term(rules, ["USD", "JPY", "KWD"], with_fees=True)
+    [sentence] = describe_loss(apply_cure(rules, RuleCure(term)), term)
+    assert loss in sentence
+
+
+@pytest.mark.parametrize(
+    ("mandate", "needed"),
+    [
+        pytest.param(["JPY=9", "USD=1"], ["JPY=5", "USD=0.05"], id="wide"),
+        pytest.param(["JPY=2", "USD=0.01"], ["JPY=2", "USD=0.01"], id="narrow"),
+        pytest.param(["USD=0.05"], ["USD=0.05"], id="without a currency"),
+        pytest.param(["JPY=1"], ["JPY=5", "USD=0.05"], id="the key is needed anyway"),
+    ],
+)
+def test_the_term_stays_within_a_mandate_that_covers_the_difference(mandate, needed):
+    term = build_rounding_term(Rules(), ["USD", "JPY"], with_fees=True)
+    cure = RuleCure(fit_to_mandate(term, CENT.tolerances, parse_bounds(mandate)))
+    assert measure_change([Rules()], apply_cure(Rules(), cure)) == parse_bounds(needed)
+
+
+@pytest.mark.parametrize(
+    ("cause", "signed", "can_accept", "step"),
+    [
+        ("unaffirmed", {}, True, "auto_affirm"),
+        ("unaffirmed", {"own_figures_first": True}, True, None),
+        ("unconfirmed", {}, True, "confirm_by_acceptance"),
+        ("unconfirmed", {}, False, "confirm_by_calculation"),
+        ("unconfirmed", {"confirm_by_calculation": True}, True, "confirm_by_calculation"),
+    ],
+)
+def test_only_a_step_that_can_apply_is_chosen(cause, signed, can_accept, step):
+    rules = Rules.model_validate({"commission": TARIFF.commission, "agreeing": signed}, strict=False)
+    assert choose_step(TouchCause(cause), rules, can_accept=can_accept) == step

@@ -63,7 +63,7 @@ async def test_twenty_late_trades_go_on_after_three_clicks_each_until_the_cure_i
     assert await list_offers(firms[INVESTOR]) == []
     cases = [await trade(scene, firms, 1000 + number, apart=1, **YESTERDAY) for number in range(20)]
     [offer] = await list_offers(firms[INVESTOR])
-    assert (offer["count"], offer["step"]["en"]) == (20, "Agree to tolerate up to 1 JPY.")
+    assert (offer["count"], offer["step"]["en"]) == (20, "Agree to tolerate up to 5 JPY.")
     due = [1000 * (1000 + number) + 1001 + 100 for number in range(20)]  # with the broker's commission
 
     async with chromium() as browser:
@@ -74,6 +74,7 @@ async def test_twenty_late_trades_go_on_after_three_clicks_each_until_the_cure_i
         await click_through(browser, firms[BROKER], "suzuki", "answer")
     assert f"They settle for {sum(due):,} yen. Your own amounts differ by 20 yen" in review
     assert "Each fund's commission may differ by up to 1 JPY." in review
+    assert "A fund can lose at most 5 JPY on each allocation." in review
     await until(lambda: all(firm.status(cases[-1].name) == "MAGR" for firm in firms.values()))
     await scene.settled()
     for lei in firms:
@@ -82,6 +83,11 @@ async def test_twenty_late_trades_go_on_after_three_clicks_each_until_the_cure_i
     later = await trade(scene, firms, 2000, apart=1)
     assert [firms[BROKER].status(one.name) for one in (real, later)] == ["MISM", "MAGR"]
     assert [await list_offers(one) for one in firms.values()] == [[], []]
+    # People have ended these breaks within minutes. They count, but Reports advises no second signature.
+    found = await call_operation(firms[BROKER].node, "get_touches", person("system", BROKER).rights)
+    [rounding] = (one for one in found["causes"] if one["cause"] == "rounding")
+    assert (rounding["touches"], rounding.get("cure_kind")) == (20, None)
+    assert rounding["cure"]["en"].startswith("Cured")
 
     withdrawal = f"/habits/JPY-{BROKER}?withdraw=true"
     assert withdrawal in (await firms[INVESTOR].clerk.get("/rules")).text
