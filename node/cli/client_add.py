@@ -139,12 +139,8 @@ def add(
         draft = _draft(new, samples, fields, banks, session, options=options)
     if securities:
         run_import(securities, folder, ImportOptions())
-    new.save(mark_as_blotter(draft) if blotter else draft, proposals)
-    if tariffs:
-        save_tariffs(PlannedNode(folder, load_owner_settings(folder), institution), tariffs)
-    if draft.mappings.get(INBOUND_FILE) == "":
-        draft = new.add_table_mapping(draft, options, [*_quote_command(context)])
-    new.prove(draft)
+    new.save(mark_as_blotter(draft) if blotter else draft, proposals, tariffs)
+    new.complete(draft, options, [*_quote_command(context)])
 
 
 class _Addition:
@@ -207,13 +203,23 @@ class _Addition:
         for english, _ in describe_gaps(ssis, self._state.now.markets, self.firm.role, self.firm.bic):
             print_remark(english)
 
-    def save(self, draft: NewClient, proposals: tuple[SsiProposal, ...]) -> None:
-        """Write the draft and its signing request."""
+    def save(
+        self, draft: NewClient, proposals: tuple[SsiProposal, ...], tariffs: Sequence[RulesDocument]
+    ) -> None:
+        """Write the draft, its signing request and the tariffs for its rehearsal."""
         _add_codes(draft, self._codes)
         self.files.save(draft)
         print_prose(f"Wrote {self.files.draft}" + (f" and {self.files.mappings}" if draft.mappings else ""))
         if self._needs_request:
             _write_request(self._folder, self._settings, self.files, self.firm, self._unrelated, proposals)
+        if tariffs:
+            save_tariffs(self._plan(), tariffs)
+
+    def complete(self, draft: NewClient, options: DraftOptions, command: Sequence[str]) -> None:
+        """Give a saved draft its table's mapping, if it needs one, and prove it."""
+        if draft.mappings.get(INBOUND_FILE) == "":
+            draft = self.add_table_mapping(draft, options, command)
+        self.prove(draft)
 
     def add_table_mapping(self, draft: NewClient, options: DraftOptions, command: Sequence[str]) -> NewClient:
         """Read a saved draft's sample, and print and save its contract. Exit if questions stay open."""

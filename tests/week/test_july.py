@@ -6,7 +6,7 @@ import july
 import pytest
 from july.firms import MINIMUM_YEN, RATES, SSIS
 from scenes.market_practice.instruction_rules import PLACES_BY_BIC
-from week_player import Practice, play_week
+from week_player import Practice, check_without_terms, play_week
 
 OPTIONS = {
     "YUNA": ("--column=allocation_id=約定番号", "--column=reference=注文番号"),
@@ -22,26 +22,31 @@ OPTIONS = {
 # One broker names each fund by its account at the trust bank.
 ALIASES = {fund: ssi.account for (_, fund, country), ssi in SSIS.items() if fund and country == "JP"}
 SEC_FEE = 'fees = [{ kind = "regulatory", side = "sell", currency = "USD", rate = 2.06e-5, rounding = "up" }]'
-# The asset manager's MT517 ends the first break. Today then offers a tolerance, which prevents the others.
-KNOWN_CAUSES = {"the firms round the SEC fee differently": r"WREN sells .* \| HALD counts rounding USD"}
 
 
 @pytest.mark.timeout(1800)
 @pytest.mark.starts_at("2027-07-12T07:00")
-async def test_only_known_causes_touch_a_sound_trade_between_two_providers(tmp_path, monkeypatch):
+async def test_nothing_touches_a_sound_trade_between_two_providers(tmp_path, monkeypatch):
     monkeypatch.setattr("week_provider.Provider.validates_output", True)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setitem(PLACES_BY_BIC, "JJSDJPJ1XXX", PLACES_BY_BIC["JJSDJPJTXXX"])  # the week's JASDEC
     rules = {f"{broker} {manager}": write_rules(broker, manager) for broker, manager, _ in RATES}
     practice = Practice(aliases=ALIASES)
     outcome = await play_week(july.build(), OPTIONS, rules, practice=practice)
-    print(f"\n{outcome.format(KNOWN_CAUSES)}")
+    print(f"\n{outcome.format({})}")
     assert (outcome.wrong, outcome.objections, outcome.unsettled) == ([], {}, {})
     assert (outcome.list_unnoticed_breaks(), outcome.list_provider_actions()) == ([], [])
-    causes = outcome.group_by_cause(KNOWN_CAUSES)
-    assert {name: len(touches) for name, touches in causes.items()} == dict.fromkeys(KNOWN_CAUSES, 1)
+    assert outcome.group_by_cause({}) == {}
     # The two real breaks that a firm corrects are instructed too.
     assert [str(one) for one in outcome.touches if re.search("instruction is (missing|live)", one.text)] == []
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.starts_at("2027-07-12T07:00")
+async def test_without_terms_no_curable_cause_returns_in_july(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setitem(PLACES_BY_BIC, "JJSDJPJ1XXX", PLACES_BY_BIC["JJSDJPJTXXX"])
+    assert await check_without_terms(july.build(), OPTIONS, Practice(aliases=ALIASES)) == 3
 
 
 def write_rules(broker, manager):

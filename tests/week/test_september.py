@@ -3,7 +3,7 @@
 import pytest
 import september
 from scenes.messages.fix_standard import assert_valid
-from week_player import play_week
+from week_player import Practice, check_without_terms, play_week
 from week_setup import name_custodian
 
 OPTIONS = {
@@ -79,6 +79,15 @@ async def test_all_sound_trades_of_september_go_straight_through(tmp_path, monke
     assert outcome.list_unnoticed_breaks() == []
     assert set(outcome.group_by_cause(KNOWN_CAUSES)) == set(KNOWN_CAUSES)
     assert outcome.list_provider_actions() == []
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.starts_at("2027-09-13T07:00")
+async def test_without_terms_no_curable_cause_returns_in_september(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    week = september.build()
+    vouched = {name_custodian(firm.code): ("--answer=place_of_trade=XOFF",) for firm in week.firms}
+    assert await check_without_terms(week, OPTIONS | vouched, Practice(tariffs=RULES)) == 3
 
 
 @pytest.mark.heavy

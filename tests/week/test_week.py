@@ -9,7 +9,7 @@ import june
 import november
 import pytest
 from scenes.messages.fix_standard import assert_valid
-from week_player import Practice, play_week
+from week_player import Practice, check_without_terms, play_week
 from week_report import NOT_INSTRUCTED
 from week_traffic import Week
 
@@ -20,6 +20,7 @@ class Case(NamedTuple):
     options: what the provider adds to a firm's `client add` after a question or an obstacle in its output.
     rules: the tariffs that a broker signs with an asset manager before the week.
     known_causes: a pattern for each cause of a touch. touched: the number of sound blocks that have one.
+    touched_without_terms: that number if the firms sign only what Today offers.
     by_statement: the firm whose custodian reports only by statement.
     unsettled: the sound trades that do not settle as booked, since nobody mends a rejected correction.
     """
@@ -29,6 +30,7 @@ class Case(NamedTuple):
     rules: Mapping[str, str]
     known_causes: Mapping[str, str]
     touched: int
+    touched_without_terms: int
     by_statement: str
     unsettled: Sequence[str] = ()
 
@@ -51,6 +53,7 @@ NOVEMBER = Case(
     rules={},
     known_causes={},
     touched=0,
+    touched_without_terms=0,
     by_statement="bracken",
 )
 APRIL = Case(
@@ -74,6 +77,7 @@ APRIL = Case(
         "a relationship without a sample gets its rule on Tuesday": r"^Tue .*\| kirishima counts unsent"
     },
     touched=1,
+    touched_without_terms=16,
     by_statement="glenorrin",
 )
 RATE = "rules.commission.tariffs = [{{ bands = [{{ rate = {} }}] }}]\n"
@@ -111,6 +115,7 @@ FEBRUARY = Case(
         "a program has half the rate, but no order format": r"program.*\| (kitano|aoba) counts charges",
     },
     touched=11,
+    touched_without_terms=15,
     by_statement="aoba",
 )
 CASES = [
@@ -151,6 +156,14 @@ async def test_a_cause_that_is_cured_in_the_evening_touches_no_later_trade(tmp_p
     touched = {one.trade.description for one in outcome.touches if one.trade and one.trade.sound}
     assert touched == {f"{one.name}, Tuesday" for one in june.LATER if one.sound and one.country != "CA"}
     assert (outcome.wrong, outcome.list_unnoticed_breaks(), outcome.unsettled) == ([], [], {})
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("case", CASES)
+async def test_without_terms_no_curable_cause_returns(case, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    touched = await check_without_terms(case.build(), case.options, Practice(tariffs=case.rules))
+    assert touched == case.touched_without_terms
 
 
 @pytest.mark.heavy

@@ -103,6 +103,19 @@ async def play_week(
     return player.outcome
 
 
+async def check_without_terms(week: Week, options: Mapping[str, Sequence[str]], practice: Practice) -> int:
+    """Play a week whose firms sign only what Today offers. Return the number of touched sound trades."""
+    outcome = await play_week(week, options, {}, practice=practice._replace(accepts_terms=False))
+    print(f"\n{outcome.format({})}")
+    # A real break that was cured away would have an instruction, which counts as wrong.
+    assert (outcome.wrong, outcome.list_unnoticed_breaks()) == ([], [])
+    returning = {cause: days for cause, days in outcome.curable.items() if len(days) > 1}
+    assert not returning, returning
+    return len(
+        {one.trade for one in outcome.touches if one.trade and one.trade.sound and " counts " in one.text}
+    )
+
+
 class WeekPlayer:
     """The firms' systems, custodians and guests, and clerks who accept cures and confirm what is due."""
 

@@ -76,22 +76,11 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
         unchecked=_list_unchecked(plan),
         has_tariff=bool(assumed.tariffs),
     )
-    obstacles = [*dict.fromkeys(_list_obstacles(plan, today, played))]
-    if assumed.tariffs:
-        obstacles += (
-            f"under the tariff, {one}" for one in dict.fromkeys(cured.obstacles) if one not in today.obstacles
-        )
+    obstacles = [*dict.fromkeys(_list_obstacles(plan, today, cured if assumed.tariffs else today, played))]
     accepted = sum(not one.is_rejected for trades in today.trades.values() for one in trades)
     proposed = {lei: terms[lei] for lei in changed if lei in plan.firms}
-    return Readiness(
-        report,
-        proposed,
-        obstacles,
-        [*_check_relationships(plan)],
-        today.instructions,
-        today.rejected,
-        accepted,
-    )
+    signatures = [*_check_relationships(plan)]
+    return Readiness(report, proposed, obstacles, signatures, today.instructions, today.rejected, accepted)
 
 
 def _propose_terms(assumed: Assumptions, run: SampleRun, lei: str) -> RuleCure:
@@ -150,11 +139,15 @@ def _list_unchecked(plan: PlannedNode) -> list[str]:
     ]
 
 
-def _list_obstacles(plan: PlannedNode, run: SampleRun, played: PlayedCases) -> Iterator[str]:
+def _list_obstacles(
+    plan: PlannedNode, run: SampleRun, under_tariff: SampleRun, played: PlayedCases
+) -> Iterator[str]:
     yield from (
         f"the draft {name} has errors, and takes no part: {text}" for name, text in plan.unusable.items()
     )
     yield from run.obstacles
+    known = set(run.obstacles)
+    yield from (f"under the tariff, {one}" for one in under_tariff.obstacles if one not in known)
     yield from (
         f"made-up case, {one.name}: {one.outcome}"
         for one in played.cases

@@ -87,7 +87,7 @@ RELEASE_PARTS = {
         "week/test_week.py::test_only_known_causes_*?april?",
         "week/test_july.py",
         "week/test_september.py",
-        "week/test_weeks_without_terms.py",
+        "week/test_week.py::test_without_terms_*",
     ),
     "the whole matrix": (
         "matrix/test_matrix.py::test_every_triple",

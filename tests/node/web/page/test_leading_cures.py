@@ -6,7 +6,7 @@ from scenes.messages.native_messages import affirmed
 from scenes.messages.one_fund_trade import allocation, report
 from scenes.nodes.api_routes import call_operation
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, founded
+from scenes.nodes.network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, founded
 from scenes.nodes.scene import in_folder, running
 from scenes.page.acting_firms import Desk
 from scenes.page.data_cures import accept_ssi, two_users
@@ -29,7 +29,7 @@ COMPLETE = {"participant": "686", "stamp_duty": "CRST/GBSX"}
 def build_scene(folder, *, has_ssis=True):
     scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker", "fix"]}, SERVED, has_ssis=has_ssis)
     node, share = scene.sp1, {"isin": "JP3633400001", "name": "Example", "kind": "share"}
-    node.network = founded(SERVED, NEWEST, plan={"replicas": 1, "securities": [share]})
+    node.network = founded(SERVED, NEWEST, plan={"replicas": 1, "securities": [share]}, agreeing=OPEN_FIGURES)
     node.desk = ActionDispatcher(node.settings, node.network)
     node.clients = (*node.clients, custodian_settings("mt", {}, institution=INVESTOR))
     return scene
