@@ -93,7 +93,7 @@ def describe_if_outdated(folder: Path, lei: str, summary: ReadinessSummary) -> s
     # A draft that is gone has become active as it was.
     now = digest_inputs(folder, lei, summary.counterparties)
     if changed := [name for name, digest in now.items() if summary.inputs.get(name) != digest]:
-        return f"{subject} is outdated. Added or changed since: {join_examples(changed)}."
+        return f"{subject} is outdated. Added or changed since: {join_examples(changed)}. See {summary.path}"
     return None
 
 

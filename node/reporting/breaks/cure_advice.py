@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from datetime import date
 from typing import NamedTuple
 
+from canonical.guest_ids import is_guest_id
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.cures import CURES, RULE_CAUSES, CureKind, describe_cure, describe_rule_advice
 from node.reporting.breaks.models import Words
@@ -34,8 +35,11 @@ def choose_advice(view: StoreReader, lei: str, touches: Sequence[Touch]) -> Cure
 
     without_rule = CureAdvice(describe_rule_advice(cause, None))
     # A guest signs no rules.
-    if (sides := find_sides(view, lei, other)) is None:
+    if is_guest_id(lei) or is_guest_id(other):
         return without_rule
+    # Signed rules are encrypted, so a command cannot tell what they cover.
+    if (sides := find_sides(view, lei, other)) is None:
+        return CureAdvice(words("cure_see_today"), CURES[cause])
     rules = view.network_state.rules_for(*sides, date.max)  # the last that the firms have signed
     if (cure := find_cure(view, cause, rules, (), days)) is None:
         return without_rule

@@ -109,4 +109,4 @@ def describe_rule_advice(cause: TouchCause, cure: RuleCure | None) -> Words:
     """Say what ends one of RULE_CAUSES in a relationship. cure: None if its firms can sign none."""
     if cure is None:
         return words(f"cure_without_rule_{cause}")
-    return words(f"cure_advice_{cure.agreeing[0]}") if cure.agreeing else describe_cure(cause)
+    return words(f"cure_advice_{cure.agreeing[0]}") if cure.agreeing else words("cure_advice_rounding")

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from adapters.links.http.call import current_client, http_error
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
+from node.core.rules.document import RulesDocument
 from node.core.store.reader_pool import ReaderPool
 from node.core.store.store import STORE_FILE
 from node.pipeline.clients.client import Client
@@ -65,6 +66,10 @@ class QueryRunner:
             served = tuple(one.settings for one in self._clients.values())
             self.settings = self.settings.model_copy(update={"clients": served})
         return await self._answer(self._places, self._answered, question)
+
+    def get_rules(self, firm: str) -> dict[str, RulesDocument]:
+        """Return a firm's decrypted rules documents by id, for a slow query that needs them."""
+        return {name: one for name, one in self._rules().items() if firm in (one.broker, one.investor)}
 
     async def ask_long(self, question: StoreQuery[Answer]) -> Answer:
         """Run a slow query in a worker process. The query and its result must be picklable."""

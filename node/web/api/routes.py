@@ -135,8 +135,9 @@ async def _report(call: ApiCall, query: StatisticsQuery | ScorecardsQuery) -> Ht
 @operation("/v1/touches", errors=(404,))
 async def get_touches(call: ApiCall, query: TouchesQuery) -> TouchReport:
     """Your straight-through rate, and the causes for which a person had to act, each with its cure."""
-    return await call.backend.queries.ask_long(
-        partial(load_touch_report, firm=call.rights.institution, asked=query)
+    queries, firm = call.backend.queries, call.rights.institution
+    return await queries.ask_long(
+        partial(load_touch_report, firm=firm, asked=query, rules=queries.get_rules(firm))
     )
 
 

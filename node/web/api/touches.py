@@ -1,5 +1,7 @@
 """A firm's straight-through rate and its causes of touches, over the API."""
 
+from collections.abc import Mapping
+from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final
 
@@ -7,6 +9,7 @@ from pydantic import BaseModel
 
 from adapters.clock import current_time
 from adapters.links.http.call import http_error
+from node.core.rules.document import RulesDocument
 from node.reporting.breaks.touches import TouchesPendingError
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.touch_figures import DEFAULT_DAYS, TouchCounter, TouchReport, choose_days
@@ -27,8 +30,11 @@ class TouchesQuery(BaseModel, frozen=True, extra="forbid"):
     last: Day | None = None
 
 
-def load_touch_report(view: StoreReader, firm: str, asked: TouchesQuery) -> TouchReport:
+def load_touch_report(
+    view: StoreReader, firm: str, asked: TouchesQuery, rules: Mapping[str, RulesDocument]
+) -> TouchReport:
     """Count a firm's touches. Raises HttpError."""
+    view = replace(view, rules=lambda: rules)  # so that no signed rule is advised
     now = current_time()
     pending = http_error(503, "the trades are being counted: try again shortly", headers={"Retry-After": "1"})
     with TradeIndex(view.settings.data_folder) as index:

@@ -257,7 +257,7 @@ def test_a_report_of_one_side_says_so_and_is_outdated_by_the_other():
     assert ("only its own side was checked" in shown, "obstacles:" in shown) == (True, False)
     assert ("Only your own side was checked" in read_report(BROKER), check(BROKER)) == (True, None)
     assert "rate 100%; obstacles: 0." in add_manager(allocate("A"))
-    assert check(BROKER).endswith("is outdated. Added or changed since: new.")
+    assert "is outdated. Added or changed since: new." in check(BROKER)
     assert check(MANAGER) is None
     Path("sp1/onboarding/new.sample").write_text("")
     assert "is outdated" in check(MANAGER)
