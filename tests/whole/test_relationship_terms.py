@@ -130,6 +130,7 @@ def test_the_first_trade_may_differ_by_the_signed_yen_and_no_more():
     shown = activate(broker, investor)
     assert "have agreed their terms" in shown
     assert f"{broker.lei}.readiness.html" in shown
+    assert " ".join(shown.split()).count("is outdated") == 1  # the investor's lacks the broker's sample
 
     wrong = theirs.replace("56910,5691,56972601", "56912,5691,56972603")
     for firm, first, second in ((investor, ours, ours), (broker, Path("theirs.csv").read_text(), wrong)):

@@ -160,5 +160,15 @@ async def test_the_trend_falls_to_zero_after_a_cure(tmp_path: Path):
     assert (found.straight_through, found.causes[0].trend.earlier, found.causes[0].trend.later) == (14, 3, 0)
 
 
+async def test_reports_advises_a_rule_for_a_member_but_none_for_a_guest(tmp_path: Path):
+    day, guest = date(2026, 11, 20), "GUEST6E7C6F8LVQO7638"
+    touches = [Touch(TouchCause.UNAFFIRMED, one, day, one, "") for one in (INVESTOR, guest)]
+    async with open_desks(tmp_path) as desks:
+        with open_reader(desks.node) as view:
+            found = build_touch_report(view, BROKER, DateRange(day, day), touches, {day: 2})
+    advice = {one.counterparty_lei: ("auto_affirm" in one.cure.en, one.cure_kind) for one in found.causes}
+    assert advice == {INVESTOR: (True, "agreeing_rule"), guest: (False, None)}
+
+
 def test_every_action_has_a_cause():
     assert set(CAUSES_BY_ACT) == set(Act)
