@@ -164,19 +164,17 @@ def find_cure(
             RuleCure(tolerances, holds=Holder.INVESTOR if is_investor else Holder.BROKER) if breaks else None
         )
     examined = list(days)[:_EXAMINED_MAX] if cause is TouchCause.UNCONFIRMED else ()
-    # Once an acceptance confirms, a trade that has the asset manager's amounts only waits for that answer.
-    needs_answer = not rules.agreeing.confirm_by_acceptance
-    can_accept = any(_has_amounts(view, one, accepted=needs_answer) for one in examined)
+    # A broker that never accepts needs the tariff, even if the firms have signed confirm_by_acceptance.
+    can_accept = any(_has_accepted_amounts(view, one) for one in examined)
     step = choose_step(cause, rules, can_accept=can_accept)
     return RuleCure(agreeing=(step,)) if step else None
 
 
-def _has_amounts(view: StoreReader, trade: str, *, accepted: bool) -> bool:
-    """Return whether the asset manager has stated amounts. accepted: and the broker has accepted them."""
+def _has_accepted_amounts(view: StoreReader, trade: str) -> bool:
     side = read_side(view.connection, trade)
     if side is not None and side.role is Role.BROKER:
         side = read_side(view.connection, side.other)
-    if side is None or (accepted and not any(one.agreed for one in side.responses)):
+    if side is None or not any(one.agreed for one in side.responses):
         return False
     return any(one.kind is Kind.INVESTOR_CALCULATION for one in side.sources)
 
