@@ -1,6 +1,6 @@
 # Every target creates .venv first if it needs one; `make PYTHON=/path/to/python3` chooses the interpreter.
 .POSIX:
-.PHONY: help demo test test-all check docs bundle deb try-deb try-installation try-upgrade lock clean bootstrap
+.PHONY: help demo test test-all check docs bundle image deb try-deb try-installation try-upgrade lock clean bootstrap
 
 help:
 	@echo "make demo              confirm a day's trades between three local providers"
@@ -10,6 +10,7 @@ help:
 	@echo "make docs              build the manual as HTML with search, in build/docs/html"
 	@echo "make bundle            build an archive for offline installation"
 	@echo "make try-installation  install it in an empty Debian, as documented (needs root)"
+	@echo "make image             build a container image (BASE=IMAGE, BUILDER=buildah)"
 	@echo "make deb               build a Debian package with its bill of materials"
 	@echo "make try-deb           test its install, upgrade and purge (needs root)"
 	@echo "make try-upgrade       test upgrade and rollback (RELEASE=0.3.0, or a commit)"
@@ -37,6 +38,9 @@ docs:
 
 bundle: bootstrap
 	@scripts/bundle
+
+image: bootstrap
+	@scripts/image
 
 deb: bootstrap
 	@archive=$$(scripts/bundle) && .venv/bin/python scripts/debian_package.py "$$archive" $(REVISION)

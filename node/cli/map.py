@@ -14,6 +14,8 @@ from node.cli.map_output import (
     print_mapping_trial,
     print_new_mapping,
 )
+from node.cli.map_translation import compare_files, translate_file
+from node.onboarding.mapping_tools.message_types import explain_unread
 from node.cli.options import (
     HERE,
     AsJson,
@@ -31,6 +33,7 @@ from node.onboarding.mapping_tools.client_file import read_client_file
 from node.onboarding.mapping_tools.examples import find_example_folders, run_example_cases
 from node.onboarding.mapping_tools.mapping_diff import diff_mappings, list_example_inputs
 from node.onboarding.mapping_tools.selection import (
+    LoadedMapping,
     NoMappingError,
     find_fitting_mappings,
     load_client_mappings,
@@ -146,8 +149,19 @@ def check(
 
 @map.command("try")
 def try_(
-    file: Sample,
+    file: Annotated[
+        Path, typer.Argument(metavar="FILE", help="A message, a log or a table; - for standard input.")
+    ],
+    other: Annotated[
+        Path | None, typer.Argument(metavar="[OTHER]", help="The counterparty's file, to compare with FILE.")
+    ] = None,
     *,
+    to: Annotated[
+        str,
+        typer.Option(
+            metavar="FORMAT", help="Translate to canonical, fix (4.4), fix42, fix50sp2, mt, iso20022 or csv."
+        ),
+    ] = "",
     mapping: Annotated[
         str,
         typer.Option(
@@ -164,28 +178,23 @@ def try_(
     ] = 10,
     as_json: AsJson = False,
 ) -> None:
-    """Show how a mapping reads a file: each client field beside its canonical field.
+    """Show how a file is read, translate it, or compare it with the counterparty's.
 
-    Without --mapping and --client, the shipped mappings that fit the file are used. Parties, securities and
-    funds are looked up only for a --client with [table]. Exit code 1: the node would reject some of the
-    messages.
+    By default, each client field is shown beside its canonical field. With --to or OTHER, the result goes to
+    standard output, and notes on assumptions, placeholders and losses to standard error. Without --mapping
+    and --client, the shipped mappings that fit the file are used. Parties, securities and funds are looked up
+    only for a --client with [table]. Exit code 1: some messages are rejected, or the two files differ.
     """
     if mapping and client:
         raise YakujoError("give --mapping or --client, not both")
+    if bool(to) + bool(other) + bool(client) > 1:
+        raise YakujoError("give only one of --to, --client and a second file")
+    if to:
+        raise typer.Exit(translate_file(file, to, mapping, as_json=as_json))
+    if other:
+        raise typer.Exit(compare_files(file, other, mapping, as_json=as_json))
     raw = read_client_file(file)
-    if client:
-        mappings = load_client_mappings(client, node)
-    elif mapping:
-        one = select_mapping(mapping, raw)
-        mappings = {one.mapping.message: one}
-    else:
-        mappings = find_fitting_mappings(raw)
-        if not mappings:
-            text = (
-                "no shipped mapping reads this file. Give --mapping with one that should, to see what is "
-                "wrong; or write one with `yakujo map new`"
-            )
-            raise NoMappingError(f"{file}: {text}")
+    mappings = load_client_mappings(client, node) if client else _find_mappings(file, raw, mapping)
     settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None
     if client and any(one.mapping.table for one in mappings.values()):
         found = _try_table(raw, client, node)
@@ -198,6 +207,15 @@ def try_(
     else:
         print_mapping_trial(make_console(), found, messages)
     raise typer.Exit(FOUND if found.rejected else 0)
+
+
+def _find_mappings(file: Path, raw: bytes, name: str) -> dict[str, LoadedMapping]:
+    if name:
+        chosen = select_mapping(name, raw)
+        return {chosen.mapping.message: chosen}
+    if not (mappings := find_fitting_mappings(raw)):
+        raise NoMappingError(f"{file}: {explain_unread(raw)}")
+    return mappings
 
 
 def _try_table(raw: bytes, name: str, node: Path) -> MappingTrial:

@@ -51,8 +51,9 @@ def _fields(message: MappingTrialMessage) -> Table:
     for field in fields:
         line = (str(field.line or ""),) if has_lines else ()
         style = "red" if field.problem else None
+        value = f"{field.value} ({field.assumed} assumed)" if field.assumed else field.value
         table.add_row(
-            *line, field.native, field.text, field.canonical, field.value, field.problem, style=style
+            *line, field.native, field.text, field.canonical, value, field.problem, style=style
         )
     return table
 

@@ -123,8 +123,8 @@ def load_lenient_settings(folder: Path) -> "NodeSettings":
     return load_valid_settings(folder / NODE_FILE)[0]
 
 
-def print_json(value: BaseModel | Sequence[BaseModel]) -> None:
-    """Print a model, or a list of models, as JSON on standard output."""
+def print_json(value: object) -> None:
+    """Print a model, a list of models or a dataclass as JSON on standard output."""
     dumped: Any = TypeAdapter[Any](Any).dump_json(value, indent=2, exclude_none=False)
     text = dumped.decode() + "\n"
     try:

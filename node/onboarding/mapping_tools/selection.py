@@ -16,6 +16,7 @@ from adapters.mapping.rules import MappingFile
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.reading_settings import ReadingSettings
 from node.consortium.setup.settings import ClientSettings, load_client_settings
+from node.onboarding.mapping_tools.message_types import Standard, detect_standard
 from node.onboarding.mapping_tools.stated_table import read_stated_table
 from node.pipeline.clients.settings_files import find_fallback_folder
 
@@ -134,9 +135,9 @@ def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
     return found
 
 
-def list_shipped_mappings() -> Iterator[LoadedMapping]:
-    """Yield every shipped inbound mapping. Variants with settlement columns come last, to lose a tie."""
-    paths = sorted(shared_folder("mappings").glob("*/*.toml"))
+def list_shipped_mappings(standard: Standard | None = None) -> Iterator[LoadedMapping]:
+    """Yield the shipped inbound mappings. Variants with settlement columns come last, to lose a tie."""
+    paths = sorted(shared_folder("mappings").glob(f"{standard.folders if standard else '*'}/*.toml"))
     for path in sorted(paths, key=lambda one: ".settlement" in one.suffixes):
         mapping = _loaded(path)
         if mapping.says:
@@ -149,20 +150,37 @@ def find_fitting_mappings(raw: bytes) -> dict[str, LoadedMapping]:
     For each type, the mapping that understands most wins. If no message is valid, a mapping that knows its
     fields is chosen, so that it can report the problems.
     """
-    return _fitting(raw, with_problems=False) or _fitting(raw, with_problems=True)
+    found: dict[str, LoadedMapping] = {}
+    for _, mapping in rank_mappings(raw):
+        found.setdefault(mapping.mapping.message, mapping)
+    return dict(sorted(found.items(), key=lambda item: item[1].name))
 
 
-def _fitting(raw: bytes, *, with_problems: bool) -> dict[str, LoadedMapping]:
-    found: dict[str, tuple[int, LoadedMapping]] = {}
-    for one in list_shipped_mappings():
-        own = [message for message in one.decode(raw) if one.reads(message.message)]
+def rank_mappings(raw: bytes) -> list[tuple[int, LoadedMapping]]:
+    """List the shipped mappings that understand some messages in `raw`, each with its score, the best first."""
+    standard = detect_standard(raw)
+    decoded = dict[str, tuple[NativeMessage, ...]]()
+    candidates = []
+    for mapping in list_shipped_mappings(standard):
+        # A standard's codec reads all its message types, so the file is decoded once for all of them.
+        key = f"{mapping.settings!r} {mapping.mapping.layout}"
+        if key not in decoded:
+            decoded[key] = mapping.decode(raw)
+        candidates.append((mapping, [message for message in decoded[key] if mapping.reads(message.message)]))
+    scored = [*_score(candidates, with_problems=False)] or [*_score(candidates, with_problems=True)]
+    return sorted(scored, key=lambda pair: -pair[0])
+
+
+def _score(
+    candidates: list[tuple[LoadedMapping, list[NativeMessage]]], *, with_problems: bool
+) -> Iterator[tuple[int, LoadedMapping]]:
+    for one, own in candidates:
         sound = [each for each in own if len(each.fields) > 1 and (with_problems or not each.problems)]
         if not sound:
             continue
         score = sum(_understood(one.mapping, message) for message in sound) - count_problems(tuple(own))
-        if score > found.get(one.mapping.message, (0, one))[0]:
-            found[one.mapping.message] = score, one
-    return {native: one for native, (_, one) in found.items()}
+        if score > 0:
+            yield score, one
 
 
 def _understood(mapping: MappingFile, message: NativeMessage) -> int:

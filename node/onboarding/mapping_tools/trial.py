@@ -39,6 +39,10 @@ from canonical.problems import Problem, Rule
 from node.consortium.network.network_file import Network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.venues import YEN
+from node.pipeline.terms.market_dates import find_timestamps
+from node.pipeline.terms.stated_codes import SecurityReading
+from node.pipeline.terms.trade_rules import is_japanese_trade
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
 from node.pipeline.clients.native_fields import text_at
@@ -59,6 +63,7 @@ class MappingTrialField(OutputModel):
 
     line: None in formats without lines. native, text: the sender's field and text. canonical, value: the
     result, if any. problem, rule: why it would be rejected. unused: no rule of the mapping reads it.
+    assumed: the part of the value that the message does not state.
     """
 
     line: int | None
@@ -69,6 +74,7 @@ class MappingTrialField(OutputModel):
     problem: _Decoded
     rule: Rule | None = None
     unused: bool = False
+    assumed: str = ""
 
 
 class MappingTrialMessage(OutputModel):
@@ -108,7 +114,7 @@ def try_mappings(
         restate_decoded(each, one.reading, has_shipped_rules=any(own.reads(each.message) for own in shipped))
         for each in guard.decode(raw)
     ]
-    for parts in _together(decoded, mappings):
+    for parts in group_parts(decoded, mappings):
         head = parts[0]
         own = mappings.get(one.settings.resolve_message_type(head.message, mappings))
         if own is None or (head.problems and not head.fields):
@@ -151,12 +157,13 @@ def group_fragments(
     chosen: LoadedMapping, messages: Sequence[NativeMessage]
 ) -> Iterator[list[NativeMessage]]:
     """Group native messages so that the fragments of one logical message are together."""
-    return _together(messages, {chosen.mapping.message: chosen})
+    return group_parts(messages, {chosen.mapping.message: chosen})
 
 
-def _together(
+def group_parts(
     messages: Sequence[NativeMessage], mappings: Mapping[str, LoadedMapping]
 ) -> Iterator[list[NativeMessage]]:
+    """Group the parts of each message, the head first. mappings: by native type."""
     groups: dict[object, dict[int, NativeMessage]] = {}
     for count, message in enumerate(messages):
         own = mappings.get(message.message)
@@ -219,8 +226,37 @@ def _tried(
         reference=mapped.reference,
         rejected=bool(mapped.problems),
         silent=not mapped.problems and not mapped.messages and not goes_on,
-        fields=tuple(_fields(chosen, parts, mapped)),
+        fields=tuple(_mark_defaults(_fields(chosen, parts, mapped), chosen, parts, mapped, directory)),
     )
+
+
+def _mark_defaults(
+    fields: Iterator[MappingTrialField],
+    chosen: LoadedMapping,
+    parts: Sequence[NativeMessage],
+    mapped: MappingResult,
+    directory: MasterDataIndex,
+) -> Iterator[MappingTrialField]:
+    """Mark the mapping's default currency and the network's clock, or leave them out where they do not apply."""
+    mapping, terms = chosen.mapping, mapped.document.get("terms", {})
+    is_stated = SecurityReading(mapping, parts, directory.securities, is_debt=False).stated_currency
+    default = "" if is_stated else mapping.currency.default
+    is_japanese = bool(terms.get("instrument")) and is_japanese_trade(directory, terms)
+    moments = {f"terms/{name}": moment for name, moment in find_timestamps(mapping, parts[0].fields)}
+    for field in fields:
+        changes = {}
+        if default and field.value.endswith(f" {default}"):
+            # A node gives yen only to a Japanese trade.
+            if default == YEN and not is_japanese:
+                changes = {"value": field.value.removesuffix(f" {default}")}
+            else:
+                changes = {"assumed": default}
+        elif field.value and field.canonical in moments:
+            if is_japanese or not mapped.problems:
+                changes = {"value": format_value(_value_at(mapped.document, field.canonical)), "assumed": "time zone"}
+            else:
+                changes = {"value": moments[field.canonical].date().isoformat(), "assumed": "time zone"}
+        yield field.model_copy(update=changes) if changes else field
 
 
 def _goes_on(rule: PartsRule | None, parts: Sequence[NativeMessage]) -> bool:

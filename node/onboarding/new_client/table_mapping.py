@@ -105,13 +105,13 @@ def try_table(raw: bytes, client: TableClient, parser: MessageParser) -> Mapping
     if client.settings.blotter:
         readings = _iter_blotter_rows(raw, client, parser)
     else:
-        readings = _iter_trades(client.read_file(raw, parser.directory.state, parser.contract))
+        readings = iter_trades(client.read_file(raw, parser.directory.state, parser.contract))
     return _build_trial(readings, native, f"{client.settings.mappings}/{name}")
 
 
 def try_stated_table(raw: bytes, chosen: LoadedMapping) -> MappingTrial:
     """Show a file as `try_table` does, but without a node: codes stand as they are written."""
-    readings = ((one, map(_hide_placeholder, cells)) for one, cells in _iter_trades(chosen.decode(raw)))
+    readings = ((one, map(_hide_placeholder, cells)) for one, cells in iter_trades(chosen.decode(raw)))
     return _build_trial(readings, chosen.mapping.message, chosen.name)
 
 
@@ -142,7 +142,8 @@ def _build_trial(readings: Iterable[_Reading], native: str, mapping: str) -> Map
     )
 
 
-def _iter_trades(messages: Iterable[NativeMessage]) -> Iterator[_Reading]:
+def iter_trades(messages: Iterable[NativeMessage]) -> Iterator[_Reading]:
+    """Yield each trade, rejection and skipped row of a table, with its cells."""
     for one in messages:
         if isinstance(one, TableTrade):
             yield one, _iter_cells(one.file, [row for part in one.parts for row in part.sources])

@@ -39,7 +39,7 @@ def apply_market_clock(
     terms, network = document.get("terms", {}), directory.network
     if network.time_zone == _TOKYO and is_japanese_trade(directory, terms):
         return
-    for name, moment in _find_timestamps(mapping, native):
+    for name, moment in find_timestamps(mapping, native):
         if not isinstance(terms.get(name), date):
             continue
         market = _find_clock(directory, document, moment)
@@ -76,7 +76,7 @@ def _to_region(moment: datetime, currency: str) -> datetime:
     return moment.astimezone(timezone(timedelta(hours=_HOURS.get(currency, 0))))
 
 
-def _find_timestamps(mapping: MappingFile, native: Tree) -> Iterator[tuple[str, datetime]]:
+def find_timestamps(mapping: MappingFile, native: Tree) -> Iterator[tuple[str, datetime]]:
     """Yield the name of each date that is read from a timestamp with a time zone, and that timestamp."""
     for rule in mapping.field:
         if ZONE in rule.at and rule.reads and all(one.holds(native) for one in rule.conditions):

@@ -108,6 +108,11 @@ class SecurityReading:
         self._found = resolve_security(directory, self._codes, self._facts)
 
     @property
+    def codes(self) -> Sequence[StatedCode]:
+        """The codes in a standard's fields, the main one first."""
+        return self._codes
+
+    @property
     def context(self) -> dict[str, str]:
         """The ISIN and the currency, where a mapping would not find them by itself."""
         found = {CURRENCY_OF_OTHER_PARTS: self._listed_currency} if self._listed_currency else {}

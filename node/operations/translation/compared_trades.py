@@ -1,0 +1,168 @@
+"""Describe the trades of a dry run, each with the differences that the matching has found."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from canonical.amounts import plain, total
+from canonical.diagnosis.cause import Diagnosis
+from canonical.difference_words import explained
+from canonical.message import Message, Role
+from canonical.release.comparison import compare_terms
+from canonical.result import Difference, Result, TradeStatus
+from canonical.settlement.annotations import list_parts
+from node.operations.rehearsal.stand_in import TradeMessage, get_sender, list_current_results
+from node.operations.translation.placeholders import BICS
+from node.operations.translation.results import ComparedTrade, FieldDifference, Verdict
+from node.pipeline.history.sides import iter_open_sides, list_messages_in_force, load_side
+from node.pipeline.preview.dry_run import DryRun
+from node.pipeline.tables.stated_master_data import NO_COUNTRY
+from node.pipeline.trade_view.pairing import find_near_match
+from node.pipeline.trade_view.trade_ids import resolve_trade_id
+
+_Sides = dict[Role, list[TradeMessage]]
+_LACKS_FUND: Final = "only one side has this fund; a node would also know a broker's alias for it"
+
+
+class ComparedTrades:
+    """Follows a dry run. originals: its messages as they were read, with their own firms."""
+
+    def __init__(self, run: DryRun, originals: Sequence[Message]) -> None:
+        self._run = run
+        self._originals = {(message.kind, message.reference): message for message in originals}
+        self._seen = set[str]()
+        self._by_fund = defaultdict[str, dict[str, list[FieldDifference]]](dict)
+
+    def take_results(self) -> None:
+        """Note the latest results. Call it after each message: a result has only the funds that changed."""
+        for result in self._run.results.values():
+            if result.id in self._seen:
+                continue
+            self._seen.add(result.id)
+            changed = defaultdict[str, list[FieldDifference]](list)
+            for fund in result.funds:
+                changed[fund.account.code] += _explain(fund.differences, result.diagnosis, fund.account.code)
+            self._by_fund[result.trade] |= changed
+
+    def describe(self) -> Iterator[ComparedTrade]:
+        """Yield the paired trades, and then the others."""
+        connection, results = self._run.connection, list_current_results(self._run)
+        open_trades = [resolve_trade_id(connection, side.id) for side in iter_open_sides(connection)]
+        lone = dict[str, _Sides]()
+        for name in dict.fromkeys((*results, *open_trades)):
+            sides = self._load_sides(name)
+            if len(sides) == len(Role):
+                yield self._describe_paired(results[name], sides)
+            elif sides:
+                lone[name] = sides
+        yield from self._describe_unpaired(lone)
+
+    def _load_sides(self, name: str) -> _Sides:
+        connection, sides = self._run.connection, _Sides()
+        first = load_side(connection, name)
+        for side in filter(None, (first, first and load_side(connection, first.other))):
+            for _, messages in list_messages_in_force(connection, side):
+                for message in messages:
+                    if isinstance(message, TradeMessage):
+                        sides.setdefault(get_sender(message), []).append(message)
+        return sides
+
+    def _describe_paired(self, result: Result, sides: _Sides) -> ComparedTrade:
+        firms = [*self._compare_firms(sides)]
+        broker, investor = (_sum_funds(sides[role]) for role in Role)
+        differences = [*firms, *_explain(result.block.differences, result.diagnosis, None)]
+        missing = []
+        for fund in broker | investor:
+            differences += (found := self._by_fund[result.trade].get(fund, ()))
+            if broker and not found and not (fund in broker and fund in investor):
+                missing.append(FieldDifference(fund, "quantity", broker.get(fund, ""), investor.get(fund, ""), _LACKS_FUND))
+        verdict: Verdict
+        # The dry run has only two firms. A node would never bring these messages together.
+        if firms:
+            verdict = "unpaired"
+        elif result.status is TradeStatus.MATCH_AGREED:
+            verdict = "agreed"
+        elif result.status is not TradeStatus.PENDING or differences:
+            verdict = "differs"
+        else:
+            verdict = "incomplete" if missing else "consistent"
+        return self._build_trade(sides, verdict, [*differences, *missing])
+
+    def _describe_unpaired(self, lone: dict[str, _Sides]) -> Iterator[ComparedTrade]:
+        """Show each trade beside its near match, or beside the only trade that the other side has left."""
+        is_single_pair = sorted(role for sides in lone.values() for role in sides) == sorted(Role)
+        while lone:
+            name = next(iter(lone))
+            sides, partner = lone.pop(name), find_near_match(self._run.connection, name)
+            differences = []
+            if partner and partner.trade in lone:
+                sides |= lone.pop(partner.trade)
+                differences = _explain(partner.apart, None, None)
+            elif is_single_pair:
+                sides |= lone.popitem()[1]
+                differences = [*_compare_outlines(sides)]
+            yield self._build_trade(sides, "unpaired", differences)
+
+    def _compare_firms(self, sides: _Sides) -> Iterator[FieldDifference]:
+        """Compare the firms where both sides name them by BIC, or both by LEI."""
+        for role in Role:
+            firms = [[getattr(self._get_original(each), role.value) for each in sides[side]] for side in Role]
+            bics = [{firm.bic[:8] for firm in own if firm.bic} - {BICS[role]} for own in firms]
+            leis = [{firm.lei for firm in own if firm.lei} for own in firms]
+            for broker, investor in (bics, leis):
+                if broker and investor and broker != investor:
+                    names = ", ".join(sorted(broker)), ", ".join(sorted(investor))
+                    yield FieldDifference("", role.value, *names, "the two sides name different firms")
+
+    def _get_original(self, message: TradeMessage) -> Message:
+        return self._originals.get((message.kind, message.reference), message)
+
+    def _build_trade(self, sides: _Sides, verdict: Verdict, differences: Sequence[FieldDifference]) -> ComparedTrade:
+        messages = sides.get(Role.INVESTOR) or sides[Role.BROKER]
+        terms, figures = messages[0].terms, _outline(messages)
+        description = f"{terms.side.value} {figures['quantity']} of {terms.instrument.isin} on {terms.trade_date}"
+        broker, investor = (tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role)
+        return ComparedTrade(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
+
+
+def _explain(differences: tuple[Difference, ...], diagnosis: Diagnosis | None, fund: str | None) -> list[FieldDifference]:
+    found = []
+    for difference in explained(differences, diagnosis, fund):
+        explanation = difference.explanation
+        if difference.expected is not None:
+            explanation = f"the rest of the trade gives {difference.expected}"
+        elif difference.within:
+            explanation = f"within tolerance: {difference.holds} applies"
+        found.append(FieldDifference(fund or "", difference.field, difference.broker, difference.investor, explanation))
+    return found
+
+
+def _sum_funds(messages: Sequence[TradeMessage]) -> dict[str, str]:
+    """Return each fund's quantity. An asset manager's figures repeat its allocation."""
+    kinds = [message.kind for message in messages if list_parts(message)]
+    quantities = defaultdict(list)
+    for message in messages:
+        for part in list_parts(message) if message.kind in kinds[:1] else ():
+            quantities[part.account.code].append(part.quantity)
+    return {fund: plain(total(parts)) for fund, parts in quantities.items()}
+
+
+def _outline(messages: Sequence[TradeMessage]) -> dict[str, str]:
+    """Return the figures and links by which a side's trade is paired."""
+    blocks = [message.block for message in messages if message.block]
+    parts = blocks[:1] or [fund for message in messages for fund in getattr(message, "funds", ())]
+    return {
+        "quantity": plain(total(part.quantity for part in parts)),
+        "price": plain(parts[0].price.value),
+        "currency": parts[0].price.currency,
+        **{link.kind.value: link.value for message in messages for link in message.links},
+    }
+
+
+def _compare_outlines(sides: _Sides) -> Iterator[FieldDifference]:
+    for deviation in compare_terms(sides[Role.BROKER][0].terms, sides[Role.INVESTOR][0].terms):
+        yield FieldDifference("", *deviation[:3])
+    broker, investor = (_outline(sides[role]) for role in Role)
+    for field, value in broker.items():
+        if investor.get(field, value) != value:
+            yield FieldDifference("", field, value, investor[field])

@@ -1,0 +1,87 @@
+"""Match a broker's and an asset manager's messages in a dry run, as a rehearsal does, under the default rules."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC
+from typing import Final
+
+from adapters.clock import current_time
+from adapters.errors import YakujoError
+from canonical.amounts import plain, total
+from canonical.difference_words import explained
+from canonical.message import Role
+from canonical.problems import Problem
+from canonical.release.comparison import compare_terms
+from canonical.result import Result, TradeStatus
+from canonical.settlement.annotations import list_parts
+from node.consortium.network_state.state import NetworkState
+from node.core.store.store import fetch_all
+from node.operations.rehearsal.stand_in import TradeMessage, get_sender, group_open_trades, list_current_results
+from node.operations.translation.common_codes import CommonCodes
+from node.operations.translation.compared_trades import ComparedTrades
+from node.operations.translation.placeholders import BICS, LEIS, OPPOSITE, ROLE_NAMES
+from node.operations.translation.reading import SENDER_NOTES, read_messages
+from node.operations.translation.results import (
+    ComparedTrade,
+    Comparison,
+    FieldDifference,
+    Note,
+    Reading,
+    Statement,
+    Verdict,
+)
+from node.pipeline.clients.rejection_log import load_problems
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.preview.dry_run import DryRun, scratch_run
+
+MESSAGES_MAX: Final = 2000
+_FILES: Final = ("first file", "second file")
+_REJECTED: Final = "SELECT problems, codes FROM refused ORDER BY rowid"
+_RULES_NOTE: Final = Note("assumed", "the default rules, without the tariffs and tolerances that two firms sign")
+
+
+def read_sides(first: Reading | bytes | str, second: Reading | bytes | str) -> list[Reading]:
+    """Read two files. One that either side may have sent is taken for the other's counterparty's."""
+    sources = (first, second)
+    readings = []
+    for name, source in zip(_FILES, sources, strict=True):
+        try:
+            readings.append(source if isinstance(source, Reading) else read_messages(source))
+        except YakujoError as error:
+            raise YakujoError(f"{name}: {error}") from error
+    for own, other in ((1, 0), (0, 1)):
+        source, senders = sources[own], {statement.sender for statement in readings[other].statements}
+        if len(senders) == 1 and not isinstance(source, Reading):
+            [sender] = senders
+            if SENDER_NOTES[sender] in readings[own].notes:
+                readings[own] = read_messages(source, sender=OPPOSITE[sender])
+    return readings
+
+
+def compare_readings(first: Reading, second: Reading) -> Comparison:
+    """Match the messages of two readings. Raises YakujoError unless they are of both sides."""
+    problems, notes = list[Problem](), list[Note]()
+    for name, reading in zip(_FILES, (first, second), strict=True):
+        notes += (replace(note, text=f"{note.text} ({name})") for note in reading.notes)
+        problems += (problem.model_copy(update={"text": f"{problem.text} ({name})"}) for problem in reading.problems)
+    if not (first.statements and second.statements):
+        return Comparison((), tuple(problems), tuple(notes))
+    statements = [*first.statements, *second.statements]
+    if len({statement.sender for statement in statements}) == 1:
+        own = statements[0].sender
+        raise YakujoError(f"both files are the {ROLE_NAMES[own]}'s: give one of the {ROLE_NAMES[OPPOSITE[own]]}")
+    if len(statements) > MESSAGES_MAX:
+        raise YakujoError(f"the files have more than {MESSAGES_MAX:,} messages: compare a part of them")
+    codes = CommonCodes([*first.messages, *second.messages])
+    network = codes.build_network()
+    with scratch_run(NetworkState(network), network.members[0].sp, {}, current_time(UTC).date()) as run:
+        compared = ComparedTrades(run, [*first.messages, *second.messages])
+        # A response needs the message that it answers.
+        for statement in sorted(statements, key=lambda each: hasattr(each.messages[0], "answers")):
+            messages = tuple(map(codes.restate, statement.messages))
+            run.receive(staff_name(LEIS[statement.sender]), encode_staff_messages(messages))
+            compared.take_results()
+        problems += (problem for row in fetch_all(run.connection, _REJECTED) for problem in load_problems(*row))
+        trades = tuple(compared.describe())
+    return Comparison(trades, tuple(problems), tuple(dict.fromkeys((*notes, *codes.notes, _RULES_NOTE))))

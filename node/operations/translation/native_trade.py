@@ -1,0 +1,183 @@
+"""Read one native message as a node does, with placeholders where the node would use its master data."""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+from adapters.format import NativeMessage
+from adapters.mapping.capacities import read_capacities
+from adapters.mapping.carried_fields import read_carried_fields
+from adapters.mapping.mapping import (
+    BROKER,
+    COUNTERPARTY,
+    INVESTOR,
+    RAW,
+    SENDER,
+    ZONE,
+    Completer,
+    MappingResult,
+    ReadContext,
+    locate_problems,
+)
+from adapters.mapping.multipart import read_parts
+from adapters.mapping.paths import Tree
+from adapters.mapping.security_codes import IDENTIFIED_ISIN
+from adapters.mapping.settlement_annotations import annotate_settlement
+from adapters.mapping.tax_default import DefaultText
+from adapters.mapping.unused_fields import find_unused_fields
+from canonical.identifiers import Party, short_form
+from canonical.message import Message, Role
+from canonical.problems import Problem, Rule
+from canonical.settlement.participants import is_among
+from node.consortium.securities.resolver import ISIN, StatedFacts, find_foreign_sign
+from node.onboarding.mapping_tools.pasted_text import NO_BIC
+from node.onboarding.mapping_tools.selection import LoadedMapping
+from node.onboarding.mapping_tools.trial import apply_mapping, format_value
+from node.operations.translation.placeholders import LEIS, NO_DATE, OPPOSITE, UNNAMED, build_isin, note_isin
+from node.operations.translation.results import Note, Reading, Statement
+from node.operations.translation.senders import find_firm
+from node.pipeline.terms.as_stated import note_as_stated
+from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.market_dates import find_market_date, find_timestamps
+from node.pipeline.terms.security_kind import detect_security_kind, mark_units
+from node.pipeline.terms.security_lookup import get_currency, list_codes
+from node.pipeline.terms.self_check import check_consistency
+from node.pipeline.terms.stated_codes import SecurityReading
+from node.pipeline.terms.trade_reader import read_trade
+from node.pipeline.terms.trade_rules import is_japanese_trade
+
+_ENVELOPE = re.compile(r"8|34|49|52|56|1128|(header|AppHdr)/.*")
+
+
+class NativeTrade:
+    """One native message, or the parts of one with the head first."""
+
+    def __init__(
+        self, chosen: LoadedMapping, parts: Sequence[NativeMessage], sender: Role, index: MasterDataIndex
+    ) -> None:
+        self._chosen, self._mapping = chosen, chosen.mapping
+        self._parts, self._sender, self._index = parts, sender, index
+        self._security = SecurityReading(self._mapping, parts, index.securities, is_debt=False)
+        self._notes = list[Note]()
+
+    def read(self) -> Reading:
+        """Return the canonical messages with their notes, or the problems."""
+        mapping, parts, given = self._mapping, self._parts, self._build_context()
+        mapped = read_trade(self._index, mapping, parts, given, self._apply)
+        mapped = check_consistency(mapping, parts, mapped, partial(locate_problems, mapping, parts, given))
+        if mapped.problems:
+            return Reading(problems=mapped.problems)
+        if not mapped.messages:
+            text = "an order's status or a partial fill: a node waits for the report that completes the order"
+            return Reading(notes=(Note("unread", text),))
+        messages = annotate_settlement(mapping, parts, mapped.messages, _is_firm, keeps_details=True)
+        messages = read_carried_fields(mapping, parts, messages)
+        messages = tuple(read_capacities(mapping.format, parts, message) for message in messages)
+        messages = note_as_stated(self._index, mapping.format, parts, mapped, messages)
+        messages = mark_units(messages, detect_security_kind(mapping, parts, messages), self._index.securities)
+        notes = (*self._notes, *self._note_defaults(mapped, given), *self._note_unused())
+        return Reading((Statement(self._sender, messages),), notes=notes)
+
+    def _build_context(self) -> dict[str, str]:
+        given = {
+            SENDER: LEIS[self._sender],
+            BROKER: LEIS[Role.BROKER],
+            INVESTOR: LEIS[Role.INVESTOR],
+            RAW: short_form(ascii(self._parts[0].fields)),
+            ZONE: self._index.network.time_zone,
+        }
+        if self._mapping.looks_up or self._mapping.looks_up_own:
+            given[COUNTERPARTY] = LEIS[OPPOSITE[self._sender]]
+        if code := self._find_unknown_code(given):
+            given[IDENTIFIED_ISIN] = build_isin(code)
+            self._notes.append(note_isin(code))
+        return given
+
+    def _find_unknown_code(self, given: ReadContext) -> str:
+        """Return the code of a security that only a node's list could identify; else empty."""
+        security = self._security
+        # A stated ISIN counts, and one with a wrong check digit must stay rejected.
+        if any(code.scheme == ISIN for code in security.codes):
+            return ""
+        document = read_parts(self._mapping, self._parts, given, frozenset({"terms"})).document
+        instrument = document.get("terms", {}).get("instrument", {})
+        if "isin" in instrument:
+            return ""
+        # The canonical layout has a place for a Japanese code. Hong Kong and Taiwan have four digits too.
+        market, venue = security.markets
+        facts = StatedFacts(market=market, venue=venue, currency=security.stated_currency)
+        if "japan_code" in instrument and not find_foreign_sign(security.codes, facts):
+            self._notes.append(Note("assumed", f"{instrument['japan_code']} is a Japanese security code"))
+            return ""
+        return next((code.code for code in (*security.codes, *list_codes(instrument))), "")
+
+    def _apply(self, given: ReadContext, complete: Completer) -> MappingResult:
+        return apply_mapping(self._chosen, self._parts, given, partial(self._complete, complete))
+
+    def _complete(self, complete: Completer, document: Tree) -> Sequence[Problem]:
+        self._name_firms(document)
+        terms = document.get("terms", {})
+        self._date_timestamps(document, terms)
+        lacks_date = "trade_date" in terms and "settlement_date" not in terms
+        problems = complete(document)
+        if not lacks_date:
+            return problems
+        if "settlement_date" in terms:
+            text = f"settlement date {terms['settlement_date']}, by the shipped calendar of the security's market"
+            self._notes.append(Note("derived", text))
+            return problems
+        terms["settlement_date"] = NO_DATE
+        text = f"settlement date {NO_DATE}: none is stated, and a node counts it by the market's calendar"
+        self._notes.append(Note("placeholder", text))
+        return [
+            problem for problem in problems if (problem.path, problem.rule) != ("terms.settlement_date", Rule.REQUIRED)
+        ]
+
+    def _name_firms(self, document: Tree) -> None:
+        """Replace the placeholders that the mapping was given by whatever the message calls the firms."""
+        for role in Role:
+            stated = {
+                name: code
+                for name, code in document.get(role.value, {}).items()
+                if not str(code).startswith((LEIS[role], NO_BIC))
+            }
+            if not stated:
+                firm = find_firm(self._parts[0], role, self._sender) or UNNAMED
+                stated = firm.model_dump(exclude_none=True)
+            document[role.value] = stated
+
+    def _date_timestamps(self, document: Tree, terms: Tree) -> None:
+        """Date timestamps by the trade's own market, because there is no network with a clock."""
+        for name, moment in find_timestamps(self._mapping, self._parts[0].fields):
+            if name not in terms:
+                continue
+            if not is_japanese_trade(self._index, terms):
+                is_trade = name == "trade_date"
+                terms[name] = find_market_date(self._index, document, moment) if is_trade else moment.date()
+            text = f"{name.replace('_', ' ')} {terms[name]}, from the time {moment.isoformat()}"
+            self._notes.append(Note("derived", text))
+
+    def _note_defaults(self, mapped: MappingResult, given: ReadContext) -> Iterator[Note]:
+        currency = get_currency(mapped.document)
+        if currency and not self._security.stated_currency:
+            yield Note("assumed", f"currency {currency}, the default of {self._chosen.name}: none is stated")
+        funds = getattr(mapped.messages[-1], "funds", ())
+        if all(fund.commission.amount for fund in funds):
+            return
+        origins = read_parts(self._mapping, self._parts, given, frozenset({"funds"}), traced=True).places or {}
+        for number, fund in enumerate(funds):
+            origin = origins.get(f"funds/{number}/commission")
+            if not fund.commission.amount and (not origin or not origin.text or isinstance(origin.text, DefaultText)):
+                yield Note("assumed", f"commission 0, the default of {self._chosen.name}: none is stated")
+
+    def _note_unused(self) -> Iterator[Note]:
+        unused = (problem for part in self._parts for problem in find_unused_fields(self._mapping, part))
+        fields = dict.fromkeys(re.sub(r"\[\d+\]", "", problem.field) for problem in unused if problem.value and not _ENVELOPE.fullmatch(problem.field))
+        if fields:
+            yield Note("unread", f"no rule of {self._chosen.name} uses {', '.join(fields)}")
+
+
+def _is_firm(message: Message, role: Role, name: str) -> bool:
+    firm: Party = getattr(message, role.value)
+    return is_among(name, (firm.lei, firm.bic, firm.local.code if firm.local else None))

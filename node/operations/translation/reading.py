@@ -1,0 +1,192 @@
+"""Recognise a file's format, and read its messages into the canonical layout."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from adapters.bounded_problem import build_problem
+from adapters.errors import YakujoError
+from adapters.format import NativeMessage
+from adapters.formats.canonical_json.format import TEXT, CanonicalJson, parse_submission
+from adapters.mapping.mapping import SENDER
+from adapters.mapping.unread_content import UnreadContentGuard
+from canonical.message import Role
+from canonical.problems import Rule
+from node.onboarding.mapping_tools.message_types import (
+    FIX,
+    Standard,
+    describe_type,
+    detect_standard,
+    explain_unread,
+)
+from node.onboarding.mapping_tools.pasted_text import restore_pasted
+from node.onboarding.mapping_tools.selection import (
+    LoadedMapping,
+    NoMappingError,
+    list_shipped_mappings,
+    rank_mappings,
+    select_mapping,
+)
+from node.onboarding.mapping_tools.trial import format_value, group_parts
+from node.operations.translation.native_trade import NativeTrade
+from node.operations.translation.placeholders import ROLE_NAMES, UNNAMED, build_network
+from node.operations.translation.results import Note, Reading, Statement
+from node.operations.translation.senders import find_sender
+from node.operations.translation.table_trades import draft_table_mapping, read_table_trades
+from node.pipeline.clients.native_fields import text_at
+from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_decoded
+
+BYTES_MAX: Final = 4_000_000  # holds the ISO 20022 messages of a block with 1,000 funds
+SENDER_NOTES: Final = {
+    role: Note("assumed", f"the sender is the {name}: either side may send this") for role, name in ROLE_NAMES.items()
+}
+_CANONICAL: Final = re.compile(rb'(?:\xef\xbb\xbf)?\s*\{\s*"messages"\s*:')
+_NEXT_SUBMISSION: Final = re.compile(rb'(?<=\})\s*\n(?=\{\s*"messages")')
+
+
+def read_messages(data: bytes | str, mapping: str = "", sender: Role | None = None) -> Reading:
+    """Read a file or pasted text. sender: counts only if the messages do not show it. Raises YakujoError."""
+    raw = data.encode(errors="replace") if isinstance(data, str) else data
+    if len(raw) > BYTES_MAX:
+        raise YakujoError(f"the input has more than {BYTES_MAX:,} bytes: give a part of it")
+    return join_readings(iter_readings(raw, mapping, sender))
+
+
+def join_readings(readings: Iterable[Reading]) -> Reading:
+    """Join the readings of single messages, with each note once."""
+    parts = list(readings)
+    statements = tuple(statement for part in parts for statement in part.statements)
+    notes = [note for part in parts for note in part.notes]
+    notes += (note for statement in statements for note in _note_derived(statement))
+    problems = tuple(problem for part in parts for problem in part.problems)
+    return Reading(statements, problems, tuple(dict.fromkeys(notes)))
+
+
+def iter_readings(raw: bytes, mapping: str, sender: Role | None) -> Iterator[Reading]:
+    """Read each message of a file of any size. Raises YakujoError."""
+    if not raw.strip():
+        raise YakujoError("the input is empty: give a message")
+    if not mapping and _CANONICAL.match(raw):
+        yield from (_read_canonical(text, sender) for text in _NEXT_SUBMISSION.split(raw))
+        return
+    raw, assumptions = restore_pasted(raw)
+    yield Reading(notes=tuple(Note("assumed", text) for text in assumptions))
+    standard = detect_standard(raw)
+    if mapping:
+        candidates = [select_mapping(mapping, raw)]
+    elif not (candidates := _list_candidates(raw, standard)):
+        drafted, notes = draft_table_mapping(raw, sender)
+        readings = [*read_table_trades(raw, drafted)]
+        notes += (SENDER_NOTES[each.sender] for reading in readings for each in reading.statements)
+        yield from (Reading(notes=tuple(notes)), *readings)
+        return
+    if candidates[0].mapping.table is not None:
+        yield from read_table_trades(raw, candidates[0])
+    else:
+        yield from _read_natives(raw, candidates, standard, sender)
+
+
+def _read_canonical(raw: bytes, sender: Role | None) -> Reading:
+    [decoded] = CanonicalJson().decode(raw)
+    if decoded.problems:
+        return Reading(problems=decoded.problems)
+    # A submission may leave out its sender's own firm.
+    attempts = [parse_submission(str(decoded.fields[TEXT]), role.value, UNNAMED) for role in Role]
+    messages, problems, _ = min(attempts, key=lambda attempt: len(attempt[1]))
+    if problems:
+        return Reading(problems=problems)
+    return Reading((Statement(messages[0].author or sender or Role.BROKER, messages),))
+
+
+def _list_candidates(raw: bytes, standard: Standard | None) -> list[LoadedMapping]:
+    """List the shipped mappings for a file, the best first; none for a firm's own layout."""
+    ranked = [mapping for _, mapping in rank_mappings(raw)]
+    if standard is None:
+        is_known = ranked and not all(message.problems for message in ranked[0].decode(raw))
+        return ranked[:1] if is_known else []
+    # A mapping that accepts nothing of a message can still say what is wrong with it.
+    version = _find_fix_folder(raw) if standard is FIX else ""
+    candidates = [mapping for mapping in (*ranked, *list_shipped_mappings(standard)) if mapping.name.startswith(version)]
+    types = {message.message for message in candidates[0].decode(raw)} if not ranked else ()
+    if not ranked and not any(mapping.reads(name) for mapping in candidates for name in types):
+        raise NoMappingError(explain_unread(raw))
+    return candidates
+
+
+def _find_fix_folder(raw: bytes) -> str:
+    return {b"8=FIX.4.2": "fix42", b"8=FIXT.1.": "fix50sp2"}.get(raw[:9], "fix44")
+
+
+def _read_natives(
+    raw: bytes, candidates: Sequence[LoadedMapping], standard: Standard | None, sender: Role | None
+) -> Iterator[Reading]:
+    index = MasterDataIndex(build_network())
+    best = {candidate.mapping.message: candidate.mapping for candidate in reversed(candidates)}
+    decoded = UnreadContentGuard(candidates[0].codec, best).decode(raw)
+    readers = {
+        name: [candidate for candidate in candidates if candidate.reads(name)]
+        for name in {message.message for message in decoded}
+    }
+    first = {name: found[0] for name, found in readers.items() if found}
+    shipped = {name for name, reader in first.items() if has_shipped_party_rules(reader.mapping)}
+    restated = [restate_decoded(each, None, has_shipped_rules=each.message in shipped) for each in decoded]
+    for parts in group_parts(restated, first):
+        head = parts[0]
+        if head.message not in first or (head.problems and not head.fields):
+            yield _report_unread(head, standard)
+            continue
+        chosen, notes = _choose_mapping(head, readers[head.message], sender)
+        if chosen.mapping.is_fill(head.fields):
+            yield Reading(notes=(Note("unread", "one fill of an order: a node waits for the block's report"),))
+            continue
+        if chosen.mapping.is_information(head.fields):
+            notes.append(Note("lost", "the mark as a copy for information, which a node would only record"))
+        yield Reading(notes=(*notes, *_note_missing_parts(chosen, parts)))
+        yield NativeTrade(chosen, parts, _get_sender(chosen), index).read()
+
+
+def _report_unread(message: NativeMessage, standard: Standard | None) -> Reading:
+    """Reject what cannot be decoded. A log's other messages, such as orders, are only named."""
+    is_sound = all(problem.rule is Rule.UNSUPPORTED for problem in message.problems)
+    if standard and message.message and is_sound:
+        return Reading(notes=(Note("unread", describe_type(standard, message.message)),))
+    return Reading(problems=message.problems)
+
+
+def _choose_mapping(
+    head: NativeMessage, readers: Sequence[LoadedMapping], sender: Role | None
+) -> tuple[LoadedMapping, list[Note]]:
+    """Choose between the broker's and the asset manager's mapping, where both send a type."""
+    by_sender = dict[Role, LoadedMapping]()
+    # The shortest name is the usual mapping, and the others are its variants.
+    for reader in sorted(readers, key=lambda reader: len(reader.name)):
+        if any(rule.holds(head.fields) for rule in reader.mapping.says):
+            by_sender.setdefault(_get_sender(reader), reader)
+    if len(by_sender) < len(Role):
+        return next(iter(by_sender.values()), readers[0]), []
+    if stated := find_sender(head):
+        return by_sender[stated], []
+    # A setr.027 is a confirmation by its name, and a FIX 4.2 J an allocation.
+    usual = Role.BROKER if head.message.startswith("setr.027") else next(iter(by_sender))
+    return by_sender[sender or usual], [SENDER_NOTES[sender or usual]]
+
+
+def _get_sender(chosen: LoadedMapping) -> Role:
+    is_brokers = any(rule.to[0] == "broker/lei" and SENDER in rule.at for rule in chosen.mapping.field)
+    return Role.BROKER if is_brokers else Role.INVESTOR
+
+
+def _note_missing_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage]) -> Iterator[Note]:
+    rule = chosen.mapping.parts
+    total = text_at(parts[0], rule.total) if rule and rule.number and rule.total else ""
+    if total.isdecimal() and int(total[:9]) > len(parts):
+        yield Note("assumed", f"the block has only these {len(parts)} of {total} messages: a node waits for all")
+
+
+def _note_derived(statement: Statement) -> Iterator[Note]:
+    for fund in getattr(statement.messages[-1], "funds", ()):
+        if fund.derived:
+            values = fund.model_dump(exclude_none=True)
+            figures = ", ".join(f"{name.value} {format_value(values.get(name.value))}" for name in fund.derived)
+            yield Note("derived", f"{figures} of {fund.account.code}, from the stated figures by the default rules")
