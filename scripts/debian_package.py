@@ -19,7 +19,11 @@ from bill_of_materials import build_bill
 
 ROOT = Path(__file__).resolve().parent.parent
 PROGRAM, DOCUMENTS = "opt/yakujo", "usr/share/doc/yakujo"
-PLACES = {".container": f"{DOCUMENTS}/yakujo.container", ".sysusers": "usr/lib/sysusers.d/yakujo.conf", ".tmpfiles": "usr/lib/tmpfiles.d/yakujo.conf"}
+PLACES = {
+    ".container": f"{DOCUMENTS}/yakujo.container",
+    ".sysusers": "usr/lib/sysusers.d/yakujo.conf",
+    ".tmpfiles": "usr/lib/tmpfiles.d/yakujo.conf",
+}
 CONTROL = """\
 Package: yakujo
 Version: {version}

@@ -34,7 +34,9 @@ __all__ = [
 # ruff: noqa: PLC0415 - `python -m yakujo` imports this module for every command, and few need the pipeline
 
 
-def read(data: bytes | str, *, mapping: str = "", sender: Literal["broker", "investor"] | None = None) -> Reading:
+def read(
+    data: bytes | str, *, mapping: str = "", sender: Literal["broker", "investor"] | None = None
+) -> Reading:
     """Read a file's content, or pasted text, into canonical messages.
 
     mapping: a file or a shipped name; by default it is recognised. sender: for a table or a message that

@@ -15,7 +15,6 @@ from node.cli.map_output import (
     print_new_mapping,
 )
 from node.cli.map_translation import compare_files, translate_file
-from node.onboarding.mapping_tools.message_types import explain_unread
 from node.cli.options import (
     HERE,
     AsJson,
@@ -29,9 +28,10 @@ from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import load_client_settings
 from node.core.base.exit_codes import FOUND
 from node.onboarding.mapping_tools.check import MappingFinding, check_mapping_file
-from node.onboarding.mapping_tools.client_file import read_client_file
+from node.onboarding.mapping_tools.client_file import BYTES_MAX, read_client_file, read_input, restore_sample
 from node.onboarding.mapping_tools.examples import find_example_folders, run_example_cases
 from node.onboarding.mapping_tools.mapping_diff import diff_mappings, list_example_inputs
+from node.onboarding.mapping_tools.message_types import explain_unread
 from node.onboarding.mapping_tools.selection import (
     LoadedMapping,
     NoMappingError,
@@ -193,7 +193,8 @@ def try_(
         raise typer.Exit(translate_file(file, to, mapping, as_json=as_json))
     if other:
         raise typer.Exit(compare_files(file, other, mapping, as_json=as_json))
-    raw = read_client_file(file)
+    given = read_input(file, BYTES_MAX)
+    raw = restore_sample(given)
     mappings = load_client_mappings(client, node) if client else _find_mappings(file, raw, mapping)
     settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None
     if client and any(one.mapping.table for one in mappings.values()):
@@ -201,7 +202,9 @@ def try_(
     elif table := next((one for one in mappings.values() if one.mapping.table), None):
         found = try_stated_table(raw, table)
     else:
-        found = try_mappings(raw, mappings, load_current_state(settings) if settings else None)
+        found = try_mappings(
+            raw, mappings, load_current_state(settings) if settings else None, is_log=raw != given
+        )
     if as_json:
         print_json(found)
     else:

@@ -52,9 +52,7 @@ def _fields(message: MappingTrialMessage) -> Table:
         line = (str(field.line or ""),) if has_lines else ()
         style = "red" if field.problem else None
         value = f"{field.value} ({field.assumed} assumed)" if field.assumed else field.value
-        table.add_row(
-            *line, field.native, field.text, field.canonical, value, field.problem, style=style
-        )
+        table.add_row(*line, field.native, field.text, field.canonical, value, field.problem, style=style)
     return table
 
 

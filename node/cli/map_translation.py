@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Final
 
 import yakujo
-from adapters.errors import YakujoError
 from canonical.problems import Problem
 from node.cli.options import make_console, print_json
 from node.core.base.exit_codes import FOUND

@@ -4,13 +4,12 @@ import json
 import os
 import re
 import sys
-from collections.abc import Sequence
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
-from pydantic import BaseModel, TypeAdapter
+from pydantic import TypeAdapter
 
 from adapters.file_errors import file_owner
 from node.cli.fitted_console import FittedConsole

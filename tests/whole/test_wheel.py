@@ -1,4 +1,4 @@
-"""The built wheel holds our three packages and their data, and nothing else."""
+"""The built wheel holds our packages and their data, and nothing else."""
 
 import hashlib
 import os
@@ -35,15 +35,25 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> zipfile.ZipFile:
 def test_top_level_is_ours_alone(wheel: zipfile.ZipFile):
     """`adapters`, `canonical` and `node` are common names: nothing more is claimed in site-packages."""
     top = {name.split("/")[0] for name in wheel.namelist()}
-    assert top == {"adapters", "canonical", "node", f"yakujo-{VERSION}.data", f"yakujo-{VERSION}.dist-info"}
+    assert top == {
+        "adapters",
+        "canonical",
+        "node",
+        "yakujo",
+        f"yakujo-{VERSION}.data",
+        f"yakujo-{VERSION}.dist-info",
+    }
 
 
-@pytest.mark.parametrize("package", ["adapters", "canonical", "node"])
+@pytest.mark.parametrize("package", ["adapters", "canonical", "node", "yakujo"])
 def test_packages_are_complete(wheel: zipfile.ZipFile, package: str):
     ours = {path.relative_to(ROOT).as_posix() for path in (ROOT / package).rglob("*") if path.is_file()}
     wanted = {name for name in ours if "__pycache__" not in name}
     assert {name for name in wheel.namelist() if name.startswith(f"{package}/")} == wanted
-    is_offered = package == "canonical"  # programs may import it; the other two are Yakujo's own
+    is_offered = package in (
+        "canonical",
+        "yakujo",
+    )  # programs may import these; the other two are Yakujo's own
     assert (f"{package}/py.typed" in wanted) == is_offered
 
 
@@ -98,6 +108,30 @@ def test_the_lines_of_the_docs_install_it(wheel: zipfile.ZipFile, tmp_path: Path
     assert f"yakujo {VERSION} (commit {commit}" in done.stdout
     unit = (tmp_path / "etc" / "systemd" / "system" / "yakujo.service").read_text()
     assert f"ExecStart={tmp_path}/opt/yakujo/bin/yakujo run /srv/yakujo\n" in unit
+
+
+@pytest.mark.parametrize("source", ["wheel", "git"])
+def test_an_installation_translates_outside_the_checkout(wheel: zipfile.ZipFile, tmp_path: Path, source: str):
+    """With the dependencies of this environment. The git URL installs the last commit."""
+    environment = {**os.environ, "PYTHONPATH": sysconfig.get_path("purelib")}
+
+    def run(*command: object) -> str:
+        return subprocess.check_output([*map(str, command)], cwd=tmp_path, env=environment, text=True)
+
+    run(sys.executable, "-m", "venv", "--without-pip", "env")
+    package = wheel.filename if source == "wheel" else f"git+{ROOT.resolve().as_uri()}"
+    options = ["--no-index", "--no-deps", "--no-build-isolation", "--no-compile", "--ignore-installed"]
+    run("env/bin/python", "-m", "pip", "install", *options, package)
+    (tmp_path / "env/share/quickfix").symlink_to(f"{sys.prefix}/share/quickfix")
+    for name in ("confirmation.fix", "manager.csv"):
+        shutil.copy(tmp_path / "env/share/yakujo/conf/samples" / name, tmp_path)
+    for command in (["env/bin/yakujo"], ["env/bin/python", "-m", "yakujo"]):
+        assert ":19A::SETT//USD250110," in run(*command, "map", "try", "confirmation.fix", "--to", "mt")
+    page = (ROOT / "docs/reference/mappings.md").read_text(encoding="utf-8")
+    [example] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    printed = run("env/bin/python", "-c", f"{example}print(yakujo.__file__)")
+    assert "differs ['commission of GROWTH" in printed
+    assert str(tmp_path / "env") in printed
 
 
 def archive(wheel: Path, folder: Path) -> None:

@@ -12,7 +12,11 @@ STANDARD_INPUT = Path("-")
 
 def read_client_file(path: Path) -> bytes:
     """Return a sample's bytes; for a log, only its business messages. Raises YakujoError, OSError."""
-    raw = read_input(path, BYTES_MAX)
+    return restore_sample(read_input(path, BYTES_MAX))
+
+
+def restore_sample(raw: bytes) -> bytes:
+    """Return the messages in a log or in pasted text as they were sent. Raises YakujoError."""
     # A FIX file as it was sent is not repaired, because a link would reject its faults.
     if raw.startswith(b"8=FIX") and b"\x019=" in raw[:40]:
         return raw

@@ -42,7 +42,14 @@ _MEANINGS: Final = {  # by a pattern for the type
 
 def detect_standard(raw: bytes) -> Standard | None:
     """Return the standard that a file begins with; None for a table or an own layout."""
-    return next((standard for standard in (FIX, MT, ISO_20022) if standard.mark.search(raw[:_HEAD_BYTES])), None)
+    return next(
+        (standard for standard in (FIX, MT, ISO_20022) if standard.mark.search(raw[:_HEAD_BYTES])), None
+    )
+
+
+def split_log(raw: bytes) -> list[bytes]:
+    """Split FIX messages, which their codec takes one at a time. Any other file stays whole."""
+    return re.split(rb"(?<=\x0110=\d{3}\x01)\s*(?=8=FIX)", raw) if FIX.mark.match(raw) else [raw]
 
 
 def find_message_type(raw: bytes) -> str:

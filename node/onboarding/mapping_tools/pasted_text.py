@@ -7,12 +7,15 @@ from typing import Final, NamedTuple
 from adapters.errors import YakujoError
 from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE
 from node.onboarding.fix_tools.recorded_log import parse_fix_log, reframe
-from node.onboarding.mapping_tools.message_types import find_message_type
+from node.onboarding.mapping_tools.message_types import MT, find_message_type
 
 _SEPARATOR: Final = rb"[ ]?(?:\x01|\||\^A|<SOH>|\\x01|\\u0001|\\001|\xe2\x90\x81|;|\^)[ ]?"
 _FIX_START: Final = re.compile(rb"(?=8=FIXT?\.\d\.\d)")
+_FIX_HEAD: Final = re.compile(rb"(?s)8=FIXT?\.\d\.\d.{0,15}?(9|35)=")
 _FIX_BODY: Final = re.compile(rb"(?m)^[ \t]*(?=35=\w{1,2}(%b))" % _SEPARATOR)
-_TEXT_BLOCK: Final = re.compile(rb"\s*(?:\{4:\s*)?:16R:GENL")
+_TEXT_BLOCK: Final = re.compile(rb"(?m)(?:^|\{4:)[ \t]*:16R:GENL")
+_TEXT_BYTES: Final = 10_000  # the longest text block that SWIFT carries
+_HEAD_BYTES: Final = 4096
 _MT_TYPES: Final = {  # by a field that no later type in this table has
     rb":16R:(SUBSAFE|SUBBAL)|:28E:": "535",
     rb":22F::CAEV": "564",
@@ -44,14 +47,14 @@ def restore_pasted(pasted: bytes) -> RestoredText:
     text = pasted.removeprefix(codecs.BOM_UTF8)
     if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         text = text.decode("utf-16", "replace").encode()
-    if _TEXT_BLOCK.match(text):
-        return _restore_text_blocks(text)
-    if b"{1:F" in text[:4096]:
+    if MT.mark.search(text[:_HEAD_BYTES]):
         return RestoredText(_dedent_mt(text))
+    if _TEXT_BLOCK.search(text[:_HEAD_BYTES]):
+        return _restore_text_blocks(text)
     if _FIX_BODY.match(text.lstrip()):
         restored = _restore_fix(_FIX_BODY.sub(rb"8=FIX.4.4\1", text))
         return RestoredText(restored.raw, ("FIX 4.4, as the message has no BeginString (8)",))
-    if b"8=FIX" in text and _FIX_START.search(text):
+    if b"8=FIX" in text and _FIX_HEAD.search(text):
         return _restore_fix(text)
     return RestoredText(text.lstrip() if text is pasted and text.lstrip().startswith(b"<?xml") else pasted)
 
@@ -59,15 +62,20 @@ def restore_pasted(pasted: bytes) -> RestoredText:
 def _restore_fix(text: bytes) -> RestoredText:
     messages, notes = list[bytes](), dict[str, None]()
     faults = list[YakujoError]()
-    for piece in _FIX_START.split(text)[1:]:
+    pieces = _FIX_START.split(text)[1:]
+    for number, piece in enumerate(pieces, start=1):
+        # The last line of a piece is the timestamp of the log's next message.
+        own = piece if number == len(pieces) else piece.rsplit(b"\n", 1)[0]
         logged = parse_fix_log(piece).messages
         try:
-            messages.append(logged[0].raw if logged else _frame_fix(piece))
+            messages.append(logged[0].raw if logged else _frame_fix(own))
         except YakujoError as error:
             faults.append(error)
             continue
         if not logged or logged[0].mended:
-            notes["a message is complete, although its BodyLength (9) or CheckSum (10) is wrong or missing"] = None
+            notes[
+                "a message is complete, although its BodyLength (9) or CheckSum (10) is wrong or missing"
+            ] = None
     if not messages:
         raise faults[0]
     if faults:
@@ -97,17 +105,20 @@ def _frame_fix(text: bytes) -> bytes:
 def _restore_text_blocks(text: bytes) -> RestoredText:
     messages, notes = list[bytes](), dict[str, None]()
     address = f"{NO_BIC}XXXX"
-    for block in re.split(rb"(?=:16R:GENL)", _dedent_mt(text))[1:]:
-        kind = next((kind for mark, kind in _MT_TYPES.items() if re.search(mark, block)), None)
+    for rest in _dedent_mt(text).split(b":16R:GENL")[1:]:
+        block = b":16R:GENL" + rest
+        kind = next((kind for mark, kind in _MT_TYPES.items() if re.search(mark, block[:_TEXT_BYTES])), None)
         if kind is None:
             raise YakujoError("this text block does not show its MT type: give the message with its headers")
         body = re.split(rb"\n-\}|\n-\s*\Z", block)[0].rstrip()
-        messages.append(f"{{1:F01{address}0000000000}}{{2:I{kind}{address}N}}{{4:\n".encode() + body + b"\n-}")
+        messages.append(
+            f"{{1:F01{address}0000000000}}{{2:I{kind}{address}N}}{{4:\n".encode() + body + b"\n-}"
+        )
         notes[f"MT{kind}, by the fields of the text block"] = None
     return RestoredText(b"\n".join(messages), tuple(notes))
 
 
 def _dedent_mt(text: bytes) -> bytes:
     """Remove the indentation of a quoted message."""
-    indent = re.search(rb"\n([ \t]+):16S:GENL", text[:4096])
+    indent = re.search(rb"\n([ \t]+):16S:GENL", text[:_HEAD_BYTES])
     return text.replace(b"\n" + indent[1], b"\n") if indent else text

@@ -16,7 +16,12 @@ from adapters.mapping.rules import MappingFile
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.reading_settings import ReadingSettings
 from node.consortium.setup.settings import ClientSettings, load_client_settings
-from node.onboarding.mapping_tools.message_types import Standard, detect_standard
+from node.onboarding.mapping_tools.message_types import (
+    Standard,
+    detect_standard,
+    find_message_type,
+    split_log,
+)
 from node.onboarding.mapping_tools.stated_table import read_stated_table
 from node.pipeline.clients.settings_files import find_fallback_folder
 
@@ -157,15 +162,16 @@ def find_fitting_mappings(raw: bytes) -> dict[str, LoadedMapping]:
 
 
 def rank_mappings(raw: bytes) -> list[tuple[int, LoadedMapping]]:
-    """List the shipped mappings that understand some messages in `raw`, each with its score, the best first."""
+    """List the shipped mappings that understand messages in `raw`, with their scores, the best first."""
     standard = detect_standard(raw)
     decoded = dict[str, tuple[NativeMessage, ...]]()
+    pieces = {find_message_type(piece): piece for piece in split_log(raw)}.values()  # the last of each type
     candidates = []
     for mapping in list_shipped_mappings(standard):
         # A standard's codec reads all its message types, so the file is decoded once for all of them.
         key = f"{mapping.settings!r} {mapping.mapping.layout}"
         if key not in decoded:
-            decoded[key] = mapping.decode(raw)
+            decoded[key] = tuple(message for piece in pieces for message in mapping.decode(piece))
         candidates.append((mapping, [message for message in decoded[key] if mapping.reads(message.message)]))
     scored = [*_score(candidates, with_problems=False)] or [*_score(candidates, with_problems=True)]
     return sorted(scored, key=lambda pair: -pair[0])

@@ -40,18 +40,19 @@ from node.consortium.network.network_file import Network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.venues import YEN
-from node.pipeline.terms.market_dates import find_timestamps
-from node.pipeline.terms.stated_codes import SecurityReading
-from node.pipeline.terms.trade_rules import is_japanese_trade
 from node.core.base.output_model import OutputModel
+from node.onboarding.mapping_tools.message_types import split_log
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.market_dates import find_market_date, find_timestamps
 from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_decoded
 from node.pipeline.terms.scale import is_scale_problem
 from node.pipeline.terms.self_check import check_consistency
+from node.pipeline.terms.stated_codes import SecurityReading
 from node.pipeline.terms.trade_reader import read_trade
+from node.pipeline.terms.trade_rules import is_japanese_trade
 
 _CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # placeholder LEIs
 
@@ -99,11 +100,16 @@ class MappingTrial(OutputModel):
 
 
 def try_mappings(
-    raw: bytes, mappings: Mapping[str, LoadedMapping], network: NetworkState | Network | None = None
+    raw: bytes,
+    mappings: Mapping[str, LoadedMapping],
+    network: NetworkState | Network | None = None,
+    *,
+    is_log: bool = False,
 ) -> MappingTrial:
     """Run a file's bytes through `mappings`, keyed by native type, and report on every field.
 
     network: supplies the calendars for dates that the file omits; None for weekdays.
+    is_log: the FIX messages in `raw` were sent one by one.
     """
     directory = MasterDataIndex(network or build_placeholder_network(_OTHER, _CLIENT))
     one, *_ = mappings.values()
@@ -112,7 +118,8 @@ def try_mappings(
     shipped = [each for each in mappings.values() if has_shipped_party_rules(each.mapping)]
     decoded = [
         restate_decoded(each, one.reading, has_shipped_rules=any(own.reads(each.message) for own in shipped))
-        for each in guard.decode(raw)
+        for piece in (split_log(raw) if is_log else [raw])
+        for each in guard.decode(piece)
     ]
     for parts in group_parts(decoded, mappings):
         head = parts[0]
@@ -237,11 +244,12 @@ def _mark_defaults(
     mapped: MappingResult,
     directory: MasterDataIndex,
 ) -> Iterator[MappingTrialField]:
-    """Mark the mapping's default currency and the network's clock, or leave them out where they do not apply."""
+    """Mark a default currency and time zone, or leave them out where they do not apply."""
     mapping, terms = chosen.mapping, mapped.document.get("terms", {})
     is_stated = SecurityReading(mapping, parts, directory.securities, is_debt=False).stated_currency
     default = "" if is_stated else mapping.currency.default
-    is_japanese = bool(terms.get("instrument")) and is_japanese_trade(directory, terms)
+    is_identified = not {"isin", "japan_code"}.isdisjoint(terms.get("instrument", ()))
+    is_japanese = is_identified and is_japanese_trade(directory, terms)
     moments = {f"terms/{name}": moment for name, moment in find_timestamps(mapping, parts[0].fields)}
     for field in fields:
         changes = {}
@@ -252,10 +260,13 @@ def _mark_defaults(
             else:
                 changes = {"assumed": default}
         elif field.value and field.canonical in moments:
-            if is_japanese or not mapped.problems:
-                changes = {"value": format_value(_value_at(mapped.document, field.canonical)), "assumed": "time zone"}
+            if is_japanese:
+                changes = {"assumed": directory.network.time_zone}
             else:
-                changes = {"value": moments[field.canonical].date().isoformat(), "assumed": "time zone"}
+                moment, stated = moments[field.canonical], field.text.removesuffix(" Asia/Tokyo")
+                is_placed = is_stated and field.canonical == "terms/trade_date"
+                day = find_market_date(directory, mapped.document, moment) if is_placed else moment.date()
+                changes = {"text": stated, "value": day.isoformat(), "assumed": "time zone"}
         yield field.model_copy(update=changes) if changes else field
 
 

@@ -1,5 +1,6 @@
 """Read, write and compare messages without a node, for `import yakujo` and `yakujo map try`.
 
+mappings/        the few directions of shipped mappings that a node has no use for
 results          what the three functions return, and their notes
 placeholders     stand-ins for the firms, securities and markets that a node has in its master data
 senders          which side has sent a message, and the BICs that only a node would check

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from canonical.identifiers import FundAccount, Instrument, Party
+from canonical.identifiers import FundAccount, Instrument, Link, LinkKind, Party
 from canonical.message import Message, Role
 from canonical.settlement.annotations import list_parts
 from canonical.trade import Terms
@@ -33,8 +33,9 @@ class CommonCodes:
         for message in trades:
             for code in _iter_other_codes(message):
                 self._isins[build_isin(code)].add(_get_isin(message.terms))
+        self._presumed = self._presume_isins(trades)
         self._settlement_dates = {
-            (self._identify(message.terms), message.terms.trade_date): message.terms.settlement_date
+            (self._choose_isin(message.terms), message.terms.trade_date): message.terms.settlement_date
             for message in trades
             if message.terms.settlement_date != NO_DATE
         }
@@ -46,30 +47,48 @@ class CommonCodes:
         return copy_network(
             network,
             institutions=tuple(replace(firm, delegations=served) for firm in network.institutions),
-            funds=tuple(FundEntry(investor=LEIS[Role.INVESTOR], account=fund) for fund in self._funds.values()),
+            funds=tuple(
+                FundEntry(investor=LEIS[Role.INVESTOR], account=fund) for fund in self._funds.values()
+            ),
         )
 
-    def restate(self, message: Message) -> Message:
-        """Return a message in the codes of that network."""
+    def restate(self, message: Message, *, as_one_order: bool) -> Message:
+        """Return a message in the codes of that network. as_one_order: pair it, whatever it cites."""
         changes: dict[str, Any] = {role.value: Party(lei=LEIS[role]) for role in Role}
+        if as_one_order:
+            changes["links"] = (Link(kind=LinkKind.CLIENT_ORDER, value="PLACEHOLDER"),)
         if message.replaces and message.replaces not in self._references:
             changes["replaces"] = None
             self.notes.append(Note("assumed", f"{message.reference} is new: no file has {message.replaces}"))
         for name in ("allocations", "funds"):
             if parts := getattr(message, name, ()):
-                changes[name] = tuple(replace(part, account=self._funds[fold_code(part.account.code)]) for part in parts)
+                changes[name] = tuple(
+                    replace(part, account=self._funds[fold_code(part.account.code)]) for part in parts
+                )
         if isinstance(message, TradeMessage):
             changes["terms"] = self._restate_terms(message.terms)
         return message.model_copy(update=changes)
 
     def _restate_terms(self, terms: Terms) -> Terms:
-        isin, settles = self._identify(terms), terms.settlement_date
+        isin, settles = self._choose_isin(terms), terms.settlement_date
         if settles == NO_DATE:
             settles = self._settlement_dates.get((isin, terms.trade_date), terms.trade_date)
             self.notes.append(Note("assumed", "the settlement dates are equal, since a side states none"))
         return replace(terms, instrument=Instrument(isin=isin), settlement_date=settles)
 
-    def _identify(self, terms: Terms) -> str:
+    def _presume_isins(self, trades: Sequence[TradeMessage]) -> dict[str, str]:
+        """Take an unknown code for the only ISIN in the files, so that at least the figures are compared."""
+        isins = sorted(
+            {self.identify(message.terms) for message in trades}, key=lambda isin: isin[:2] != NO_COUNTRY
+        )
+        is_unknown = [isin.startswith(NO_COUNTRY) for isin in isins]
+        return {isins[0]: isins[1]} if is_unknown == [True, False] else {}
+
+    def _choose_isin(self, terms: Terms) -> str:
+        isin = self.identify(terms)
+        return self._presumed.get(isin, isin)
+
+    def identify(self, terms: Terms) -> str:
         """Return the ISIN that a message states, or the only one that another message has for its code."""
         own = _get_isin(terms)
         others = self._isins.get(own, set()) - {own}
@@ -82,7 +101,9 @@ class CommonCodes:
 
 def _get_isin(terms: Terms) -> str:
     instrument = terms.instrument
-    return instrument.isin or build_isin(instrument.codes[0].code if instrument.codes else instrument.japan_code or "")
+    return instrument.isin or build_isin(
+        instrument.codes[0].code if instrument.codes else instrument.japan_code or ""
+    )
 
 
 def _iter_other_codes(message: TradeMessage) -> Iterator[str]:

@@ -2,21 +2,23 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from decimal import Decimal
 from typing import Final
 
 from canonical.amounts import plain, total
 from canonical.diagnosis.cause import Diagnosis
 from canonical.difference_words import explained
-from canonical.message import Message, Role
+from canonical.message import AllocationInstruction, Message, Role
 from canonical.release.comparison import compare_terms
-from canonical.result import Difference, Result, TradeStatus
+from canonical.result import Difference, Result, Status, TradeStatus, is_settlement_detail, is_told_alone
 from canonical.settlement.annotations import list_parts
 from node.operations.rehearsal.stand_in import TradeMessage, get_sender, list_current_results
+from node.operations.translation.common_codes import CommonCodes
 from node.operations.translation.placeholders import BICS
 from node.operations.translation.results import ComparedTrade, FieldDifference, Verdict
 from node.pipeline.history.sides import iter_open_sides, list_messages_in_force, load_side
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.tables.stated_master_data import NO_COUNTRY
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.trade_ids import resolve_trade_id
 
@@ -27,9 +29,13 @@ _LACKS_FUND: Final = "only one side has this fund; a node would also know a brok
 class ComparedTrades:
     """Follows a dry run. originals: its messages as they were read, with their own firms."""
 
-    def __init__(self, run: DryRun, originals: Sequence[Message]) -> None:
-        self._run = run
-        self._originals = {(message.kind, message.reference): message for message in originals}
+    def __init__(self, run: DryRun, originals: Sequence[Message], codes: CommonCodes) -> None:
+        self._run, self._codes = run, codes
+        self._originals = {
+            (message.kind, message.reference): message
+            for message in originals
+            if isinstance(message, TradeMessage)
+        }
         self._seen = set[str]()
         self._by_fund = defaultdict[str, dict[str, list[FieldDifference]]](dict)
 
@@ -71,17 +77,29 @@ class ComparedTrades:
         firms = [*self._compare_firms(sides)]
         broker, investor = (_sum_funds(sides[role]) for role in Role)
         differences = [*firms, *_explain(result.block.differences, result.diagnosis, None)]
-        missing = []
+        of_block = {(each.field, each.broker, each.investor) for each in differences}
+        missing = [*self._compare_presumed_securities(sides)]
         for fund in broker | investor:
-            differences += (found := self._by_fund[result.trade].get(fund, ()))
+            found = self._by_fund[result.trade].get(fund, ())
+            differences += (
+                each for each in found if (each.field, each.broker, each.investor) not in of_block
+            )
             if broker and not found and not (fund in broker and fund in investor):
-                missing.append(FieldDifference(fund, "quantity", broker.get(fund, ""), investor.get(fund, ""), _LACKS_FUND))
+                missing.append(
+                    FieldDifference(
+                        fund, "quantity", broker.get(fund, ""), investor.get(fund, ""), _LACKS_FUND
+                    )
+                )
+        # The matching compares an average price only once the broker's funds make up the block.
+        if missing and result.block.status is Status.UNMATCHED:
+            prices = (each for each in _compare_outlines(sides) if each.field in ("price", "currency"))
+            missing += (replace(each, explanation="not matched until all funds are there") for each in prices)
         verdict: Verdict
         # The dry run has only two firms. A node would never bring these messages together.
         if firms:
             verdict = "unpaired"
         elif result.status is TradeStatus.MATCH_AGREED:
-            verdict = "agreed"
+            verdict = "incomplete" if missing else "agreed"
         elif result.status is not TradeStatus.PENDING or differences:
             verdict = "differs"
         else:
@@ -101,6 +119,9 @@ class ComparedTrades:
             elif is_single_pair:
                 sides |= lone.popitem()[1]
                 differences = [*_compare_outlines(sides)]
+            differences = [
+                replace(each, explanation="the matching pairs trades by this") for each in differences
+            ]
             yield self._build_trade(sides, "unpaired", differences)
 
     def _compare_firms(self, sides: _Sides) -> Iterator[FieldDifference]:
@@ -114,33 +135,63 @@ class ComparedTrades:
                     names = ", ".join(sorted(broker)), ", ".join(sorted(investor))
                     yield FieldDifference("", role.value, *names, "the two sides name different firms")
 
-    def _get_original(self, message: TradeMessage) -> Message:
+    def _compare_presumed_securities(self, sides: _Sides) -> Iterator[FieldDifference]:
+        """Report codes that the dry run has taken for one security, without evidence in the messages."""
+        if len({own[0].terms.instrument.isin for own in sides.values()}) > 1:
+            return  # the matching reports these
+        stated = [self._get_original(sides[role][0]).terms for role in Role]
+        if len(set(map(self._codes.identify, stated))) > 1:
+            broker, investor = (
+                terms.instrument.isin or terms.instrument.japan_code or "" for terms in stated
+            )
+            yield FieldDifference(
+                "", "instrument", broker, investor, "not compared: a node looks the code up"
+            )
+
+    def _get_original(self, message: TradeMessage) -> TradeMessage:
         return self._originals.get((message.kind, message.reference), message)
 
-    def _build_trade(self, sides: _Sides, verdict: Verdict, differences: Sequence[FieldDifference]) -> ComparedTrade:
+    def _build_trade(
+        self, sides: _Sides, verdict: Verdict, differences: Sequence[FieldDifference]
+    ) -> ComparedTrade:
         messages = sides.get(Role.INVESTOR) or sides[Role.BROKER]
         terms, figures = messages[0].terms, _outline(messages)
-        description = f"{terms.side.value} {figures['quantity']} of {terms.instrument.isin} on {terms.trade_date}"
-        broker, investor = (tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role)
+        description = (
+            f"{terms.side.value} {figures['quantity']} of {terms.instrument.isin} on {terms.trade_date}"
+        )
+        broker, investor = (
+            tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role
+        )
         return ComparedTrade(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
 
 
-def _explain(differences: tuple[Difference, ...], diagnosis: Diagnosis | None, fund: str | None) -> list[FieldDifference]:
+def _explain(
+    differences: tuple[Difference, ...], diagnosis: Diagnosis | None, fund: str | None
+) -> list[FieldDifference]:
     found = []
     for difference in explained(differences, diagnosis, fund):
+        # A node takes settlement details that a message lacks from the SSIs.
+        if is_told_alone(difference) and not (difference.broker and difference.investor):
+            continue
         explanation = difference.explanation
         if difference.expected is not None:
             explanation = f"the rest of the trade gives {difference.expected}"
+        elif is_told_alone(difference):
+            explanation = "it does not prevent the match" + (
+                ", but can fail settlement" if is_settlement_detail(difference) else ""
+            )
         elif difference.within:
             explanation = f"within tolerance: {difference.holds} applies"
-        found.append(FieldDifference(fund or "", difference.field, difference.broker, difference.investor, explanation))
+        found.append(
+            FieldDifference(fund or "", difference.field, difference.broker, difference.investor, explanation)
+        )
     return found
 
 
 def _sum_funds(messages: Sequence[TradeMessage]) -> dict[str, str]:
     """Return each fund's quantity. An asset manager's figures repeat its allocation."""
     kinds = [message.kind for message in messages if list_parts(message)]
-    quantities = defaultdict(list)
+    quantities = defaultdict[str, list[Decimal]](list)
     for message in messages:
         for part in list_parts(message) if message.kind in kinds[:1] else ():
             quantities[part.account.code].append(part.quantity)
@@ -155,6 +206,7 @@ def _outline(messages: Sequence[TradeMessage]) -> dict[str, str]:
         "quantity": plain(total(part.quantity for part in parts)),
         "price": plain(parts[0].price.value),
         "currency": parts[0].price.currency,
+        **{"investor_block": each.reference for each in messages if isinstance(each, AllocationInstruction)},
         **{link.kind.value: link.value for message in messages for link in message.links},
     }
 

@@ -1,44 +1,36 @@
-"""Match a broker's and an asset manager's messages in a dry run, as a rehearsal does, under the default rules."""
+"""Match both sides' messages in a dry run, as a rehearsal does, under the default rules."""
 
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC
 from typing import Final
 
 from adapters.clock import current_time
 from adapters.errors import YakujoError
-from canonical.amounts import plain, total
-from canonical.difference_words import explained
-from canonical.message import Role
 from canonical.problems import Problem
-from canonical.release.comparison import compare_terms
-from canonical.result import Result, TradeStatus
-from canonical.settlement.annotations import list_parts
 from node.consortium.network_state.state import NetworkState
 from node.core.store.store import fetch_all
-from node.operations.rehearsal.stand_in import TradeMessage, get_sender, group_open_trades, list_current_results
 from node.operations.translation.common_codes import CommonCodes
 from node.operations.translation.compared_trades import ComparedTrades
-from node.operations.translation.placeholders import BICS, LEIS, OPPOSITE, ROLE_NAMES
+from node.operations.translation.placeholders import LEIS, OPPOSITE, ROLE_NAMES
 from node.operations.translation.reading import SENDER_NOTES, read_messages
 from node.operations.translation.results import (
     ComparedTrade,
     Comparison,
-    FieldDifference,
     Note,
     Reading,
     Statement,
-    Verdict,
 )
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.preview.dry_run import DryRun, scratch_run
+from node.pipeline.preview.dry_run import scratch_run
 
 MESSAGES_MAX: Final = 2000
 _FILES: Final = ("first file", "second file")
 _REJECTED: Final = "SELECT problems, codes FROM refused ORDER BY rowid"
-_RULES_NOTE: Final = Note("assumed", "the default rules, without the tariffs and tolerances that two firms sign")
+_RULES_NOTE: Final = Note(
+    "assumed", "the default rules, without the tariffs and tolerances that two firms sign"
+)
 
 
 def read_sides(first: Reading | bytes | str, second: Reading | bytes | str) -> list[Reading]:
@@ -64,24 +56,46 @@ def compare_readings(first: Reading, second: Reading) -> Comparison:
     problems, notes = list[Problem](), list[Note]()
     for name, reading in zip(_FILES, (first, second), strict=True):
         notes += (replace(note, text=f"{note.text} ({name})") for note in reading.notes)
-        problems += (problem.model_copy(update={"text": f"{problem.text} ({name})"}) for problem in reading.problems)
+        problems += (
+            problem.model_copy(update={"text": f"{problem.text} ({name})"}) for problem in reading.problems
+        )
     if not (first.statements and second.statements):
         return Comparison((), tuple(problems), tuple(notes))
     statements = [*first.statements, *second.statements]
     if len({statement.sender for statement in statements}) == 1:
         own = statements[0].sender
-        raise YakujoError(f"both files are the {ROLE_NAMES[own]}'s: give one of the {ROLE_NAMES[OPPOSITE[own]]}")
+        raise YakujoError(
+            f"both files are the {ROLE_NAMES[own]}'s: give one of the {ROLE_NAMES[OPPOSITE[own]]}"
+        )
     if len(statements) > MESSAGES_MAX:
         raise YakujoError(f"the files have more than {MESSAGES_MAX:,} messages: compare a part of them")
     codes = CommonCodes([*first.messages, *second.messages])
+    trades, rejections = _match(statements, codes, as_one_order=False)
+    # Two files with one trade each are meant to be the same, so their figures are of interest too.
+    if len(trades) == 1 and trades[0].verdict == "unpaired":
+        forced, _ = _match(statements, codes, as_one_order=True)
+        known = {difference.field for difference in trades[0].differences}
+        further = [each for trade in forced for each in trade.differences if each.field not in known]
+        trades = [replace(trades[0], differences=(*trades[0].differences, *further))]
+    return Comparison(
+        (*trades,), (*problems, *rejections), tuple(dict.fromkeys((*notes, *codes.notes, _RULES_NOTE)))
+    )
+
+
+def _match(
+    statements: Sequence[Statement], codes: CommonCodes, *, as_one_order: bool
+) -> tuple[list[ComparedTrade], list[Problem]]:
     network = codes.build_network()
     with scratch_run(NetworkState(network), network.members[0].sp, {}, current_time(UTC).date()) as run:
-        compared = ComparedTrades(run, [*first.messages, *second.messages])
+        compared = ComparedTrades(run, Reading(tuple(statements)).messages, codes)
         # A response needs the message that it answers.
         for statement in sorted(statements, key=lambda each: hasattr(each.messages[0], "answers")):
-            messages = tuple(map(codes.restate, statement.messages))
+            messages = tuple(
+                codes.restate(message, as_one_order=as_one_order) for message in statement.messages
+            )
             run.receive(staff_name(LEIS[statement.sender]), encode_staff_messages(messages))
             compared.take_results()
-        problems += (problem for row in fetch_all(run.connection, _REJECTED) for problem in load_problems(*row))
-        trades = tuple(compared.describe())
-    return Comparison(trades, tuple(problems), tuple(dict.fromkeys((*notes, *codes.notes, _RULES_NOTE))))
+        rejections = [
+            problem for row in fetch_all(run.connection, _REJECTED) for problem in load_problems(*row)
+        ]
+        return [*compared.describe()], rejections

@@ -2,8 +2,8 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from functools import partial
+from itertools import product
 
 from adapters.format import NativeMessage
 from adapters.mapping.capacities import read_capacities
@@ -26,19 +26,23 @@ from adapters.mapping.security_codes import IDENTIFIED_ISIN
 from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.mapping.tax_default import DefaultText
 from adapters.mapping.unused_fields import find_unused_fields
+from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import Party, short_form
 from canonical.message import Message, Role
 from canonical.problems import Problem, Rule
 from canonical.settlement.participants import is_among
+from node.consortium.securities.markets import JAPAN, list_countries
 from node.consortium.securities.resolver import ISIN, StatedFacts, find_foreign_sign
+from node.consortium.securities.venues import YEN
 from node.onboarding.mapping_tools.pasted_text import NO_BIC
 from node.onboarding.mapping_tools.selection import LoadedMapping
-from node.onboarding.mapping_tools.trial import apply_mapping, format_value
+from node.onboarding.mapping_tools.trial import apply_mapping
 from node.operations.translation.placeholders import LEIS, NO_DATE, OPPOSITE, UNNAMED, build_isin, note_isin
 from node.operations.translation.results import Note, Reading, Statement
 from node.operations.translation.senders import find_firm
+from node.pipeline.clients.native_fields import text_at
 from node.pipeline.terms.as_stated import note_as_stated
-from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.terms.market_dates import find_market_date, find_timestamps
 from node.pipeline.terms.security_kind import detect_security_kind, mark_units
 from node.pipeline.terms.security_lookup import get_currency, list_codes
@@ -47,7 +51,8 @@ from node.pipeline.terms.stated_codes import SecurityReading
 from node.pipeline.terms.trade_reader import read_trade
 from node.pipeline.terms.trade_rules import is_japanese_trade
 
-_ENVELOPE = re.compile(r"8|34|49|52|56|1128|(header|AppHdr)/.*")
+# The envelope, and the party that `restate_decoded` has moved.
+_READ_ELSEWHERE = re.compile(r"8|34|49|52|56|1128|.*/option|(header|AppHdr|ConfPties/TradBnfcryPty)/.*")
 
 
 class NativeTrade:
@@ -67,15 +72,20 @@ class NativeTrade:
         mapped = read_trade(self._index, mapping, parts, given, self._apply)
         mapped = check_consistency(mapping, parts, mapped, partial(locate_problems, mapping, parts, given))
         if mapped.problems:
-            return Reading(problems=mapped.problems)
+            # Decimals were judged by the mapping's default currency, which a broken message need not have.
+            is_stated = self._security.stated_currency in MINOR_UNITS
+            causes = tuple(each for each in mapped.problems if is_stated or each.rule is not Rule.DECIMALS)
+            return Reading(problems=causes or mapped.problems)
         if not mapped.messages:
-            text = "an order's status or a partial fill: a node waits for the report that completes the order"
+            text = "a status or a partial fill, which states no completed trade"
             return Reading(notes=(Note("unread", text),))
         messages = annotate_settlement(mapping, parts, mapped.messages, _is_firm, keeps_details=True)
         messages = read_carried_fields(mapping, parts, messages)
         messages = tuple(read_capacities(mapping.format, parts, message) for message in messages)
         messages = note_as_stated(self._index, mapping.format, parts, mapped, messages)
-        messages = mark_units(messages, detect_security_kind(mapping, parts, messages), self._index.securities)
+        messages = mark_units(
+            messages, detect_security_kind(mapping, parts, messages), self._index.securities
+        )
         notes = (*self._notes, *self._note_defaults(mapped, given), *self._note_unused())
         return Reading((Statement(self._sender, messages),), notes=notes)
 
@@ -107,7 +117,8 @@ class NativeTrade:
         # The canonical layout has a place for a Japanese code. Hong Kong and Taiwan have four digits too.
         market, venue = security.markets
         facts = StatedFacts(market=market, venue=venue, currency=security.stated_currency)
-        if "japan_code" in instrument and not find_foreign_sign(security.codes, facts):
+        may_be_tokyo = facts.currency == YEN or not facts.place or JAPAN in list_countries(facts.place)
+        if "japan_code" in instrument and may_be_tokyo and not find_foreign_sign(security.codes, facts):
             self._notes.append(Note("assumed", f"{instrument['japan_code']} is a Japanese security code"))
             return ""
         return next((code.code for code in (*security.codes, *list_codes(instrument))), "")
@@ -124,14 +135,16 @@ class NativeTrade:
         if not lacks_date:
             return problems
         if "settlement_date" in terms:
-            text = f"settlement date {terms['settlement_date']}, by the shipped calendar of the security's market"
+            text = f"settlement date {terms['settlement_date']}, by its market's shipped calendar"
             self._notes.append(Note("derived", text))
             return problems
         terms["settlement_date"] = NO_DATE
         text = f"settlement date {NO_DATE}: none is stated, and a node counts it by the market's calendar"
         self._notes.append(Note("placeholder", text))
         return [
-            problem for problem in problems if (problem.path, problem.rule) != ("terms.settlement_date", Rule.REQUIRED)
+            problem
+            for problem in problems
+            if (problem.path, problem.rule) != ("terms.settlement_date", Rule.REQUIRED)
         ]
 
     def _name_firms(self, document: Tree) -> None:
@@ -142,7 +155,11 @@ class NativeTrade:
                 for name, code in document.get(role.value, {}).items()
                 if not str(code).startswith((LEIS[role], NO_BIC))
             }
-            if not stated:
+            # Published samples often have a mask in the header, which names nobody.
+            is_masked = stated == {"bic": text_at(self._parts[0], "header/receiver")} and not try_validate(
+                Party, stated
+            )
+            if not stated or is_masked:
                 firm = find_firm(self._parts[0], role, self._sender) or UNNAMED
                 stated = firm.model_dump(exclude_none=True)
             document[role.value] = stated
@@ -163,17 +180,25 @@ class NativeTrade:
         if currency and not self._security.stated_currency:
             yield Note("assumed", f"currency {currency}, the default of {self._chosen.name}: none is stated")
         funds = getattr(mapped.messages[-1], "funds", ())
-        if all(fund.commission.amount for fund in funds):
+        if not funds:
             return
-        origins = read_parts(self._mapping, self._parts, given, frozenset({"funds"}), traced=True).places or {}
-        for number, fund in enumerate(funds):
-            origin = origins.get(f"funds/{number}/commission")
-            if not fund.commission.amount and (not origin or not origin.text or isinstance(origin.text, DefaultText)):
-                yield Note("assumed", f"commission 0, the default of {self._chosen.name}: none is stated")
+        origins = (
+            read_parts(self._mapping, self._parts, given, frozenset({"funds"}), traced=True).places or {}
+        )
+        for (number, fund), name in product(enumerate(funds), ("commission", "consumption_tax")):
+            origin = origins.get(f"funds/{number}/{name}")
+            is_stated = origin and origin.text and not isinstance(origin.text, DefaultText)
+            if not is_stated and not getattr(fund, name).amount:
+                yield Note("assumed", f"{name.replace('_', ' ')} 0, the default of {self._chosen.name}")
 
     def _note_unused(self) -> Iterator[Note]:
-        unused = (problem for part in self._parts for problem in find_unused_fields(self._mapping, part))
-        fields = dict.fromkeys(re.sub(r"\[\d+\]", "", problem.field) for problem in unused if problem.value and not _ENVELOPE.fullmatch(problem.field))
+        fields = dict[str, None]()
+        for part in self._parts:
+            for unused in find_unused_fields(self._mapping, part):
+                place = re.sub(r"\[\d+\]", "", unused.field)
+                is_repeated = "/" in place and part.fields.get(place.rpartition("/")[2]) == unused.value
+                if unused.value and not is_repeated and not _READ_ELSEWHERE.fullmatch(place):
+                    fields[place] = None
         if fields:
             yield Note("unread", f"no rule of {self._chosen.name} uses {', '.join(fields)}")
 

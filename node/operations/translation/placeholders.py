@@ -24,7 +24,7 @@ _LEI_STEMS: Final = {Role.BROKER: "PLACEHOLDERBROKER0", Role.INVESTOR: "PLACEHOL
 LEIS: Final = {role: stem + calc_check_digits(stem) for role, stem in _LEI_STEMS.items()}
 BICS: Final = {Role.BROKER: "XXXXAQB0", Role.INVESTOR: "XXXXAQM0"}  # the last 0 marks a BIC for tests
 UNNAMED: Final = Party(local=LocalCode(code="UNKNOWN", issuer="PLACEHOLDER"))
-NO_DATE: Final = date.max
+NO_DATE: Final = date(2099, 12, 31)  # mappings reject far later years
 
 
 @cache

@@ -1,14 +1,17 @@
 """Recognise a file's format, and read its messages into the canonical layout."""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
 from typing import Final
 
-from adapters.bounded_problem import build_problem
 from adapters.errors import YakujoError
 from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import TEXT, CanonicalJson, parse_submission
 from adapters.mapping.mapping import SENDER
+from adapters.mapping.multipart import is_head
 from adapters.mapping.unread_content import UnreadContentGuard
 from canonical.message import Role
 from canonical.problems import Rule
@@ -18,6 +21,7 @@ from node.onboarding.mapping_tools.message_types import (
     describe_type,
     detect_standard,
     explain_unread,
+    split_log,
 )
 from node.onboarding.mapping_tools.pasted_text import restore_pasted
 from node.onboarding.mapping_tools.selection import (
@@ -38,8 +42,12 @@ from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_decoded
 
 BYTES_MAX: Final = 4_000_000  # holds the ISO 20022 messages of a block with 1,000 funds
+OWN_MAPPINGS: Final = Path(__file__).with_name("mappings")
+_FIX_FOLDERS: Final = {"FIX.4.2": "fix42", "FIX.4.4": "fix44", "FIXT.1.1": "fix50sp2"}
+_SAMPLE_BYTES: Final = 20_000
 SENDER_NOTES: Final = {
-    role: Note("assumed", f"the sender is the {name}: either side may send this") for role, name in ROLE_NAMES.items()
+    role: Note("assumed", f"the sender is the {name}: either side may send this")
+    for role, name in ROLE_NAMES.items()
 }
 _CANONICAL: Final = re.compile(rb'(?:\xef\xbb\xbf)?\s*\{\s*"messages"\s*:')
 _NEXT_SUBMISSION: Final = re.compile(rb'(?<=\})\s*\n(?=\{\s*"messages")')
@@ -101,21 +109,42 @@ def _read_canonical(raw: bytes, sender: Role | None) -> Reading:
 
 def _list_candidates(raw: bytes, standard: Standard | None) -> list[LoadedMapping]:
     """List the shipped mappings for a file, the best first; none for a firm's own layout."""
-    ranked = [mapping for _, mapping in rank_mappings(raw)]
     if standard is None:
-        is_known = ranked and not all(message.problems for message in ranked[0].decode(raw))
-        return ranked[:1] if is_known else []
-    # A mapping that accepts nothing of a message can still say what is wrong with it.
-    version = _find_fix_folder(raw) if standard is FIX else ""
-    candidates = [mapping for mapping in (*ranked, *list_shipped_mappings(standard)) if mapping.name.startswith(version)]
-    types = {message.message for message in candidates[0].decode(raw)} if not ranked else ()
-    if not ranked and not any(mapping.reads(name) for mapping in candidates for name in types):
+        copies = map(_load_own, ("confirmation", "notice"))
+        ranked = (mapping for _, mapping in rank_mappings(raw))
+        for mapping in (*(copy for copy in copies if _has_headings(raw, copy)), *ranked):
+            if not all(message.problems for message in mapping.decode(raw)):
+                return [mapping]
+        return []
+    candidates = _list_fix_mappings(raw) if standard is FIX else [*list_shipped_mappings(standard)]
+    types = {message.message for piece in split_log(raw) for message in candidates[0].decode(piece)}
+    if not any(mapping.reads(name) for mapping in candidates for name in types):
         raise NoMappingError(explain_unread(raw))
-    return candidates
+    # The shortest name is a type's usual mapping, and the others are its variants.
+    return sorted(candidates, key=lambda mapping: len(mapping.name))
 
 
-def _find_fix_folder(raw: bytes) -> str:
-    return {b"8=FIX.4.2": "fix42", b"8=FIXT.1.": "fix50sp2"}.get(raw[:9], "fix44")
+@cache
+def _load_own(name: str) -> LoadedMapping:
+    return replace(select_mapping(str(OWN_MAPPINGS / f"{name}.toml")), name=name)
+
+
+def _has_headings(raw: bytes, copy: LoadedMapping) -> bool:
+    layout = copy.mapping.layout
+    headings = ",".join(name for name in layout["columns"] if name not in layout["occasional"])
+    return any(headings.encode(encoding) in raw[:_SAMPLE_BYTES] for encoding in ("utf-8", layout["encoding"]))
+
+
+def _list_fix_mappings(raw: bytes) -> list[LoadedMapping]:
+    """List the mappings of the first message's version, for a session that has named it at its logon."""
+    version = raw[2:20].partition(b"\x01")[0].decode(errors="replace")
+    if version not in _FIX_FOLDERS:
+        raise NoMappingError(
+            f"{version} is not read: BeginString (8) must be one of {', '.join(_FIX_FOLDERS)}"
+        )
+    shipped = list_shipped_mappings(FIX._replace(folders=_FIX_FOLDERS[version]))
+    wanted = {"begin_string": version, "in_session": True}
+    return [mapping for mapping in shipped if mapping.settings.model_dump(include=set(wanted)) == wanted]
 
 
 def _read_natives(
@@ -123,7 +152,8 @@ def _read_natives(
 ) -> Iterator[Reading]:
     index = MasterDataIndex(build_network())
     best = {candidate.mapping.message: candidate.mapping for candidate in reversed(candidates)}
-    decoded = UnreadContentGuard(candidates[0].codec, best).decode(raw)
+    guard = UnreadContentGuard(candidates[0].codec, best)
+    decoded = [message for piece in split_log(raw) for message in guard.decode(piece)]
     readers = {
         name: [candidate for candidate in candidates if candidate.reads(name)]
         for name in {message.message for message in decoded}
@@ -131,19 +161,62 @@ def _read_natives(
     first = {name: found[0] for name, found in readers.items() if found}
     shipped = {name for name, reader in first.items() if has_shipped_party_rules(reader.mapping)}
     restated = [restate_decoded(each, None, has_shipped_rules=each.message in shipped) for each in decoded]
-    for parts in group_parts(restated, first):
+    for parts in _join_uncounted(group_parts(restated, first), first):
         head = parts[0]
         if head.message not in first or (head.problems and not head.fields):
             yield _report_unread(head, standard)
             continue
         chosen, notes = _choose_mapping(head, readers[head.message], sender)
         if chosen.mapping.is_fill(head.fields):
-            yield Reading(notes=(Note("unread", "one fill of an order: a node waits for the block's report"),))
+            yield Reading(
+                notes=(Note("unread", "one fill of an order: a node waits for the block's report"),)
+            )
             continue
         if chosen.mapping.is_information(head.fields):
             notes.append(Note("lost", "the mark as a copy for information, which a node would only record"))
         yield Reading(notes=(*notes, *_note_missing_parts(chosen, parts)))
-        yield NativeTrade(chosen, parts, _get_sender(chosen), index).read()
+        yield _read_parts(chosen, parts, index)
+
+
+def _join_uncounted(
+    groups: Iterable[list[NativeMessage]], readers: Mapping[str, LoadedMapping]
+) -> list[list[NativeMessage]]:
+    """Add the messages of funds that have no number to the block's message before them."""
+    joined, blocks = list[list[NativeMessage]](), dict[str, list[NativeMessage]]()
+    for parts in groups:
+        rule = readers[parts[0].message].mapping.parts if parts[0].message in readers else None
+        key = text_at(parts[0], rule.key) if rule and rule.head_lacks else ""
+        if key in blocks:
+            blocks[key] += parts
+            continue
+        if rule and key and is_head(rule, parts[0]):
+            blocks[key] = parts
+        joined.append(parts)
+    return joined
+
+
+def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: MasterDataIndex) -> Reading:
+    """Read a message. A setr.027 may lack amounts, its funds' messages, or its block's."""
+    sender, rule = _get_sender(chosen), chosen.mapping.parts
+    reading = NativeTrade(chosen, parts, sender, index).read()
+    if rule is None or not rule.head_lacks:
+        return reading
+    if sender is Role.INVESTOR:
+        if not reading.problems or any(
+            name in part.fields for part in parts for name in ("SttlmAmt", "OthrAmts")
+        ):
+            return reading
+        reading = NativeTrade(_load_own("setr.027.quantities"), parts, sender, index).read()
+        note = Note("assumed", "an allocation without amounts: a node needs SttlmAmt in a setr.027")
+        return replace(reading, notes=(*reading.notes, note))
+    is_block = [is_head(rule, part) for part in parts]
+    if all(is_block):
+        return NativeTrade(_load_own("setr.027.notice"), parts, sender, index).read()
+    if any(is_block) or not reading.messages:
+        return reading
+    # The sum of these funds need not be the whole block.
+    confirmation = reading.messages[-1].model_copy(update={"block": None})
+    return replace(reading, statements=(Statement(sender, (confirmation,)),))
 
 
 def _report_unread(message: NativeMessage, standard: Standard | None) -> Reading:
@@ -159,8 +232,7 @@ def _choose_mapping(
 ) -> tuple[LoadedMapping, list[Note]]:
     """Choose between the broker's and the asset manager's mapping, where both send a type."""
     by_sender = dict[Role, LoadedMapping]()
-    # The shortest name is the usual mapping, and the others are its variants.
-    for reader in sorted(readers, key=lambda reader: len(reader.name)):
+    for reader in readers:
         if any(rule.holds(head.fields) for rule in reader.mapping.says):
             by_sender.setdefault(_get_sender(reader), reader)
     if len(by_sender) < len(Role):
@@ -181,12 +253,18 @@ def _note_missing_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage]) -
     rule = chosen.mapping.parts
     total = text_at(parts[0], rule.total) if rule and rule.number and rule.total else ""
     if total.isdecimal() and int(total[:9]) > len(parts):
-        yield Note("assumed", f"the block has only these {len(parts)} of {total} messages: a node waits for all")
+        yield Note(
+            "assumed", f"the block has only these {len(parts)} of {total} messages: a node waits for all"
+        )
 
 
 def _note_derived(statement: Statement) -> Iterator[Note]:
     for fund in getattr(statement.messages[-1], "funds", ()):
         if fund.derived:
             values = fund.model_dump(exclude_none=True)
-            figures = ", ".join(f"{name.value} {format_value(values.get(name.value))}" for name in fund.derived)
-            yield Note("derived", f"{figures} of {fund.account.code}, from the stated figures by the default rules")
+            figures = ", ".join(
+                f"{name.value} {format_value(values.get(name.value))}" for name in fund.derived
+            )
+            yield Note(
+                "derived", f"{figures} of {fund.account.code}, from the stated figures by the default rules"
+            )

@@ -68,7 +68,7 @@ class ComparedTrade:
     """One trade of a comparison, with the references of each side's messages.
 
     verdict: "consistent" if nothing differs but a side has stated no amounts, "incomplete" if a side lacks
-    a fund, and "unpaired" if the matching finds no counterpart.
+    a fund or a security cannot be identified, and "unpaired" if the matching finds no counterpart.
     """
 
     description: str
@@ -89,5 +89,7 @@ class Comparison:
     @property
     def matches(self) -> bool:
         """Whether all messages were read, and all that both sides state is equal."""
-        is_equal = (trade.verdict in ("agreed", "consistent") and not trade.differences for trade in self.trades)
+        is_equal = (
+            trade.verdict in ("agreed", "consistent") and not trade.differences for trade in self.trades
+        )
         return bool(self.trades) and not self.problems and all(is_equal)

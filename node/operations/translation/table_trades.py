@@ -29,14 +29,16 @@ def draft_table_mapping(raw: bytes, sender: Role | None) -> tuple[LoadedMapping,
     draft = draft_new_mapping(raw, "trades", sender)
     if draft.undecided:
         advice = (
-            "this is no FIX, MT or ISO 20022 message, and as a table it leaves questions open. Run `yakujo map"
-            " new FILE --output own.toml`, answer them there, and give --mapping own.toml"
+            "this is no FIX, MT or ISO 20022 message, and as a table it leaves questions open. Run `yakujo"
+            " map new FILE --output own.toml`, answer them there, and give --mapping own.toml"
         )
         raise YakujoError("\n- ".join((advice, *draft.undecided[:_QUESTIONS_SHOWN])))
     with TemporaryDirectory() as folder:
         path, *_ = save_new_mapping(draft, Path(folder) / "trades.toml")
         mapping = select_mapping(str(path))
-    return mapping, [Note("assumed", f"{guess.at} is read as {guess.to}: {guess.why}") for guess in draft.unsure]
+    return mapping, [
+        Note("assumed", f"{guess.at} is read as {guess.to}: {guess.why}") for guess in draft.unsure
+    ]
 
 
 def read_table_trades(raw: bytes, chosen: LoadedMapping) -> Iterator[Reading]:
@@ -60,7 +62,9 @@ def _restate_codes(messages: Sequence[Message], cells: Sequence[MappingTrialFiel
     forms = ({"lei": name}, {"bic": name}, {"local": {"code": name, "issuer": "TABLE"}})
     other = next(filter(None, (try_validate(Party, form) for form in forms)), UNNAMED)
     changes: dict[str, Any] = {sender.value: UNNAMED, OPPOSITE[sender].value: other}
-    codes = [cell.text for meaning in (SECURITY, SECURITY_NAME) for cell in cells if cell.canonical == meaning]
+    codes = [
+        cell.text for meaning in (SECURITY, SECURITY_NAME) for cell in cells if cell.canonical == meaning
+    ]
     if terms := getattr(messages[0], "terms", None):
         isin = terms.instrument.isin
         if isin.startswith("JPX"):

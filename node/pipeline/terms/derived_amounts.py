@@ -88,7 +88,7 @@ class AmountDeriver:
         return CodedText("derive_block_gross", stated=plain(stated), derived=plain(derived))
 
     def _get_block_gross(self, fund: Tree) -> Decimal | None:
-        gross = self.block.get("gross", {})
+        gross = self.block.get("gross") or {}  # None if it is summed from funds that state none
         return gross.get("amount") if gross.get("currency") == fund["price"]["currency"] else None
 
     def _has_inputs(self, fund: Tree) -> bool:

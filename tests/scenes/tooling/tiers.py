@@ -117,6 +117,7 @@ RELEASE_PARTS = {
     "packaging and the manual": (
         "whole/test_*_page.py",
         "whole/test_adding_a_format.py",
+        "whole/test_container_image.py",
         "whole/test_conversations.py",
         "whole/test_debian_package.py",
         "whole/test_typed_pages.py",
