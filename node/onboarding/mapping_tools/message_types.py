@@ -82,5 +82,5 @@ def explain_unread(raw: bytes) -> str:
                 return f"{problem.field}: {problem.text}"
     return (
         "no shipped mapping reads this file. Give --mapping with one that should, to see what is "
-        "wrong; or write one with `yakujo map new`"
+        "wrong; or write one with `yakujo map new`. With --to canonical, a table needs no mapping"
     )

@@ -200,13 +200,14 @@ def _sum_funds(messages: Sequence[TradeMessage]) -> dict[str, str]:
 
 def _outline(messages: Sequence[TradeMessage]) -> dict[str, str]:
     """Return the figures and links by which a side's trade is paired."""
+    allocations = [message for message in messages if isinstance(message, AllocationInstruction)]
     blocks = [message.block for message in messages if message.block]
     parts = blocks[:1] or [fund for message in messages for fund in getattr(message, "funds", ())]
     return {
         "quantity": plain(total(part.quantity for part in parts)),
         "price": plain(parts[0].price.value),
         "currency": parts[0].price.currency,
-        **{"investor_block": each.reference for each in messages if isinstance(each, AllocationInstruction)},
+        **({"investor_block": allocations[-1].reference} if allocations else {}),
         **{link.kind.value: link.value for message in messages for link in message.links},
     }
 

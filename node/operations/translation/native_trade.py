@@ -51,8 +51,11 @@ from node.pipeline.terms.stated_codes import SecurityReading
 from node.pipeline.terms.trade_reader import read_trade
 from node.pipeline.terms.trade_rules import is_japanese_trade
 
-# The envelope, and the party that `restate_decoded` has moved.
-_READ_ELSEWHERE = re.compile(r"8|34|49|52|56|1128|.*/option|(header|AppHdr|ConfPties/TradBnfcryPty)/.*")
+# The envelope, fields that the node checks without a rule, and the party that `restate_decoded` has moved.
+_READ_ELSEWHERE = re.compile(
+    r"8|34|49|52|56|1128|.*/(option|22PAYM/code|36\w+/type)"
+    r"|(header|AppHdr|GENL/98PREP|ConfPties/TradBnfcryPty)/.*"
+)
 
 
 class NativeTrade:
