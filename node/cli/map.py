@@ -193,6 +193,15 @@ def try_(
         raise typer.Exit(translate_file(file, to, mapping, as_json=as_json))
     if other:
         raise typer.Exit(compare_files(file, other, mapping, as_json=as_json))
+    found = _try_file(file, mapping, client, node)
+    if as_json:
+        print_json(found)
+    else:
+        print_mapping_trial(make_console(), found, messages)
+    raise typer.Exit(FOUND if found.rejected else 0)
+
+
+def _try_file(file: Path, mapping: str, client: str, node: Path) -> MappingTrial:
     given = read_input(file, BYTES_MAX)
     raw = restore_sample(given)
     mappings = load_client_mappings(client, node) if client else _find_mappings(file, raw, mapping)
@@ -205,11 +214,7 @@ def try_(
         found = try_mappings(
             raw, mappings, load_current_state(settings) if settings else None, is_log=raw != given
         )
-    if as_json:
-        print_json(found)
-    else:
-        print_mapping_trial(make_console(), found, messages)
-    raise typer.Exit(FOUND if found.rejected else 0)
+    return found
 
 
 def _find_mappings(file: Path, raw: bytes, name: str) -> dict[str, LoadedMapping]:

@@ -9,7 +9,7 @@ table_trades     reads a table in a firm's own layout
 reading          recognises a file, and reads all its messages
 losses           compares messages with what is read back from their translation
 writing          writes messages as the node writes a client's copies
-common_codes     gives both sides' messages the same firms, funds and securities
+implied_codes    gives both sides' messages the same firms, funds and securities
 compared_trades  describes the trades of a dry run, with their differences
 comparison       matches two sides' messages in a dry run
 """

@@ -14,7 +14,7 @@ from canonical.release.comparison import compare_terms
 from canonical.result import Difference, Result, Status, TradeStatus, is_settlement_detail, is_told_alone
 from canonical.settlement.annotations import list_parts
 from node.operations.rehearsal.stand_in import TradeMessage, get_sender, list_current_results
-from node.operations.translation.common_codes import CommonCodes
+from node.operations.translation.implied_codes import ImpliedCodes
 from node.operations.translation.placeholders import BICS
 from node.operations.translation.results import ComparedTrade, FieldDifference, Verdict
 from node.pipeline.history.sides import iter_open_sides, list_messages_in_force, load_side
@@ -29,7 +29,7 @@ _LACKS_FUND: Final = "only one side has this fund; a node would also know a brok
 class ComparedTrades:
     """Follows a dry run. originals: its messages as they were read, with their own firms."""
 
-    def __init__(self, run: DryRun, originals: Sequence[Message], codes: CommonCodes) -> None:
+    def __init__(self, run: DryRun, originals: Sequence[Message], codes: ImpliedCodes) -> None:
         self._run, self._codes = run, codes
         self._originals = {
             (message.kind, message.reference): message

@@ -10,8 +10,8 @@ from adapters.errors import YakujoError
 from canonical.problems import Problem
 from node.consortium.network_state.state import NetworkState
 from node.core.store.store import fetch_all
-from node.operations.translation.common_codes import CommonCodes
 from node.operations.translation.compared_trades import ComparedTrades
+from node.operations.translation.implied_codes import ImpliedCodes
 from node.operations.translation.placeholders import LEIS, OPPOSITE, ROLE_NAMES
 from node.operations.translation.reading import SENDER_NOTES, read_messages
 from node.operations.translation.results import (
@@ -69,7 +69,7 @@ def compare_readings(first: Reading, second: Reading) -> Comparison:
         )
     if len(statements) > MESSAGES_MAX:
         raise YakujoError(f"the files have more than {MESSAGES_MAX:,} messages: compare a part of them")
-    codes = CommonCodes([*first.messages, *second.messages])
+    codes = ImpliedCodes([*first.messages, *second.messages])
     trades, rejections = _match(statements, codes, as_one_order=False)
     # Two files with one trade each are meant to be the same, so their figures are of interest too.
     if len(trades) == 1 and trades[0].verdict == "unpaired":
@@ -83,7 +83,7 @@ def compare_readings(first: Reading, second: Reading) -> Comparison:
 
 
 def _match(
-    statements: Sequence[Statement], codes: CommonCodes, *, as_one_order: bool
+    statements: Sequence[Statement], codes: ImpliedCodes, *, as_one_order: bool
 ) -> tuple[list[ComparedTrade], list[Problem]]:
     network = codes.build_network()
     with scratch_run(NetworkState(network), network.members[0].sp, {}, current_time(UTC).date()) as run:

@@ -17,7 +17,7 @@ from node.pipeline.funds.records import fold_code
 from node.pipeline.tables.stated_master_data import NO_COUNTRY
 
 
-class CommonCodes:
+class ImpliedCodes:
     """The master data that two files imply. notes: what was assumed to restate their messages."""
 
     def __init__(self, messages: Sequence[Message]) -> None:
