@@ -10,8 +10,8 @@ from canonical.problems import Problem
 from node.cli.options import make_console, print_json
 from node.core.base.exit_codes import FOUND
 from node.onboarding.mapping_tools.client_file import read_input
-from node.operations.translation.reading import BYTES_MAX
-from node.operations.translation.writing import check_target
+from node.operations.translation.reader import BYTES_MAX
+from node.operations.translation.writer import check_target
 
 _LINES_MAX: Final = 40  # of each kind of note, and of problems
 _VERDICTS: Final = {
@@ -50,7 +50,7 @@ def compare_files(file: Path, other: Path, mapping: str, *, as_json: bool) -> in
     return 0 if found.matches else FOUND
 
 
-def _print_trades(trades: Sequence[yakujo.ComparedTrade]) -> None:
+def _print_trades(trades: Sequence[yakujo.TradeMatch]) -> None:
     console = make_console()
     if not trades:
         console.print("Nothing was compared: each file needs a trade that can be read")
@@ -66,7 +66,7 @@ def _print_trades(trades: Sequence[yakujo.ComparedTrade]) -> None:
                 console.print(f"    {difference.explanation}")
 
 
-def _print_notes(notes: Sequence[yakujo.Note], problems: Sequence[Problem] = ()) -> None:
+def _print_notes(notes: Sequence[yakujo.TranslationNote], problems: Sequence[Problem] = ()) -> None:
     """Print notes and problems on standard error."""
     console, lines = make_console(stderr=True), dict[str, list[str]]()
     for note in notes:

@@ -6,9 +6,9 @@ placeholders     stand-ins for the firms, securities and markets that a node has
 senders          which side has sent a message, and the BICs that only a node would check
 native_trade     reads one message by a mapping's field rules
 table_trades     reads a table in a firm's own layout
-reading          recognises a file, and reads all its messages
+reader           recognises a file, and reads all its messages
 losses           compares messages with what is read back from their translation
-writing          writes messages as the node writes a client's copies
+writer           writes messages as the node writes a client's copies
 implied_codes    gives both sides' messages the same firms, funds and securities
 compared_trades  describes the trades of a dry run, with their differences
 comparison       matches two sides' messages in a dry run

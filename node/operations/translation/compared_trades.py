@@ -16,7 +16,7 @@ from canonical.settlement.annotations import list_parts
 from node.operations.rehearsal.stand_in import TradeMessage, get_sender, list_current_results
 from node.operations.translation.implied_codes import ImpliedCodes
 from node.operations.translation.placeholders import BICS
-from node.operations.translation.results import ComparedTrade, FieldDifference, Verdict
+from node.operations.translation.results import FieldDifference, TradeMatch, Verdict
 from node.pipeline.history.sides import iter_open_sides, list_messages_in_force, load_side
 from node.pipeline.preview.dry_run import DryRun
 from node.pipeline.trade_view.pairing import find_near_match
@@ -50,7 +50,7 @@ class ComparedTrades:
                 changed[fund.account.code] += _explain(fund.differences, result.diagnosis, fund.account.code)
             self._by_fund[result.trade] |= changed
 
-    def describe(self) -> Iterator[ComparedTrade]:
+    def describe(self) -> Iterator[TradeMatch]:
         """Yield the paired trades, and then the others."""
         connection, results = self._run.connection, list_current_results(self._run)
         open_trades = [resolve_trade_id(connection, side.id) for side in iter_open_sides(connection)]
@@ -73,7 +73,7 @@ class ComparedTrades:
                         sides.setdefault(get_sender(message), []).append(message)
         return sides
 
-    def _describe_paired(self, result: Result, sides: _Sides) -> ComparedTrade:
+    def _describe_paired(self, result: Result, sides: _Sides) -> TradeMatch:
         firms = [*self._compare_firms(sides)]
         broker, investor = (_sum_funds(sides[role]) for role in Role)
         differences = [*firms, *_explain(result.block.differences, result.diagnosis, None)]
@@ -106,7 +106,7 @@ class ComparedTrades:
             verdict = "incomplete" if missing else "consistent"
         return self._build_trade(sides, verdict, [*differences, *missing])
 
-    def _describe_unpaired(self, lone: dict[str, _Sides]) -> Iterator[ComparedTrade]:
+    def _describe_unpaired(self, lone: dict[str, _Sides]) -> Iterator[TradeMatch]:
         """Show each trade beside its near match, or beside the only trade that the other side has left."""
         is_single_pair = sorted(role for sides in lone.values() for role in sides) == sorted(Role)
         while lone:
@@ -153,7 +153,7 @@ class ComparedTrades:
 
     def _build_trade(
         self, sides: _Sides, verdict: Verdict, differences: Sequence[FieldDifference]
-    ) -> ComparedTrade:
+    ) -> TradeMatch:
         messages = sides.get(Role.INVESTOR) or sides[Role.BROKER]
         terms, figures = messages[0].terms, _outline(messages)
         description = (
@@ -162,7 +162,7 @@ class ComparedTrades:
         broker, investor = (
             tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role
         )
-        return ComparedTrade(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
+        return TradeMatch(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
 
 
 def _explain(
@@ -181,7 +181,7 @@ def _explain(
                 ", but can fail settlement" if is_settlement_detail(difference) else ""
             )
         elif difference.within:
-            explanation = f"within tolerance: {difference.holds} applies"
+            explanation = "within tolerance"
         found.append(
             FieldDifference(fund or "", difference.field, difference.broker, difference.investor, explanation)
         )

@@ -13,13 +13,13 @@ from node.core.store.store import fetch_all
 from node.operations.translation.compared_trades import ComparedTrades
 from node.operations.translation.implied_codes import ImpliedCodes
 from node.operations.translation.placeholders import LEIS, OPPOSITE, ROLE_NAMES
-from node.operations.translation.reading import SENDER_NOTES, read_messages
+from node.operations.translation.reader import SENDER_NOTES, read_messages
 from node.operations.translation.results import (
-    ComparedTrade,
-    Comparison,
-    Note,
-    Reading,
+    MatchReport,
+    ParsedInput,
     Statement,
+    TradeMatch,
+    TranslationNote,
 )
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
@@ -28,39 +28,39 @@ from node.pipeline.preview.dry_run import scratch_run
 MESSAGES_MAX: Final = 2000
 _FILES: Final = ("first file", "second file")
 _REJECTED: Final = "SELECT problems, codes FROM refused ORDER BY rowid"
-_RULES_NOTE: Final = Note(
+_RULES_NOTE: Final = TranslationNote(
     "assumed", "the default rules, without the tariffs and tolerances that two firms sign"
 )
 
 
-def read_sides(first: Reading | bytes | str, second: Reading | bytes | str) -> list[Reading]:
+def read_sides(first: ParsedInput | bytes | str, second: ParsedInput | bytes | str) -> list[ParsedInput]:
     """Read two files. One that either side may have sent is taken for the other's counterparty's."""
     sources = (first, second)
     readings = []
     for name, source in zip(_FILES, sources, strict=True):
         try:
-            readings.append(source if isinstance(source, Reading) else read_messages(source))
+            readings.append(source if isinstance(source, ParsedInput) else read_messages(source))
         except YakujoError as error:
             raise YakujoError(f"{name}: {error}") from error
     for own, other in ((1, 0), (0, 1)):
         source, senders = sources[own], {statement.sender for statement in readings[other].statements}
-        if len(senders) == 1 and not isinstance(source, Reading):
+        if len(senders) == 1 and not isinstance(source, ParsedInput):
             [sender] = senders
             if SENDER_NOTES[sender] in readings[own].notes:
                 readings[own] = read_messages(source, sender=OPPOSITE[sender])
     return readings
 
 
-def compare_readings(first: Reading, second: Reading) -> Comparison:
+def compare_readings(first: ParsedInput, second: ParsedInput) -> MatchReport:
     """Match the messages of two readings. Raises YakujoError unless they are of both sides."""
-    problems, notes = list[Problem](), list[Note]()
+    problems, notes = list[Problem](), list[TranslationNote]()
     for name, reading in zip(_FILES, (first, second), strict=True):
         notes += (replace(note, text=f"{note.text} ({name})") for note in reading.notes)
         problems += (
             problem.model_copy(update={"text": f"{problem.text} ({name})"}) for problem in reading.problems
         )
     if not (first.statements and second.statements):
-        return Comparison((), tuple(problems), tuple(notes))
+        return MatchReport((), tuple(problems), tuple(notes))
     statements = [*first.statements, *second.statements]
     if len({statement.sender for statement in statements}) == 1:
         own = statements[0].sender
@@ -77,17 +77,17 @@ def compare_readings(first: Reading, second: Reading) -> Comparison:
         known = {difference.field for difference in trades[0].differences}
         further = [each for trade in forced for each in trade.differences if each.field not in known]
         trades = [replace(trades[0], differences=(*trades[0].differences, *further))]
-    return Comparison(
+    return MatchReport(
         (*trades,), (*problems, *rejections), tuple(dict.fromkeys((*notes, *codes.notes, _RULES_NOTE)))
     )
 
 
 def _match(
     statements: Sequence[Statement], codes: ImpliedCodes, *, as_one_order: bool
-) -> tuple[list[ComparedTrade], list[Problem]]:
+) -> tuple[list[TradeMatch], list[Problem]]:
     network = codes.build_network()
     with scratch_run(NetworkState(network), network.members[0].sp, {}, current_time(UTC).date()) as run:
-        compared = ComparedTrades(run, Reading(tuple(statements)).messages, codes)
+        compared = ComparedTrades(run, ParsedInput(tuple(statements)).messages, codes)
         # A response needs the message that it answers.
         for statement in sorted(statements, key=lambda each: hasattr(each.messages[0], "answers")):
             messages = tuple(

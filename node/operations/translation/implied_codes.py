@@ -12,7 +12,7 @@ from canonical.trade import Terms
 from node.consortium.network.network_file import Delegation, FundEntry, Network, copy_network
 from node.operations.rehearsal.stand_in import TradeMessage
 from node.operations.translation.placeholders import LEIS, NO_DATE, build_isin, build_network
-from node.operations.translation.results import Note
+from node.operations.translation.results import TranslationNote
 from node.pipeline.funds.records import fold_code
 from node.pipeline.tables.stated_master_data import NO_COUNTRY
 
@@ -21,7 +21,7 @@ class ImpliedCodes:
     """The master data that two files imply. notes: what was assumed to restate their messages."""
 
     def __init__(self, messages: Sequence[Message]) -> None:
-        self.notes = list[Note]()
+        self.notes = list[TranslationNote]()
         self._references = {message.reference for message in messages}
         self._funds = {
             fold_code(part.account.code): FundAccount(code=part.account.code)
@@ -59,7 +59,9 @@ class ImpliedCodes:
             changes["links"] = (Link(kind=LinkKind.CLIENT_ORDER, value="PLACEHOLDER"),)
         if message.replaces and message.replaces not in self._references:
             changes["replaces"] = None
-            self.notes.append(Note("assumed", f"{message.reference} is new: no file has {message.replaces}"))
+            self.notes.append(
+                TranslationNote("assumed", f"{message.reference} is new: no file has {message.replaces}")
+            )
         for name in ("allocations", "funds"):
             if parts := getattr(message, name, ()):
                 changes[name] = tuple(
@@ -73,7 +75,9 @@ class ImpliedCodes:
         isin, settles = self._choose_isin(terms), terms.settlement_date
         if settles == NO_DATE:
             settles = self._settlement_dates.get((isin, terms.trade_date), terms.trade_date)
-            self.notes.append(Note("assumed", "the settlement dates are equal, since a side states none"))
+            self.notes.append(
+                TranslationNote("assumed", "the settlement dates are equal, since a side states none")
+            )
         return replace(terms, instrument=Instrument(isin=isin), settlement_date=settles)
 
     def _presume_isins(self, trades: Sequence[TradeMessage]) -> dict[str, str]:
@@ -95,7 +99,7 @@ class ImpliedCodes:
         if len(others) != 1:
             return own
         [isin] = others
-        self.notes.append(Note("assumed", f"{own} is {isin}: their messages have the same code"))
+        self.notes.append(TranslationNote("assumed", f"{own} is {isin}: their messages have the same code"))
         return isin
 
 

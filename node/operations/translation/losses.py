@@ -7,7 +7,7 @@ from typing import Any, Final
 from canonical.message import Message
 from node.onboarding.mapping_tools.trial import format_value
 from node.operations.translation.placeholders import BICS
-from node.operations.translation.results import Note
+from node.operations.translation.results import TranslationNote
 
 # These describe how a node has read a message, and state nothing of the trade.
 _BOOKKEEPING: Final = frozenset(
@@ -17,7 +17,7 @@ _FIGURES: Final = ("gross", "commission", "consumption_tax", "fees", "accrued", 
 _SHOWN_MAX: Final = 3
 
 
-def describe_losses(source: Sequence[Message], read_back: Sequence[Message]) -> Iterator[Note]:
+def describe_losses(source: Sequence[Message], read_back: Sequence[Message]) -> Iterator[TranslationNote]:
     """Yield a note for each field of the source that does not come back, and for each added figure."""
     before, after = _collect(source), _collect(read_back)
     before["transaction_type"].pop(("", "trade"), None)  # every format implies it
@@ -29,12 +29,12 @@ def describe_losses(source: Sequence[Message], read_back: Sequence[Message]) -> 
             missing = [(fund, value) for fund, value in missing if value not in texts]
         instead = [value for value in after[field] if value not in values]
         if missing and instead:
-            yield Note("changed", f"{field} {_show(missing)} becomes {_show(instead)}")
+            yield TranslationNote("changed", f"{field} {_show(missing)} becomes {_show(instead)}")
         elif missing:
-            yield Note("lost", f"{field} {_show(missing)}")
+            yield TranslationNote("lost", f"{field} {_show(missing)}")
     for field, values in after.items():
         if field not in before and field.startswith(_FIGURES):
-            yield Note("derived", f"the output states or implies {field} {_show([*values])}")
+            yield TranslationNote("derived", f"the output states or implies {field} {_show([*values])}")
 
 
 def _collect(messages: Sequence[Message]) -> defaultdict[str, dict[tuple[str, str], None]]:

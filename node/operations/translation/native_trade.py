@@ -38,7 +38,7 @@ from node.onboarding.mapping_tools.pasted_text import NO_BIC
 from node.onboarding.mapping_tools.selection import LoadedMapping
 from node.onboarding.mapping_tools.trial import apply_mapping
 from node.operations.translation.placeholders import LEIS, NO_DATE, OPPOSITE, UNNAMED, build_isin, note_isin
-from node.operations.translation.results import Note, Reading, Statement
+from node.operations.translation.results import ParsedInput, Statement, TranslationNote
 from node.operations.translation.senders import find_firm
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.terms.as_stated import note_as_stated
@@ -67,9 +67,9 @@ class NativeTrade:
         self._chosen, self._mapping = chosen, chosen.mapping
         self._parts, self._sender, self._index = parts, sender, index
         self._security = SecurityReading(self._mapping, parts, index.securities, is_debt=False)
-        self._notes = list[Note]()
+        self._notes = list[TranslationNote]()
 
-    def read(self) -> Reading:
+    def read(self) -> ParsedInput:
         """Return the canonical messages with their notes, or the problems."""
         mapping, parts, given = self._mapping, self._parts, self._build_context()
         mapped = read_trade(self._index, mapping, parts, given, self._apply)
@@ -78,10 +78,10 @@ class NativeTrade:
             # Decimals were judged by the mapping's default currency, which a broken message need not have.
             is_stated = self._security.stated_currency in MINOR_UNITS
             causes = tuple(each for each in mapped.problems if is_stated or each.rule is not Rule.DECIMALS)
-            return Reading(problems=causes or mapped.problems)
+            return ParsedInput(problems=causes or mapped.problems)
         if not mapped.messages:
             text = "a status or a partial fill, which states no completed trade"
-            return Reading(notes=(Note("unread", text),))
+            return ParsedInput(notes=(TranslationNote("unread", text),))
         messages = annotate_settlement(mapping, parts, mapped.messages, _is_firm, keeps_details=True)
         messages = read_carried_fields(mapping, parts, messages)
         messages = tuple(read_capacities(mapping.format, parts, message) for message in messages)
@@ -90,7 +90,7 @@ class NativeTrade:
             messages, detect_security_kind(mapping, parts, messages), self._index.securities
         )
         notes = (*self._notes, *self._note_defaults(mapped, given), *self._note_unused())
-        return Reading((Statement(self._sender, messages),), notes=notes)
+        return ParsedInput((Statement(self._sender, messages),), notes=notes)
 
     def _build_context(self) -> dict[str, str]:
         given = {
@@ -122,7 +122,9 @@ class NativeTrade:
         facts = StatedFacts(market=market, venue=venue, currency=security.stated_currency)
         may_be_tokyo = facts.currency == YEN or not facts.place or JAPAN in list_countries(facts.place)
         if "japan_code" in instrument and may_be_tokyo and not find_foreign_sign(security.codes, facts):
-            self._notes.append(Note("assumed", f"{instrument['japan_code']} is a Japanese security code"))
+            self._notes.append(
+                TranslationNote("assumed", f"{instrument['japan_code']} is a Japanese security code")
+            )
             return ""
         return next((code.code for code in (*security.codes, *list_codes(instrument))), "")
 
@@ -139,11 +141,11 @@ class NativeTrade:
             return problems
         if "settlement_date" in terms:
             text = f"settlement date {terms['settlement_date']}, by its market's shipped calendar"
-            self._notes.append(Note("derived", text))
+            self._notes.append(TranslationNote("derived", text))
             return problems
         terms["settlement_date"] = NO_DATE
         text = f"settlement date {NO_DATE}: none is stated, and a node counts it by the market's calendar"
-        self._notes.append(Note("placeholder", text))
+        self._notes.append(TranslationNote("placeholder", text))
         return [
             problem
             for problem in problems
@@ -176,12 +178,14 @@ class NativeTrade:
                 is_trade = name == "trade_date"
                 terms[name] = find_market_date(self._index, document, moment) if is_trade else moment.date()
             text = f"{name.replace('_', ' ')} {terms[name]}, from the time {moment.isoformat()}"
-            self._notes.append(Note("derived", text))
+            self._notes.append(TranslationNote("derived", text))
 
-    def _note_defaults(self, mapped: MappingResult, given: ReadContext) -> Iterator[Note]:
+    def _note_defaults(self, mapped: MappingResult, given: ReadContext) -> Iterator[TranslationNote]:
         currency = get_currency(mapped.document)
         if currency and not self._security.stated_currency:
-            yield Note("assumed", f"currency {currency}, the default of {self._chosen.name}: none is stated")
+            yield TranslationNote(
+                "assumed", f"currency {currency}, the default of {self._chosen.name}: none is stated"
+            )
         funds = getattr(mapped.messages[-1], "funds", ())
         if not funds:
             return
@@ -192,9 +196,11 @@ class NativeTrade:
             origin = origins.get(f"funds/{number}/{name}")
             is_stated = origin and origin.text and not isinstance(origin.text, DefaultText)
             if not is_stated and not getattr(fund, name).amount:
-                yield Note("assumed", f"{name.replace('_', ' ')} 0, the default of {self._chosen.name}")
+                yield TranslationNote(
+                    "assumed", f"{name.replace('_', ' ')} 0, the default of {self._chosen.name}"
+                )
 
-    def _note_unused(self) -> Iterator[Note]:
+    def _note_unused(self) -> Iterator[TranslationNote]:
         fields = dict[str, None]()
         for part in self._parts:
             for unused in find_unused_fields(self._mapping, part):
@@ -203,7 +209,7 @@ class NativeTrade:
                 if unused.value and not is_repeated and not _READ_ELSEWHERE.fullmatch(place):
                     fields[place] = None
         if fields:
-            yield Note("unread", f"no rule of {self._chosen.name} uses {', '.join(fields)}")
+            yield TranslationNote("unread", f"no rule of {self._chosen.name} uses {', '.join(fields)}")
 
 
 def _is_firm(message: Message, role: Role, name: str) -> bool:

@@ -15,7 +15,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.setup.market_clocks import with_clocks
 from node.consortium.setup.shipped_markets import with_shipped_markets
-from node.operations.translation.results import Note
+from node.operations.translation.results import TranslationNote
 from node.pipeline.tables.stated_master_data import NO_COUNTRY
 
 ROLE_NAMES: Final = {Role.BROKER: "broker", Role.INVESTOR: "asset manager"}
@@ -42,6 +42,8 @@ def build_isin(code: str) -> str:
     return body + calc_check_digit(body)
 
 
-def note_isin(code: str) -> Note:
+def note_isin(code: str) -> TranslationNote:
     """Mark the placeholder ISIN of a code."""
-    return Note("placeholder", f"ISIN {build_isin(code)} for {code}, which a node looks up in its securities")
+    return TranslationNote(
+        "placeholder", f"ISIN {build_isin(code)} for {code}, which a node looks up in its securities"
+    )

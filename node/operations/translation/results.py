@@ -11,7 +11,7 @@ Verdict = Literal["agreed", "consistent", "incomplete", "differs", "unpaired"]
 
 
 @dataclass(frozen=True, slots=True)
-class Note:
+class TranslationNote:
     """A point in which a result has more or less than its source states."""
 
     kind: NoteKind
@@ -30,12 +30,12 @@ class Statement:
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class ParsedInput:
     """The accepted messages of a file. problems: of the rejected ones."""
 
     statements: tuple[Statement, ...] = ()
     problems: tuple[Problem, ...] = ()
-    notes: tuple[Note, ...] = ()
+    notes: tuple[TranslationNote, ...] = ()
 
     @property
     def messages(self) -> tuple[Message, ...]:
@@ -49,7 +49,7 @@ class Translation:
 
     text: str
     problems: tuple[Problem, ...]
-    notes: tuple[Note, ...]
+    notes: tuple[TranslationNote, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +64,7 @@ class FieldDifference:
 
 
 @dataclass(frozen=True, slots=True)
-class ComparedTrade:
+class TradeMatch:
     """One trade of a comparison, with the references of each side's messages.
 
     verdict: "consistent" if nothing differs but a side has stated no amounts, "incomplete" if a side lacks
@@ -79,12 +79,12 @@ class ComparedTrade:
 
 
 @dataclass(frozen=True, slots=True)
-class Comparison:
+class MatchReport:
     """The trades of two files. Its problems and notes include those of both readings."""
 
-    trades: tuple[ComparedTrade, ...]
+    trades: tuple[TradeMatch, ...]
     problems: tuple[Problem, ...]
-    notes: tuple[Note, ...]
+    notes: tuple[TranslationNote, ...]
 
     @property
     def matches(self) -> bool:

@@ -14,7 +14,7 @@ from node.onboarding.mapping_tools.trial import MappingTrialField
 from node.onboarding.new_client.new_mapping import draft_new_mapping, save_new_mapping
 from node.onboarding.new_client.table_mapping import iter_trades
 from node.operations.translation.placeholders import OPPOSITE, UNNAMED, build_isin, note_isin
-from node.operations.translation.results import Note, Reading, Statement
+from node.operations.translation.results import ParsedInput, Statement, TranslationNote
 from node.pipeline.clients.table_client import TableTrade
 from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
 from node.pipeline.tables.meanings import SECURITY_NAME
@@ -24,7 +24,7 @@ from node.pipeline.terms.code_lookup import try_validate
 _QUESTIONS_SHOWN = 5
 
 
-def draft_table_mapping(raw: bytes, sender: Role | None) -> tuple[LoadedMapping, list[Note]]:
+def draft_table_mapping(raw: bytes, sender: Role | None) -> tuple[LoadedMapping, list[TranslationNote]]:
     """Draft a table's mapping, and note its guesses. Raises YakujoError if it leaves a question open."""
     draft = draft_new_mapping(raw, "trades", sender)
     if draft.undecided:
@@ -37,27 +37,29 @@ def draft_table_mapping(raw: bytes, sender: Role | None) -> tuple[LoadedMapping,
         path, *_ = save_new_mapping(draft, Path(folder) / "trades.toml")
         mapping = select_mapping(str(path))
     return mapping, [
-        Note("assumed", f"{guess.at} is read as {guess.to}: {guess.why}") for guess in draft.unsure
+        TranslationNote("assumed", f"{guess.at} is read as {guess.to}: {guess.why}") for guess in draft.unsure
     ]
 
 
-def read_table_trades(raw: bytes, chosen: LoadedMapping) -> Iterator[Reading]:
+def read_table_trades(raw: bytes, chosen: LoadedMapping) -> Iterator[ParsedInput]:
     """Read each trade of a table by a mapping with [table]."""
     assert chosen.mapping.table is not None
     sender = find_role(chosen.mapping.table)
     for trade, cells in iter_trades(chosen.decode(raw)):
         problems = trade.result.problems if isinstance(trade, TableTrade) else trade.problems
         if problems:
-            yield Reading(problems=problems)
+            yield ParsedInput(problems=problems)
         elif isinstance(trade, TableTrade) and trade.result.messages:
             yield _restate_codes(trade.result.messages, [cell for cell in cells if cell.text], sender)
         else:
-            yield Reading(notes=(Note("unread", f"line {trade.line} states no trade"),))
+            yield ParsedInput(notes=(TranslationNote("unread", f"line {trade.line} states no trade"),))
 
 
-def _restate_codes(messages: Sequence[Message], cells: Sequence[MappingTrialField], sender: Role) -> Reading:
+def _restate_codes(
+    messages: Sequence[Message], cells: Sequence[MappingTrialField], sender: Role
+) -> ParsedInput:
     """Replace the table reader's stand-ins for firms and security by the codes in a trade's cells."""
-    notes = [Note("unread", f"column {cell.native}") for cell in cells if cell.unused]
+    notes = [TranslationNote("unread", f"column {cell.native}") for cell in cells if cell.unused]
     name = next((cell.text for cell in cells if cell.canonical == COUNTERPARTY), "")
     forms = ({"lei": name}, {"bic": name}, {"local": {"code": name, "issuer": "TABLE"}})
     other = next(filter(None, (try_validate(Party, form) for form in forms)), UNNAMED)
@@ -73,6 +75,8 @@ def _restate_codes(messages: Sequence[Message], cells: Sequence[MappingTrialFiel
             changes["terms"] = replace(terms, instrument=Instrument(isin=build_isin(codes[0])))
             notes.append(note_isin(codes[0]))
         if not any(cell.canonical == "terms/settlement_date" for cell in cells):
-            notes.append(Note("assumed", f"settlement date {terms.settlement_date}: the row states none"))
+            notes.append(
+                TranslationNote("assumed", f"settlement date {terms.settlement_date}: the row states none")
+            )
     restated = tuple(message.model_copy(update=changes) for message in messages)
-    return Reading((Statement(sender, restated),), notes=tuple(notes))
+    return ParsedInput((Statement(sender, restated),), notes=tuple(notes))

@@ -75,7 +75,7 @@ SPEAKERS = (
     ),
     "node/onboarding/new_client/document_shape.py",  # uses the vocabulary of tables
     "node/onboarding/new_client/sample_source.py",  # the same
-    "node/operations/translation/reading.py",  # reads the canonical layout, which has no mapping
+    "node/operations/translation/reader.py",  # reads the canonical layout, which has no mapping
     "node/trials/*",  # plays clients
     "node/onboarding/fix_tools/*",  # what people need of FIX
     "node/web/uploads/*",  # reads uploaded spreadsheets

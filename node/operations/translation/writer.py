@@ -22,8 +22,8 @@ from node.onboarding.mapping_tools.message_types import FIX
 from node.operations.rehearsal.readiness import join_examples
 from node.operations.translation.losses import describe_losses
 from node.operations.translation.placeholders import BICS, LEIS, OPPOSITE, ROLE_NAMES, UNNAMED, build_network
-from node.operations.translation.reading import OWN_MAPPINGS, iter_readings, join_readings
-from node.operations.translation.results import Note, Reading, Statement, Translation
+from node.operations.translation.reader import OWN_MAPPINGS, iter_readings, join_readings
+from node.operations.translation.results import ParsedInput, Statement, Translation, TranslationNote
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.staff import encode_staff_messages
 
@@ -68,10 +68,12 @@ TARGETS: Final = {
     ),
 }
 _NOTES_BY_FIELD: Final = {
-    "\x0134=": Note("placeholder", "the FIX header (49, 56, 34 and 52), which a session sets"),
-    "\x0160=": Note("placeholder", "TransactTime (60) is the time of writing"),
-    "\x01528=A": Note("assumed", "capacity agency (528=A), as the input states no other"),
-    "{2:I518": Note("lost", "the MT514 has no amounts: they follow as MT518, which a node does not read"),
+    "\x0134=": TranslationNote("placeholder", "the FIX header (49, 56, 34 and 52), which a session sets"),
+    "\x0160=": TranslationNote("placeholder", "TransactTime (60) is the time of writing"),
+    "\x01528=A": TranslationNote("assumed", "capacity agency (528=A), as the input states no other"),
+    "{2:I518": TranslationNote(
+        "lost", "the MT514 has no amounts: they follow as MT518, which a node does not read"
+    ),
 }
 
 
@@ -82,13 +84,15 @@ def check_target(name: str) -> str:
     return name.lower()
 
 
-def write_messages(reading: Reading, target: str) -> Translation:
+def write_messages(reading: ParsedInput, target: str) -> Translation:
     """Write the messages of a reading. Raises YakujoError for an unknown format."""
     target = check_target(target)
     notes, problems = [*reading.notes, *_note_lookups(reading.messages)], [*reading.problems]
     if target == CANONICAL:
         notes += (
-            Note("placeholder", f"UNKNOWN for the {ROLE_NAMES[role]}, whom the input does not name")
+            TranslationNote(
+                "placeholder", f"UNKNOWN for the {ROLE_NAMES[role]}, whom the input does not name"
+            )
             for role in Role
             if any(getattr(message, role.value) == UNNAMED for message in reading.messages)
         )
@@ -114,10 +118,12 @@ def write_messages(reading: Reading, target: str) -> Translation:
     return Translation(text, tuple(problems), tuple(dict.fromkeys(notes)))
 
 
-def _note_lookups(messages: Sequence[Message]) -> Iterator[Note]:
+def _note_lookups(messages: Sequence[Message]) -> Iterator[TranslationNote]:
     funds = dict.fromkeys(part.account.code for message in messages for part in list_parts(message))
     if funds:
-        yield Note("lookup", f"a node checks both firms, and finds fund and SSIs for {join_examples(funds)}")
+        yield TranslationNote(
+            "lookup", f"a node checks both firms, and finds fund and SSIs for {join_examples(funds)}"
+        )
 
 
 def _write_canonical(statement: Statement) -> str:
@@ -126,7 +132,7 @@ def _write_canonical(statement: Statement) -> str:
     )
 
 
-def _add_bics(statement: Statement, notes: list[Note]) -> Statement:
+def _add_bics(statement: Statement, notes: list[TranslationNote]) -> Statement:
     """Give each firm a BIC, by which all shipped mappings can name it."""
     firms = {}
     for role in Role:
@@ -134,7 +140,7 @@ def _add_bics(statement: Statement, notes: list[Note]) -> Statement:
         if firm.bic is None:
             local = None if firm == UNNAMED else firm.local
             name = f"{ROLE_NAMES[role]} {local.code if local else firm.lei or ''}".strip()
-            notes.append(Note("placeholder", f"BIC {BICS[role]} for the {name}"))
+            notes.append(TranslationNote("placeholder", f"BIC {BICS[role]} for the {name}"))
             firms[role.value] = Party(lei=firm.lei, bic=BICS[role])
     return replace(
         statement, messages=tuple(message.model_copy(update=firms) for message in statement.messages)
@@ -216,15 +222,15 @@ def _join_files(files: Sequence[bytes], statements: Sequence[Statement], target:
     return text if text.endswith("\n") else f"{text}\n"
 
 
-def _read_back(text: str, statements: Sequence[Statement]) -> Iterator[Note]:
+def _read_back(text: str, statements: Sequence[Statement]) -> Iterator[TranslationNote]:
     # An MT518 has the fields of an MT515.
     readable = text.replace("{2:I518", "{2:I515")
     try:
         reading = join_readings(iter_readings(readable.encode(), "", statements[0].sender))
     except YakujoError as error:
-        yield Note("lost", f"unknown, because the output cannot be read back: {error}")
+        yield TranslationNote("lost", f"unknown, because the output cannot be read back: {error}")
         return
     for problem in reading.problems:
-        yield Note("lost", f"a node would reject the output at {problem.field}: {problem.text}")
+        yield TranslationNote("lost", f"a node would reject the output at {problem.field}: {problem.text}")
     if reading.messages:
-        yield from describe_losses(Reading(tuple(statements)).messages, reading.messages)
+        yield from describe_losses(ParsedInput(tuple(statements)).messages, reading.messages)

@@ -34,7 +34,7 @@ from node.onboarding.mapping_tools.selection import (
 from node.onboarding.mapping_tools.trial import format_value, group_parts
 from node.operations.translation.native_trade import NativeTrade
 from node.operations.translation.placeholders import ROLE_NAMES, UNNAMED, build_network
-from node.operations.translation.results import Note, Reading, Statement
+from node.operations.translation.results import ParsedInput, Statement, TranslationNote
 from node.operations.translation.senders import find_sender
 from node.operations.translation.table_trades import draft_table_mapping, read_table_trades
 from node.pipeline.clients.native_fields import text_at
@@ -46,14 +46,14 @@ OWN_MAPPINGS: Final = Path(__file__).with_name("mappings")
 _FIX_FOLDERS: Final = {"FIX.4.2": "fix42", "FIX.4.4": "fix44", "FIXT.1.1": "fix50sp2"}
 _SAMPLE_BYTES: Final = 20_000
 SENDER_NOTES: Final = {
-    role: Note("assumed", f"the sender is the {name}: either side may send this")
+    role: TranslationNote("assumed", f"the sender is the {name}: either side may send this")
     for role, name in ROLE_NAMES.items()
 }
 _CANONICAL: Final = re.compile(rb'(?:\xef\xbb\xbf)?\s*\{\s*"messages"\s*:')
 _NEXT_SUBMISSION: Final = re.compile(rb'(?<=\})\s*\n(?=\{\s*"messages")')
 
 
-def read_messages(data: bytes | str, mapping: str = "", sender: Role | None = None) -> Reading:
+def read_messages(data: bytes | str, mapping: str = "", sender: Role | None = None) -> ParsedInput:
     """Read a file or pasted text. sender: counts only if the messages do not show it. Raises YakujoError."""
     raw = data.encode(errors="replace") if isinstance(data, str) else data
     if len(raw) > BYTES_MAX:
@@ -61,17 +61,17 @@ def read_messages(data: bytes | str, mapping: str = "", sender: Role | None = No
     return join_readings(iter_readings(raw, mapping, sender))
 
 
-def join_readings(readings: Iterable[Reading]) -> Reading:
+def join_readings(readings: Iterable[ParsedInput]) -> ParsedInput:
     """Join the readings of single messages, with each note once."""
     parts = list(readings)
     statements = tuple(statement for part in parts for statement in part.statements)
     notes = [note for part in parts for note in part.notes]
     notes += (note for statement in statements for note in _note_derived(statement))
     problems = tuple(problem for part in parts for problem in part.problems)
-    return Reading(statements, problems, tuple(dict.fromkeys(notes)))
+    return ParsedInput(statements, problems, tuple(dict.fromkeys(notes)))
 
 
-def iter_readings(raw: bytes, mapping: str, sender: Role | None) -> Iterator[Reading]:
+def iter_readings(raw: bytes, mapping: str, sender: Role | None) -> Iterator[ParsedInput]:
     """Read each message of a file of any size. Raises YakujoError."""
     if not raw.strip():
         raise YakujoError("the input is empty: give a message")
@@ -79,7 +79,7 @@ def iter_readings(raw: bytes, mapping: str, sender: Role | None) -> Iterator[Rea
         yield from (_read_canonical(text, sender) for text in _NEXT_SUBMISSION.split(raw))
         return
     raw, assumptions = restore_pasted(raw)
-    yield Reading(notes=tuple(Note("assumed", text) for text in assumptions))
+    yield ParsedInput(notes=tuple(TranslationNote("assumed", text) for text in assumptions))
     standard = detect_standard(raw)
     if mapping:
         candidates = [select_mapping(mapping, raw)]
@@ -87,7 +87,7 @@ def iter_readings(raw: bytes, mapping: str, sender: Role | None) -> Iterator[Rea
         drafted, notes = draft_table_mapping(raw, sender)
         readings = [*read_table_trades(raw, drafted)]
         notes += (SENDER_NOTES[each.sender] for reading in readings for each in reading.statements)
-        yield from (Reading(notes=tuple(notes)), *readings)
+        yield from (ParsedInput(notes=tuple(notes)), *readings)
         return
     if candidates[0].mapping.table is not None:
         yield from read_table_trades(raw, candidates[0])
@@ -95,16 +95,16 @@ def iter_readings(raw: bytes, mapping: str, sender: Role | None) -> Iterator[Rea
         yield from _read_natives(raw, candidates, standard, sender)
 
 
-def _read_canonical(raw: bytes, sender: Role | None) -> Reading:
+def _read_canonical(raw: bytes, sender: Role | None) -> ParsedInput:
     [decoded] = CanonicalJson().decode(raw)
     if decoded.problems:
-        return Reading(problems=decoded.problems)
+        return ParsedInput(problems=decoded.problems)
     # A submission may leave out its sender's own firm.
     attempts = [parse_submission(str(decoded.fields[TEXT]), role.value, UNNAMED) for role in Role]
     messages, problems, _ = min(attempts, key=lambda attempt: len(attempt[1]))
     if problems:
-        return Reading(problems=problems)
-    return Reading((Statement(messages[0].author or sender or Role.BROKER, messages),))
+        return ParsedInput(problems=problems)
+    return ParsedInput((Statement(messages[0].author or sender or Role.BROKER, messages),))
 
 
 def _list_candidates(raw: bytes, standard: Standard | None) -> list[LoadedMapping]:
@@ -149,7 +149,7 @@ def _list_fix_mappings(raw: bytes) -> list[LoadedMapping]:
 
 def _read_natives(
     raw: bytes, candidates: Sequence[LoadedMapping], standard: Standard | None, sender: Role | None
-) -> Iterator[Reading]:
+) -> Iterator[ParsedInput]:
     index = MasterDataIndex(build_network())
     best = {candidate.mapping.message: candidate.mapping for candidate in reversed(candidates)}
     guard = UnreadContentGuard(candidates[0].codec, best)
@@ -168,13 +168,17 @@ def _read_natives(
             continue
         chosen, notes = _choose_mapping(head, readers[head.message], sender)
         if chosen.mapping.is_fill(head.fields):
-            yield Reading(
-                notes=(Note("unread", "one fill of an order: a node waits for the block's report"),)
+            yield ParsedInput(
+                notes=(
+                    TranslationNote("unread", "one fill of an order: a node waits for the block's report"),
+                )
             )
             continue
         if chosen.mapping.is_information(head.fields):
-            notes.append(Note("lost", "the mark as a copy for information, which a node would only record"))
-        yield Reading(notes=(*notes, *_note_missing_parts(chosen, parts)))
+            notes.append(
+                TranslationNote("lost", "the mark as a copy for information, which a node would only record")
+            )
+        yield ParsedInput(notes=(*notes, *_note_missing_parts(chosen, parts)))
         yield _read_parts(chosen, parts, index)
 
 
@@ -195,7 +199,7 @@ def _join_uncounted(
     return joined
 
 
-def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: MasterDataIndex) -> Reading:
+def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: MasterDataIndex) -> ParsedInput:
     """Read a message. A setr.027 may lack amounts, its funds' messages, or its block's."""
     sender, rule = _get_sender(chosen), chosen.mapping.parts
     reading = NativeTrade(chosen, parts, sender, index).read()
@@ -207,7 +211,9 @@ def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: Ma
         ):
             return reading
         reading = NativeTrade(_load_own("setr.027.quantities"), parts, sender, index).read()
-        note = Note("assumed", "an allocation without amounts: a node needs SttlmAmt in a setr.027")
+        note = TranslationNote(
+            "assumed", "an allocation without amounts: a node needs SttlmAmt in a setr.027"
+        )
         return replace(reading, notes=(*reading.notes, note))
     is_block = [is_head(rule, part) for part in parts]
     if all(is_block):
@@ -219,17 +225,17 @@ def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: Ma
     return replace(reading, statements=(Statement(sender, (confirmation,)),))
 
 
-def _report_unread(message: NativeMessage, standard: Standard | None) -> Reading:
+def _report_unread(message: NativeMessage, standard: Standard | None) -> ParsedInput:
     """Reject what cannot be decoded. A log's other messages, such as orders, are only named."""
     is_sound = all(problem.rule is Rule.UNSUPPORTED for problem in message.problems)
     if standard and message.message and is_sound:
-        return Reading(notes=(Note("unread", describe_type(standard, message.message)),))
-    return Reading(problems=message.problems)
+        return ParsedInput(notes=(TranslationNote("unread", describe_type(standard, message.message)),))
+    return ParsedInput(problems=message.problems)
 
 
 def _choose_mapping(
     head: NativeMessage, readers: Sequence[LoadedMapping], sender: Role | None
-) -> tuple[LoadedMapping, list[Note]]:
+) -> tuple[LoadedMapping, list[TranslationNote]]:
     """Choose between the broker's and the asset manager's mapping, where both send a type."""
     by_sender = dict[Role, LoadedMapping]()
     for reader in readers:
@@ -249,22 +255,22 @@ def _get_sender(chosen: LoadedMapping) -> Role:
     return Role.BROKER if is_brokers else Role.INVESTOR
 
 
-def _note_missing_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage]) -> Iterator[Note]:
+def _note_missing_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage]) -> Iterator[TranslationNote]:
     rule = chosen.mapping.parts
     total = text_at(parts[0], rule.total) if rule and rule.number and rule.total else ""
     if total.isdecimal() and int(total[:9]) > len(parts):
-        yield Note(
+        yield TranslationNote(
             "assumed", f"the block has only these {len(parts)} of {total} messages: a node waits for all"
         )
 
 
-def _note_derived(statement: Statement) -> Iterator[Note]:
+def _note_derived(statement: Statement) -> Iterator[TranslationNote]:
     for fund in getattr(statement.messages[-1], "funds", ()):
         if fund.derived:
             values = fund.model_dump(exclude_none=True)
             figures = ", ".join(
                 f"{name.value} {format_value(values.get(name.value))}" for name in fund.derived
             )
-            yield Note(
+            yield TranslationNote(
                 "derived", f"{figures} of {fund.account.code}, from the stated figures by the default rules"
             )
