@@ -3386,6 +3386,7 @@ class Today(TypedDict):
     causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
     wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
     fully indexed; None if all are. other_days: the number of work queue items that belong to other days.
+    queue_count: the number of all its items, as on Today. uninstructed: of all days.
 
     No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
@@ -3418,6 +3419,8 @@ class Today(TypedDict):
     delayed: list[OpenCause]
     queued: list[QueuedGroup]
     queued_more: int
+    queue_count: int
+    uninstructed: NotRequired[UninstructedMoney]
 
 
 class ToldAnswer(TypedDict):
@@ -3627,6 +3630,17 @@ class TrustBankAffirmation(TypedDict):
     replaces: NotRequired[str]
 
 
+class UninstructedMoney(TypedDict):
+    """The agreed trades for which a firm's custodians lack an instruction, whoever is awaited.
+
+    totals: the net amounts of those funds, by currency. complete: false if there are further such trades.
+    """
+
+    trades: int
+    totals: dict[str, str]
+    complete: bool
+
+
 class UnreadRow(TypedDict):
     """Why a row was not read. line: None if the cause concerns the whole file."""
 
@@ -3674,6 +3688,7 @@ class WorkQueue(TypedDict):
     backlog: set while more than a few received messages are being processed, or one has waited long.
     books: the comparison with the firm's blotters; None if it has sent none, and none is due.
     cures: the offers that would end recurring causes, the most frequent first.
+    uninstructed: of the whole queue and the waiting trades, without filters.
     """
 
     institution: str
@@ -3689,6 +3704,7 @@ class WorkQueue(TypedDict):
     backlog: NotRequired[Backlog]
     books: NotRequired[BooksStatus]
     cures: list[CureOffer]
+    uninstructed: NotRequired[UninstructedMoney]
 
 
 class WrittenNote(TypedDict):

@@ -176,7 +176,7 @@ def _figures(one: TradeExplanation, language: str) -> Table:
             escape_controls(
                 format_price(value, is_bond=True)
                 if value and is_percent
-                else format_value(figure.field, value or nothing)
+                else format_value(figure.field, value or nothing, one.currency)
             )
             for value in (figure.yours, figure.theirs)
         ]

@@ -268,10 +268,14 @@ def _corrected(trade: OpenTrade, fund: FundState | None, reader: Role) -> str | 
     return names[0] if len(names) == 1 else None
 
 
-def format_both_values(parted: FieldMismatch | Difference, reader: Role) -> tuple[str | None, str | None]:
+def format_both_values(
+    parted: FieldMismatch | Difference, reader: Role, currency: str | None = None
+) -> tuple[str | None, str | None]:
     """Format both values of a mismatch for display, the viewer's first."""
     yours, theirs = own_value_first(parted, reader)
-    return format_value(parted.field, yours or "") or None, format_value(parted.field, theirs or "") or None
+    return format_value(parted.field, yours or "", currency) or None, format_value(
+        parted.field, theirs or "", currency
+    ) or None
 
 
 def own_value_first(parted: FieldMismatch | Difference, reader: Role) -> tuple[str | None, str | None]:

@@ -29,7 +29,7 @@ from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.breaks.reasons import CauseFinding, Kind, classify_cause, is_wrong
 from node.reporting.breaks.rejected_funds import list_rejected_funds
-from node.reporting.breaks.values import format_price
+from node.reporting.breaks.values import format_price, format_value
 
 _ENGLISH_NAMES, _JAPANESE_NAMES = (
     {**{kind.value: name for kind, name in language.FEES.items()}, **language.FIELD_NAMES}
@@ -221,7 +221,7 @@ def _method(cause: Cause, group: BreakGroup, side: Role, view: View) -> Words:
 
 def _both_figures(group: BreakGroup) -> Words:
     """Give both figures if there is one pair, else say that they differ."""
-    pairs = {format_both_values(parted, group.reader.role) for _, parted in group.parted}
+    pairs = {format_both_values(parted, group.reader.role, group.currency) for _, parted in group.parted}
     if len(pairs) != 1:
         return words("mismatch_pairs", name=group.name)
     yours, theirs = (_figure(group, group.field, value) for value in pairs.pop())
@@ -295,7 +295,8 @@ def _one_difference(group: BreakGroup) -> Words:
     parts = [words("extent_difference", amount=_amount(group.apart[0], group))] if group.apart else []
     if _both_figures(group).en not in format_title(group).en:
         yours, theirs = (
-            _figure(group, group.field, one) for one in format_both_values(parted, group.reader.role)
+            _figure(group, group.field, one)
+            for one in format_both_values(parted, group.reader.role, group.currency)
         )
         parts.insert(0, words("extent_figures", yours=yours, theirs=theirs))
     if not parts:
@@ -325,7 +326,7 @@ def _amount(value: Decimal, group: BreakGroup) -> Words:
 
 
 def _money(value: Decimal, currency: str | None) -> Words:
-    amount = grouped(plain(value))
+    amount = format_value("net", plain(value), currency)
     if not currency:
         return untranslated(amount)
     return words("money_JPY" if currency == "JPY" else "money", amount=amount, currency=currency)

@@ -336,6 +336,7 @@ def explain_trade(
         title=describe_deal(trade),
         **step._asdict(),
         outcome=outcome,
+        currency=trade.currency,
         is_others_cause=step.acts is Acts.THEY or (cause is not None and cause.acts is Acts.THEY),
         cause=cause.key if cause is not None else None,
         figures=(*list_differing_figures(trade, reader.role), *details),

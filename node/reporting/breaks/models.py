@@ -289,5 +289,6 @@ class TradeExplanation(OutputModel):
     delayed: Words | None = None
     bond: BondTerms | None = None
     outcome: FirmOutcome
+    currency: SkipJsonSchema[str | None] = Field(default=None, exclude=True)  # for the figures' decimals
     # The cause is another party's to end, even if the firm must chase it. The page then stresses no button.
     is_others_cause: SkipJsonSchema[bool] = Field(default=False, exclude=True)

@@ -19,6 +19,7 @@ from node.pipeline.settlement.remainders import Remainder, list_remainders
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.models import LiveInstruction, SettlementState, SettlementSummary, Words
 from node.reporting.breaks.queue_models import total_by_currency
+from node.reporting.breaks.values import format_value
 from node.reporting.trade_index.settlement_status import find_live_amount, list_instruction_rows
 
 
@@ -91,5 +92,5 @@ def _summarize(live: Sequence[LiveInstruction], remainders: Sequence[Remainder])
 
 def _format_totals(amounts: Iterable[tuple[str, Decimal]]) -> str:
     return ", ".join(
-        f"{grouped(amount)} {currency}" for currency, amount in total_by_currency(amounts).items()
+        format_value("net", f"{amount} {currency}") for currency, amount in total_by_currency(amounts).items()
     )

@@ -5,15 +5,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from canonical.message import Kind, Reminder, Role
-from canonical.result import Difference, Result, Source, TradeStatus, parting
+from canonical.result import Result, Source, TradeStatus
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.core.store.decrypted_table import rows_for_message, submissions_at
 from node.pipeline.history.trade_results import RELEASED, is_reply_only, read_history
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.shares import read_coverage
-from node.reporting.breaks.break_groups import DAYS, MONEY
-from node.reporting.breaks.reasons import REFUSING
-from node.reporting.breaks.rounding import find_rounding
+from node.reporting.breaks.mismatch_cause import classify_fields, classify_mismatch
 from node.reporting.breaks.touch_causes import Incident, TouchCause
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
@@ -22,15 +20,6 @@ from node.reporting.trade_index.index_entry import LedgerTimeCache
 from node.reporting.trade_index.trades import IndexedTrade
 
 _DAY: Final = 86_400 * 1_000_000
-_FIELDS: Final = {
-    TouchCause.REFUSED: REFUSING,
-    TouchCause.QUANTITY: ("quantity",),
-    TouchCause.PRICE: ("price",),
-    TouchCause.FUNDS: ("account", "funds_quantity"),
-    TouchCause.DATES: DAYS,
-    TouchCause.CHARGES: (*MONEY, "gross", "fees", "net", "settlement_amount"),
-}
-"""The first cause with a differing field counts, as later fields follow from earlier ones."""
 # Fills and allocations reach the two firms' systems at different times.
 _MAY_PASS: Final = (TouchCause.QUANTITY, TouchCause.PRICE, TouchCause.FUNDS, TouchCause.PAIRING)
 _ENDED: Final = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
@@ -83,15 +72,10 @@ def _classify_result(result: Result) -> Incident | None:
         return Incident(TouchCause.CHARGES)
     if result.status is not TradeStatus.MISMATCHED:
         return None
-    if tolerances := find_rounding(result):
-        return Incident(TouchCause.ROUNDING, tolerances[0].currency)
-    found = parting((*result.block.differences, *(one for fund in result.funds for one in fund.differences)))
-    return Incident(_classify_differences(found)) if found else None
-
-
-def _classify_differences(differences: Sequence[Difference]) -> TouchCause:
-    fields = {one.field.removeprefix("total_") for one in differences}
-    return next((cause for cause, own in _FIELDS.items() if fields & set(own)), TouchCause.OTHER_TERMS)
+    cause = classify_mismatch(result)
+    if cause is TouchCause.ROUNDING and result.diagnosis is not None:
+        return Incident(cause, result.diagnosis.causes[0].currency or "")
+    return Incident(cause) if cause is not None else None
 
 
 def _find_missed_step(
@@ -142,7 +126,7 @@ def _find_open_step(view: StoreReader, trade: IndexedTrade) -> TouchCause:
         partner = find_near_match(view.connection, trade.id)
         if partner is None:
             return TouchCause.UNSENT
-        cause = _classify_differences(partner.apart)
+        cause = classify_fields(each.field for each in partner.apart)
         return TouchCause.PAIRING if cause is TouchCause.OTHER_TERMS else cause
     stated = read_coverage(view.connection, trade.id)
     if stated is None or stated.lacks_block or stated.lacks_allocation:

@@ -5,7 +5,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 
 from canonical.contracts.facade import account_key
-from canonical.currencies import MINOR_UNITS
 from canonical.settlement.next_step import Standing
 from node.pipeline.history.agreed_trades import find_agreed
 from node.pipeline.settlement.fund_status import FundSettlementStatus
@@ -14,6 +13,7 @@ from node.pipeline.settlement.remainders import list_remainders
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.models import UninstructedMoney, Words
 from node.reporting.breaks.queue_models import QueueItem, total_by_currency
+from node.reporting.breaks.values import format_value
 
 
 def list_uninstructed(
@@ -57,11 +57,8 @@ def total_uninstructed(items: Iterable[QueueItem], *, is_complete: bool) -> Unin
 
 def describe_uninstructed(money: UninstructedMoney) -> Words:
     """Return the headline's sentence about uninstructed money."""
-    amounts = (_format_money(Decimal(amount), currency) for currency, amount in money.totals.items())
+    amounts = (
+        untranslated(format_value("net", f"{amount} {currency}")) for currency, amount in money.totals.items()
+    )
     code = "headline_uninstructed" if money.complete else "headline_uninstructed_more"
     return words(code, count=money.trades, amounts=join_words("join_comma", amounts))
-
-
-def _format_money(amount: Decimal, currency: str) -> Words:
-    padded = amount + Decimal(0).scaleb(-MINOR_UNITS.get(currency, 0))
-    return untranslated(f"{padded:,f} {currency}")
