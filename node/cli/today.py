@@ -160,7 +160,7 @@ def _print(
     console.print(Text(choose_translation(one.headline, language), "bold"))
     console.print(_when(one, clock, language), style="dim")
     late = [cause for cause in one.causes if any(row.trade in overdue for row in cause.rows)]
-    waiting = [cause for cause in one.causes if cause.acts is Acts.THEY and cause not in late]
+    waiting = [cause for cause in (*one.causes, *one.settlement) if cause.acts is Acts.THEY]
     needing = [cause for cause in one.causes if cause.acts is not Acts.THEY and cause not in late]
     for heading, causes in (
         ("section_delayed", one.delayed),
@@ -168,8 +168,8 @@ def _print(
         ("terminal_one_sided", [cause for cause in needing if cause.one_sided]),
         ("terminal_overdue", late),
         ("section_rejected", one.rejected),
+        ("section_settlement", [cause for cause in one.settlement if cause.acts is not Acts.THEY]),
         ("terminal_wait", waiting),
-        ("section_settlement", one.settlement),
     ):
         if causes:
             console.print(f"\n{render(language, heading)}", style="bold")

@@ -10,6 +10,7 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 PARTS_MAX = 1_000
+RESENT = "resent\n"  # begins the key under which resent parts are held
 
 PartGroup = tuple[str, str, str]
 """The key shared by all parts of a message: client, mapping and common name."""

@@ -17,6 +17,7 @@ from node.pipeline.history.trade_outline import (
     OUTLINES,
     TradeOutline,
     echo_outlines,
+    keep_values,
     list_entries,
     load_outlines,
     outline_messages,
@@ -64,7 +65,11 @@ def outline_rejection(index: MasterDataIndex, client: Client, reply: DirectReply
         names=(mapped.reference,) if mapped.reference else (),
         kinds=tuple(dict.fromkeys(kind.value for kind in mapped.kinds)),
         disputed=tuple(name for name in _DISPUTABLE if name in rejected),
+        rejected_values=keep_values(problem.value for problem in problems),
     )
+    # The format has dropped a value before the mapping saw it, so the date may be a default in its place.
+    if any(problem.rule is Rule.MALFORMED and not problem.path for problem in problems):
+        outline = replace(outline, settlement_date=None)
     return _divide(client, reply.name, reply.echo, outline)
 
 

@@ -8,14 +8,18 @@ only SAME ends a queue item, only OTHER lets a rejected message be read again, a
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import replace
+from decimal import Decimal
 from enum import Enum, auto
+from itertools import zip_longest
 from typing import Final
 
 from canonical.identifiers import LinkKind
+from canonical.message import Kind
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up
 
 UNKNOWN_MAX: Final = 2  # of counterparty, security, side, trade date, quantity, price and funds
 _GENERATED: Final = re.compile(r"S[A-Z2-7]{15}")  # see upload_defaults.generate_reference
+_ISIN: Final = re.compile(r"[A-Z]{2}[A-Z0-9]{9}[0-9]")
 _ORDER_PREFIXES: Final = (f"{LinkKind.CLIENT_ORDER}=", f"{LinkKind.BROKER_ORDER}=")
 
 
@@ -75,6 +79,8 @@ def has_same_values(stopped: TradeOutline, later: TradeOutline) -> bool:
     # Too many trades would fit.
     if count_unknown(stopped) > UNKNOWN_MAX or not (stopped.quantity or stopped.price):
         return False
+    if _may_be_equal_lot(stopped, later):
+        return False
     stopped = _without_corrected_cause(stopped, later)
     if not _has_same_deal(stopped, later) or not _has_same_price(stopped, later):
         return False
@@ -109,6 +115,37 @@ def is_unbalanced(outline: TradeOutline) -> bool:
     return add_up(fund.quantity for fund in outline.funds) not in (None, outline.quantity)
 
 
+def _may_be_equal_lot(stopped: TradeOutline, later: TradeOutline) -> bool:
+    """Return whether the unreadable value is one by which a firm's trades of equal size often differ."""
+    # A block is split equally and confirmed fund by fund. Only the same code, once added, is the same fund.
+    is_one_confirmation = stopped.is_part and Kind.CONFIRMATION in stopped.kinds
+    is_code_repeated = any(fund.code in stopped.rejected_values for fund in later.funds)
+    if is_one_confirmation and not stopped.funds[0].code and not is_code_repeated:
+        return True
+    has_same_order = not set(stopped.orders).isdisjoint(later.orders)
+    # Equal lots are traded at several prices. The amounts tell the price; without any, the order must do.
+    if not stopped.price:
+        amounts = ((_add_amounts(stopped, name), _add_amounts(later, name)) for name in ("gross", "net"))
+        compared = [own == other for own, other in amounts if own and other]
+        if not (any(compared) if compared else has_same_order):
+            return True
+    # A basket has equal lots of several securities, but an order has only one.
+    if stopped.isin or has_same_order:
+        return False
+    isins = [value.upper() for value in stopped.rejected_values if _ISIN.fullmatch(value.upper())]
+    return bool(isins) and not any(_is_typing_error(isin, later.isin) for isin in isins)
+
+
+def _is_typing_error(typed: str, meant: str) -> bool:
+    """Return whether two codes differ only in one character, or in the order of two."""
+    wrong = [(own, other) for own, other in zip_longest(typed, meant) if own != other]
+    return len(wrong) <= 1 or wrong == [wrong[0], wrong[0][::-1]]
+
+
+def _add_amounts(outline: TradeOutline, name: str) -> Decimal | None:
+    return add_up(getattr(fund, name) for fund in outline.funds)
+
+
 def _without_corrected_cause(stopped: TradeOutline, later: TradeOutline) -> TradeOutline:
     """Remove the value that was really wrong, where a rejected value has come again and is accepted.
 
@@ -135,8 +172,8 @@ def _without_corrected_cause(stopped: TradeOutline, later: TradeOutline) -> Trad
 def _repeats_amount(stopped: TradeOutline, later: TradeOutline, name: str) -> bool:
     if name not in stopped.disputed:
         return False
-    amount = add_up(getattr(fund, name) for fund in stopped.funds)
-    return amount is not None and amount == add_up(getattr(fund, name) for fund in later.funds)
+    amount = _add_amounts(stopped, name)
+    return amount is not None and amount == _add_amounts(later, name)
 
 
 def _without_quantities(outline: TradeOutline) -> tuple[OutlinedFund, ...]:

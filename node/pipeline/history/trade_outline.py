@@ -21,6 +21,7 @@ OUTLINES: Final = "@outlines"
 """The echo key of a rejected message's outlines. Releases before 0.9.0 stored none."""
 OUTLINES_MAX: Final = 2_000  # of one rejection; with more, only references or a person end it
 _TEXT_CHARACTERS_MAX: Final = 100
+_VALUES_MAX: Final = 10
 _DIGITS_MAX: Final = 20  # on either side of the decimal point
 _ORDERS: Final = (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)
 
@@ -46,6 +47,7 @@ class TradeOutline:
     disputed: the fields that were rejected, of "settlement_date", "gross" and "net". Their values are kept,
     since another value may be the wrong one. is_part: it states one fund of a block that may have more.
     cells: a digest of a table's rows that have no reference, by which their copy in another file is known.
+    rejected_values: the texts that were rejected, such as a mistyped ISIN or an unknown fund code.
     """
 
     names: tuple[str, ...] = ()
@@ -64,6 +66,7 @@ class TradeOutline:
     disputed: tuple[str, ...] = ()
     is_part: bool = False
     cells: str = ""
+    rejected_values: tuple[str, ...] = ()
 
     @property
     def deal(self) -> tuple[str, str, str, str]:
@@ -122,6 +125,11 @@ def read_outline(sender: str, documents: Sequence[Mapping[str, Any]]) -> TradeOu
         orders=_list_distinct(orders),
         answers=_read_text(first, "answers"),
     )
+
+
+def keep_values(values: Iterable[str]) -> tuple[str, ...]:
+    """Return the first few rejected values, as an outline stores them."""
+    return _list_distinct(map(_read_text, values))[:_VALUES_MAX]
 
 
 def add_up(numbers: Iterable[Decimal | None]) -> Decimal | None:

@@ -28,7 +28,6 @@ from node.pipeline.history.references import resolve
 
 _DIGITS_MAX = len(str(PARTS_MAX))
 HELD, ANSWERED = "held", "answered"
-RESENT = "resent\n"  # begins the key under which resent parts are held
 KEPT_BYTES_MAX = 1_000_000
 """The most raw bytes of waiting parts to cache decoded; they take about 20 times that in memory."""
 

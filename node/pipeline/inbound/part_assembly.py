@@ -23,7 +23,7 @@ from canonical.message import Cancellation, Kind, Message
 from canonical.problems import Problem
 from canonical.submission import Submission
 from node.core.store import part_table
-from node.core.store.part_table import PartGroup, PartPosition
+from node.core.store.part_table import RESENT, PartGroup, PartPosition
 from node.core.store.raw_table import is_unread
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_answer_source
@@ -41,7 +41,6 @@ from node.pipeline.history.pending_submissions import has_pending_cancellation
 from node.pipeline.history.references import resolve
 from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.inbound.multipart import (
-    RESENT,
     DecodedPartCache,
     describe_missing_parts,
     digest_parts,

@@ -20,7 +20,7 @@ from canonical.message import Cancellation, Kind, Message, Role
 from canonical.problems import Rule
 from canonical.result import Source
 from node.core.store import part_table
-from node.core.store.part_table import PartGroup, PartPosition
+from node.core.store.part_table import RESENT, PartGroup, PartPosition
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.departed_firms import check_counterparty
 from node.pipeline.clients.direct_replies import DirectReply, build_rejection, build_status_answer
@@ -48,7 +48,7 @@ from node.pipeline.history.waiting_messages import MessageOutline, SupersededMes
 from node.pipeline.inbound.decisions import DECISIONS, Action, Intent
 from node.pipeline.inbound.destroyed_resends import hold_destroyed, is_verdict_destroyed
 from node.pipeline.inbound.fast_path import UnchangedSubmission
-from node.pipeline.inbound.multipart import RESENT, digest_parts, list_missing_parts
+from node.pipeline.inbound.multipart import digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import build_status_reply

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from canonical.identifiers import LinkKind
 from canonical.message import Role
-from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up
+from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up, keep_values
 from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.layout import Layout
@@ -69,6 +69,7 @@ def _outline_draft(layout: Layout, draft: Draft) -> TradeOutline:
         funds=funds,
         orders=tuple(f"{kind}={terms[ORDER]}" for kind in order_kinds),
         disputed=tuple(name for meaning, name in _DISPUTABLE.items() if meaning in rejected),
+        rejected_values=keep_values(_iter_rejected_cells(draft)),
     )
 
 
@@ -107,3 +108,11 @@ def _list_rejected_meanings(layout: Layout, draft: Draft, line: int | None = Non
     """List the meanings of the cells with an error, in one line or in all."""
     columns = (error.column for error in draft.errors if line in (None, error.line))
     return {layout.meanings.get(column, "") for column in columns if column is not None}
+
+
+def _iter_rejected_cells(draft: Draft) -> Iterator[str]:
+    rejected = {(error.line, error.column) for error in draft.errors}
+    for row in draft.rows:
+        yield from (
+            cell.text for column, cell in enumerate(row.source.cells) if (row.line, column) in rejected
+        )

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from datetime import date, datetime
 from functools import partial
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
@@ -39,7 +39,7 @@ from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_models import Backlog, QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.settlement_fails import GONE, list_settlement_fails
 from node.reporting.breaks.statement_items import DOUBLE_GROUP
-from node.reporting.breaks.uninstructed import describe_uninstructed
+from node.reporting.breaks.uninstructed_money import describe_uninstructed
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.breaks.unlinked_rejections import group_rejections
 from node.reporting.breaks.unresolved_rejections import track_rejections
@@ -51,6 +51,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
 
+Trade = TypeVar("Trade", OpenTrade, IndexedTrade)
 Security = tuple[str | None, str | None]  # the ISIN and the country of its market
 Place = tuple[str, str, Security]
 """A trade's broker, investor and ISIN."""
@@ -83,10 +84,9 @@ def summarize_day(
     facts: a cache to reuse between calls. seconds_max: the time allowed for the index to catch up first.
     queue: the institution's work queue, which decides who must act. Without it, nothing is chased.
     """
-    known = facts or OpenTradeReader()
+    known, now = facts or OpenTradeReader(), at.astimezone(view.zone).date()
     unresolved = track_rejections(view, index, institution, known.rejections, seconds_max).messages
     with index.with_pending(view, seconds_max) as filled:
-        now = at.astimezone(view.zone).date()
         latest = index.latest_day(institution, now)
         asked = day or latest or now
         listed = index.list_day(institution, asked, only_open=True)
@@ -94,18 +94,15 @@ def summarize_day(
         reader = build_viewer(view, institution)
         deadline, goes_on = _read_clocks(view, known.follows(listed, _places), asked, (now, at))
         silence_of = partial(_silence, known, view, index, institution, asked if goes_on else None)
-        found = known.causes.of(trades, reader, rows_max, silence_of, view.report_error)
+        verdicts, backlog = list_verdicts(queue) if queue else {}, read_backlog(view, institution, at)
+        find_breaks = partial(known.causes.of, silence_of=silence_of, on_error=view.report_error)
+        found = _group_by_verdict(trades, verdicts, lambda some: find_breaks(some, reader, rows_max))
+        failing = [one for one in index.list_failing(institution, asked) if not queue or one.id in verdicts]
+        find_fails = partial(list_settlement_fails, view, rows_max=rows_max, day=asked, today=now)
+        fails = _group_by_verdict(failing, verdicts, lambda some: find_fails(some, reader, institution))
         rejected = _select_rejections(view, unresolved, (asked, latest), trades)
-        shown = {one.key for one in rejected}  # they may have arrived after the trade date
-        items = [one for one in (queue.items if queue is not None else ()) if one.key not in shown]
+        items = _list_other_items(queue, rejected)
         totals = _count_items(counts, len(trades), found, items, asked)
-        failing = index.list_failing(institution, asked)
-        verdicts = list_verdicts(queue) if queue is not None else {}
-        if queue is not None:
-            failing = [trade for trade in failing if trade.id in verdicts]
-            totals = _count_verdicts(totals, listed, verdicts)
-        fails = list_settlement_fails(view, failing, reader, institution, rows_max, asked, today=now)
-        backlog = read_backlog(view, institution, at)
         return Today(
             institution=view.name_of(institution),
             institution_lei=institution,
@@ -114,35 +111,41 @@ def summarize_day(
             deadline=deadline,
             **totals._asdict(),
             headline=_headline(totals, backlog, at, deadline, is_past=asked < now, queue=queue),
-            causes=_apply_verdicts(found, verdicts),
+            causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
-            settlement=(*_apply_verdicts(fails, verdicts), *list_unknown_answers(view, institution, asked)),
+            settlement=(*fails, *list_unknown_answers(view, institution, asked)),
             rejected=group_rejections(view, institution, rejected, unresolved),
             delayed=list_delays(view, institution, asked, rows_max),
-            **_group_queued(items, asked, {trade.id for trade in failing} if fails else ()),
+            **_group_queued(items, asked, failing, fails),
             queue_count=len(queue.items) if queue else 0,
             uninstructed=queue.uninstructed if queue else None,
         )
 
 
-def _apply_verdicts(
-    causes: Sequence[OpenCause], verdicts: Mapping[str, TradeVerdict]
+def _group_by_verdict(
+    trades: Sequence[Trade],
+    verdicts: Mapping[str, TradeVerdict],
+    group: Callable[[list[Trade]], Iterable[OpenCause]],
 ) -> tuple[OpenCause, ...]:
-    """Give the viewer each cause of another party whose trades it must all chase by now."""
-    judged = list[OpenCause]()
-    for cause in causes:
-        own = [verdicts.get(row.trade, TradeVerdict(WaitsFor.THEM)) for row in cause.rows]
-        if cause.acts is Acts.THEY and {verdict.waits_for for verdict in own} == {WaitsFor.US}:
-            update = {
-                "acts": Acts.YOU,
-                "whose": words("party_you"),
-                "step": cause.step or own[0].items[0].step,
-            }
-            judged.append(cause.model_copy(update=update))
-        else:
-            judged.append(cause)
-    return tuple(sorted(judged, key=lambda cause: cause.acts is Acts.THEY))
+    """Group trades into causes. Those for which the firm must chase another party get their own."""
+    causes = tuple(group(list(trades)))
+    tasks = {name: verdict.items[0] for name, verdict in verdicts.items() if verdict.waits_for is WaitsFor.US}
+    needing = [trade for trade in trades if trade.id in tasks]
+    if not needing or all(cause.acts is not Acts.THEY for cause in causes):
+        return causes
+    found = [cause for cause in causes if cause.acts is not Acts.THEY]
+    for cause in (cause for cause in group(needing) if cause.acts is Acts.THEY):
+        step = cause.step or next((tasks[row.trade].step for row in cause.rows), None)
+        found.append(cause.model_copy(update={"acts": Acts.YOU, "whose": words("party_you"), "step": step}))
+    waiting = group([trade for trade in trades if trade.id not in tasks])
+    return (*found, *(cause for cause in waiting if cause.acts is Acts.THEY))
+
+
+def _list_other_items(queue: WorkQueue | None, rejected: Iterable[RejectionSummary]) -> list[QueueItem]:
+    """List the queue's items without the day's rejections, which may have arrived after the trade date."""
+    shown = {rejection.key for rejection in rejected}
+    return [item for item in (queue.items if queue else ()) if item.key not in shown]
 
 
 def _is_named(item: QueueItem, failing: Collection[str]) -> bool:
@@ -156,13 +159,17 @@ def _is_named(item: QueueItem, failing: Collection[str]) -> bool:
     return item.cause not in _NO_BREAKS
 
 
-def _group_queued(items: Sequence[QueueItem], day: date, failing: Collection[str]) -> dict[str, Any]:
+def _group_queued(
+    items: Sequence[QueueItem], day: date, trades: Iterable[IndexedTrade], fails: Sequence[OpenCause]
+) -> dict[str, Any]:
     """Group the queue's items that a day's breaks, rejections and settlement exceptions do not cover."""
     groups = defaultdict[tuple[date, Words], list[QueueItem]](list)
     first_days = dict[str, date]()
+    failing = {trade.id for trade in trades if fails}
+    exceptions = {LATE_GROUP, *(cause.key for cause in fails)}
     for one in items:
-        if one.group == LATE_GROUP and one.trade and one.trade.id in failing:
-            continue  # its settlement exception asks the same question, also on a later day
+        if one.group in exceptions and one.trade and one.trade.id in failing:
+            continue  # its settlement exception says the same, also on a later day
         if one.group.startswith(UNSETTLED_GROUP):  # one for each custodian, whatever the trade dates
             groups[first_days.setdefault(one.group, one.day), one.title].append(one)
         elif one.day != day or not _is_named(one, failing):
@@ -224,15 +231,6 @@ def _count_items(
         unknown=counts[TradeStatus.UNKNOWN],
         other_days=sum(item.day != day for item in items),
     )
-
-
-def _count_verdicts(
-    totals: _DayTotals, listed: Iterable[IndexedTrade], verdicts: Mapping[str, TradeVerdict]
-) -> _DayTotals:
-    """Divide a day's open trades by their verdicts."""
-    own = sum(trade.id in verdicts and verdicts[trade.id].waits_for is WaitsFor.US for trade in listed)
-    needs_you = min(own, totals.open)  # both halves of a near match can have an item, and count once
-    return totals._replace(needs_you=needs_you, waits=totals.open - needs_you)
 
 
 def _headline(
@@ -313,13 +311,7 @@ def explain_trade(
     builder = QueueItemBuilder(view, institution, at)
     items = list_trade_items(builder, found[0], trade, cause)
     add_items(builder, found[0], items)
-    if cause is None or cause.acts is Acts.THEY:  # an exception that needs the firm goes before a wait
-        failing = _failing(view, found[0], reader, institution)
-        if cause and failing and failing.acts is not Acts.THEY:
-            cause = failing.model_copy(
-                update={"title": join_words("join_sentences", (failing.title, cause.title))}
-            )
-        cause = cause or failing
+    cause = _choose_cause(view, found[0], reader, institution, cause)
     correction = suggest_correction(group) if group is not None and group.parted else None
     other = reader.counterparty(trade)
     step, outcome = describe_outcome(builder, found[0], cause, decide_verdict(items.values()))
@@ -347,6 +339,20 @@ def explain_trade(
         also=tuple(one.id for one in found[1:]),
         delayed=describe_delay(view, institution, trade.id, other),
     )
+
+
+def _choose_cause(
+    view: StoreReader, trade: IndexedTrade, reader: BreakViewer, institution: str, cause: OpenCause | None
+) -> OpenCause | None:
+    """Return a trade's break or its settlement exception. One that needs the firm goes before a wait."""
+    if cause is not None and cause.acts is not Acts.THEY:
+        return cause
+    failing = _failing(view, trade, reader, institution)
+    if cause and failing and failing.acts is not Acts.THEY:
+        return failing.model_copy(
+            update={"title": join_words("join_sentences", (failing.title, cause.title))}
+        )
+    return cause or failing
 
 
 def _failing(

@@ -40,6 +40,7 @@ _BY_TEXT: Final = {
 _REJECTED: Final = f"""SELECT source, reference, at, problems, codes FROM refused
     WHERE at >= ? AND at < ? AND client IN (SELECT value FROM json_each(?)) AND {NOT_AN_ORDER} ORDER BY at
 """  # noqa: S608 - a constant
+_LAST_REJECTED: Final = "SELECT MAX(at) FROM refused WHERE client IN (SELECT value FROM json_each(?))"
 _RECORD: Final = """SELECT reference, echo FROM submission
     WHERE source = ? AND client IN (SELECT value FROM json_each(?))"""
 _PARTIES: Final = "SELECT counterparty FROM reference WHERE reference = ? AND sender = ?"
@@ -79,6 +80,12 @@ def list_message_touches(
             yield Touch(cause, other, day, None, reference, subject)
         else:
             yield one.incident.for_trade(trade, lei)
+
+
+def find_last_rejection_day(view: StoreReader, lei: str) -> date | None:
+    """Return the last day on which a message of a firm was rejected."""
+    [(at,)] = fetch_all(view.connection, _LAST_REJECTED, json.dumps(list_trading_clients(view, lei)))
+    return view.market_time(at).date() if at is not None else None
 
 
 def _list_rejected(view: StoreReader, clients: str, span: tuple[int, int]) -> Iterator[_Stopped]:

@@ -30,7 +30,7 @@ from node.reporting.breaks.queue_models import QueueCause, QueueItem, total_by_c
 from node.reporting.breaks.revision_items import build_revision_item
 from node.reporting.breaks.settlement_fails import classify_turn
 from node.reporting.breaks.settlement_queue import SettlementQueue
-from node.reporting.breaks.trade_settlement import read_settlement
+from node.reporting.breaks.trade_settlement import format_totals, read_settlement
 from node.reporting.breaks.unlinked_rejections import build_rejection_item
 from node.reporting.breaks.unresolved_rejections import list_trade_rejections
 from node.reporting.breaks.verdicts import TradeVerdict
@@ -101,6 +101,10 @@ def _describe_verdict(trade: IndexedTrade, cause: OpenCause | None, verdict: Tra
     # A colleague's proposal answers the other items.
     first = next((item for item in others if item.proposal), others[0])
     step = _describe_item(trade, cause, first)
+    # The text of a request does not say that the custodian has nothing meanwhile.
+    if first.uninstructed and trade.is_open:
+        lacking = words("outcome_lacking", amounts=format_totals(first.uninstructed))
+        step = step._replace(reason=join_words("join_sentences", (step.reason, lacking)))
     if sentences:
         return step._replace(reason=join_words("join_sentences", [*sentences, step.reason]))
     return step

@@ -27,7 +27,7 @@ from node.pipeline.settlement.records import InstructionRecord, load_instruction
 from node.pipeline.trade_view.sides import list_requested_dates
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
-from node.reporting.breaks.uninstructed import list_uninstructed
+from node.reporting.breaks.uninstructed_money import list_uninstructed
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader

@@ -80,17 +80,18 @@ def _summarize(live: Sequence[LiveInstruction], remainders: Sequence[Remainder])
     parts = list[Words]()
     for code, cancelling in (("outcome_live_cancelling", True), ("outcome_live", False)):
         if some := [one for one in live if one.cancelling is cancelling]:
-            amounts = _format_totals((one.currency, Decimal(one.amount)) for one in some)
+            amounts = format_totals((one.currency, Decimal(one.amount)) for one in some)
             parts.append(words(code, count=len(some), amounts=amounts))
     for code, sign in (("outcome_uninstructed", 1), ("outcome_excess", -1)):
         if left := [one for one in remainders if one.is_excess is (sign < 0)]:
-            amounts = _format_totals((one.settled.net.currency, sign * one.amount) for one in left)
+            amounts = format_totals((one.settled.net.currency, sign * one.amount) for one in left)
             quantity = grouped(plain(abs(total(one.quantity for one in left))))
             parts.append(words(code, quantity=quantity, amounts=amounts))
     return join_words("join_sentences", parts) if parts else None
 
 
-def _format_totals(amounts: Iterable[tuple[str, Decimal]]) -> str:
+def format_totals(amounts: Iterable[tuple[str, Decimal]]) -> str:
+    """Total pairs of currency and amount, and format the sums."""
     return ", ".join(
         format_value("net", f"{amount} {currency}") for currency, amount in total_by_currency(amounts).items()
     )

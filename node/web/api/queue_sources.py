@@ -7,6 +7,7 @@ from typing import Final
 from node.reporting.books.book_items import add_book_items
 from node.reporting.breaks.book_models import BooksStatus
 from node.reporting.breaks.dismissals import drop_dismissed
+from node.reporting.breaks.incomplete_items import list_incomplete_items
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.relationship_items import list_relationship_items
@@ -106,6 +107,7 @@ ITEM_SOURCES: Final[tuple[ItemSource, ...]] = (
     ),
     lambda reading: reading.listers.uploads.list_items(reading.builder),
     _unless_dismissed(list_waiting_items),
+    _unless_dismissed(list_incomplete_items),
     _unless_dismissed(list_people_items),
     _unless_dismissed(list_guest_change_items),
     _unless_dismissed(list_choice_items),

@@ -26,7 +26,7 @@ from node.reporting.breaks.queue_models import (
     sort_items,
     sum_amounts,
 )
-from node.reporting.breaks.uninstructed import total_uninstructed
+from node.reporting.breaks.uninstructed_money import total_uninstructed
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

@@ -24,7 +24,7 @@ from node.reporting.stats.period_trades import (
     PeriodTrade,
     Progress,
 )
-from node.reporting.stats.touch_figures import TouchCounter, build_touch_report
+from node.reporting.stats.touch_figures import TouchCounter, build_touch_report, choose_days
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.period_rows import count_period
 from node.reporting.trade_index.search_query import SearchQuery
@@ -113,7 +113,7 @@ def _build(
     """Count the period's trades and present them, or say why that cannot be done yet."""
     firm, today = reader.rights.institution, now.astimezone(store.zone).date()
     complete_from = index.catch_up(store, INDEX_SECONDS).complete_from
-    latest = index.latest_day(firm, today) or today
+    latest = choose_days(store, index, firm, now).last
     values = _chooser(store, reader, parse_report_address({}, latest))
     try:
         address = parse_report_address(query, latest)

@@ -20,7 +20,7 @@ from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.reasons import Kind
-from node.reporting.breaks.uninstructed import describe_uninstructed
+from node.reporting.breaks.uninstructed_money import describe_uninstructed
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

@@ -42,6 +42,8 @@ STOPPED = TradeOutline(
 LATER = replace(STOPPED, names=("B1",))
 LARGER = {"quantity": 900, "funds": funds(("F1", 400), ("F2", 500))}
 ONE_FUND = {"quantity": 100, "funds": funds(("F1", 100)), "is_part": True}
+NO_FUND = ONE_FUND | {"funds": funds(("", 100)), "rejected_values": ("F9",)}
+TYPO = {"isin": "", "rejected_values": ("US9001851017",)}
 NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("settlement_date",)}
 
 
@@ -78,6 +80,19 @@ NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("se
         ({"funds": funds(("", 150), ("F1", 150))}, {"funds": funds(("F1", 150), ("F2", 150))}, "SAME"),
         ({"isin": "", "price": Decimal(2000)}, {}, "SAME"),
         ({"price": Decimal(2000)}, {}, "POSSIBLY"),
+        # Equal lots
+        (NO_FUND, ONE_FUND, "POSSIBLY"),
+        (NO_FUND | {"rejected_values": ("F1",)}, ONE_FUND, "SAME"),
+        (NO_FUND, NAMED | ONE_FUND, "SAME"),
+        ({"price": None}, {"orders": ()}, "SAME"),
+        ({"price": None}, {"funds": funds(("F1", 100), ("F2", 200), amount=3150)}, "POSSIBLY"),
+        ({"price": None, "funds": ()}, {}, "SAME"),
+        ({"price": None, "funds": ()}, {"orders": ()}, "POSSIBLY"),
+        (TYPO, {"isin": "US9001851016", "orders": ()}, "SAME"),
+        (TYPO, {"isin": "US9001581017", "orders": ()}, "SAME"),
+        (TYPO, {"isin": "US9001951014", "orders": ()}, "POSSIBLY"),
+        (TYPO, {"isin": "US9001951014"}, "SAME"),
+        (TYPO | {"rejected_values": ("AAPL.X",)}, {"orders": ()}, "SAME"),
         # Values that contradict each other: one of them may change
         (DATE, {"settlement_date": NEXT_DAY}, "SAME"),
         (DATE, {"trade_date": NEXT_DAY}, "SAME"),

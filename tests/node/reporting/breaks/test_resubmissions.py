@@ -229,6 +229,21 @@ async def test_a_brokers_other_fund_of_the_block_ends_no_rejection(tmp_path, lin
         assert desk.list_open() == [1]
         await desk.send(confirm("C103", "F1"))
         assert desk.list_open() == []
+        await desk.send(confirm("C104", "NOFUND"), confirm("C105", "F2"))
+        assert desk.list_open() == [2]
+
+
+@pytest.mark.parametrize("form", ["fix", "mt", "iso", "csv", "numbered"])
+async def test_an_equal_lot_of_another_security_ends_no_rejection(tmp_path, form):
+    async with open_desk(tmp_path, form) as desk:
+        await desk.send(Booking("A101", 100, isin="JP3435000008"), Booking("B101", 100))
+        assert desk.list_open() == [1]
+
+
+async def test_a_resend_ends_a_rejection_whose_malformed_date_was_not_the_usual_one(tmp_path):
+    async with open_desk(tmp_path, "iso") as desk:
+        await desk.send(spoil(Booking("A101", 100)), Booking("B101", 100, settles="2026-11-30"))
+        assert desk.list_open() == []
 
 
 def replacing(trade, target):
