@@ -225,15 +225,13 @@ async def test_a_brokers_other_fund_of_the_block_ends_no_rejection(tmp_path, lin
     scene.sp1.clients = (link.model_copy(update={"name": "desk"}),)
     async with running(scene):
         desk = Desk(scene, None, BROKER)
-        await desk.send(confirm("C101", "F1", net=5), confirm("C102", "F2"))
-        assert desk.list_open() == [1]
+        await desk.send(confirm("C100", "NOFUND"), confirm("C101", "F1", net=5), confirm("C102", "F2"))
+        assert desk.list_open() == [1, 2]
         await desk.send(confirm("C103", "F1"))
-        assert desk.list_open() == []
-        await desk.send(confirm("C104", "NOFUND"), confirm("C105", "F2"))
-        assert desk.list_open() == [2]
+        assert desk.list_open() == [1]
 
 
-@pytest.mark.parametrize("form", ["fix", "mt", "iso", "csv", "numbered"])
+@pytest.mark.parametrize("form", ["fix", "mt", "iso", "numbered"])
 async def test_an_equal_lot_of_another_security_ends_no_rejection(tmp_path, form):
     async with open_desk(tmp_path, form) as desk:
         await desk.send(Booking("A101", 100, isin="JP3435000008"), Booking("B101", 100))

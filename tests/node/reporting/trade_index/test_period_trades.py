@@ -18,7 +18,7 @@ from node.core.store.store import STORE_FILE
 from node.reporting.breaks.reasons import CauseFinding
 from node.reporting.stats import period_trades
 from node.reporting.stats.period_figures import PeriodFigures, select_trades, sum_figures
-from node.reporting.stats.period_trades import Period, PeriodCounter, PeriodTrade
+from node.reporting.stats.period_trades import Fail, Period, PeriodCounter, PeriodTrade
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.renderer import get_translator
@@ -82,11 +82,13 @@ def test_currencies_are_never_added(tmp_path: Path):
         terms = {"currency": currency, "price": price, "quantity": "100"}
         days.submit(BROKER, *noticed(name, funds=("F1 100 commission=5 tax=0",), **terms), at="09:00:00")
         days.submit(INVESTOR, *calculated(name, funds=("F1 100 commission=7 tax=0",), **terms), at="09:00:00")
-    trades = counted(days, PeriodCounter())
+    trades = [trade._replace(fail=Fail.AT_RISK) for trade in counted(days, PeriodCounter())]
     figures = sum_figures(trades)
-    [cause] = [name for name in figures.causes if ".commission." in name]
-    assert figures.amounts[cause] == {"JPY": Decimal(100_007), "USD": Decimal(1_057 + 2_007)}, "its own"
-    assert ReportWording(get_translator("en")).money(figures.amounts[cause]["USD"], "USD") == "3,064.00 USD"
+    [cause] = [name for name in figures.counts if ".commission." in name]
+    assert figures.amounts["at_risk"] == {"JPY": Decimal(100_007), "USD": Decimal(1_057 + 2_007)}, "its own"
+    assert (
+        ReportWording(get_translator("en")).money(figures.amounts["at_risk"]["USD"], "USD") == "3,064.00 USD"
+    )
     assert [len(select_trades(trades, cause, one)) for one in ("", "JPY", "USD", "EUR")] == [3, 1, 2, 0]
 
 

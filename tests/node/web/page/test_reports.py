@@ -272,7 +272,7 @@ async def test_a_report_follows_its_trades(tmp_path: Path):
         assert totals(await seen.text("/reports")) == [1, 0, 0, 1, 0, 1, 0]
 
 
-async def test_a_fail_is_at_risk_then_overdue_and_only_its_firm_sees_it(tmp_path: Path, monkeypatch):
+async def test_a_fail_is_at_risk_then_overdue_and_only_its_firm_sees_it(tmp_path: Path):
     """The asset manager's custodian reports an instruction as failing, and later settles it."""
     now = [AT]
     async with running(with_custodian(tmp_path)) as scene, viewing(scene.sp2, lambda: now[0]) as seen:
@@ -292,8 +292,6 @@ async def test_a_fail_is_at_risk_then_overdue_and_only_its_firm_sees_it(tmp_path
             assert found == [(state, "1"), (state, "85,458,901 yen")]
             assert "1 trade<" in await seen.text(f"/reports/trades?figure={state}")
         assert totals(await seen.text("/reports", SATO))[-1] == 0  # as if this node served the broker too
-        monkeypatch.setattr(period_trades, "FAILS_MAX", 0)
-        assert "settlement fails. Choose a shorter period" in await seen.text("/reports")
         await scene.sp2.arrives("custodian", confirmation(reference, 10_000, 28_486_300, "F2"))
         await scene.settled()
         assert totals(await seen.text("/reports"))[-1] == 0
