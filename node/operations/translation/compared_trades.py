@@ -9,14 +9,15 @@ from typing import Final
 from canonical.amounts import plain, total
 from canonical.diagnosis.cause import Diagnosis
 from canonical.difference_words import explained
-from canonical.message import AllocationInstruction, Message, Role
+from canonical.message import AllocationInstruction, Cancellation, Message, Role
 from canonical.release.comparison import compare_terms
 from canonical.result import Difference, Result, Status, TradeStatus, is_settlement_detail, is_told_alone
 from canonical.settlement.annotations import list_parts
 from node.operations.rehearsal.stand_in import TradeMessage, get_sender, list_current_results
 from node.operations.translation.implied_codes import ImpliedCodes
 from node.operations.translation.placeholders import BICS
-from node.operations.translation.results import FieldDifference, TradeMatch, Verdict
+from node.operations.translation.results import FieldDifference, Statement, TradeMatch, Verdict
+from node.operations.translation.stated_amounts import compare_stated_amounts
 from node.pipeline.history.sides import iter_open_sides, list_messages_in_force, load_side
 from node.pipeline.preview.dry_run import DryRun
 from node.pipeline.trade_view.pairing import find_near_match
@@ -27,15 +28,29 @@ _LACKS_FUND: Final = "only one side has this fund; a node would also know a brok
 
 
 class ComparedTrades:
-    """Follows a dry run. originals: its messages as they were read, with their own firms."""
+    """Follows a dry run. statements: its messages as they were read, with their own firms."""
 
-    def __init__(self, run: DryRun, originals: Sequence[Message], codes: ImpliedCodes) -> None:
+    def __init__(self, run: DryRun, statements: Sequence[Statement], codes: ImpliedCodes) -> None:
         self._run, self._codes = run, codes
         self._originals = {
             (message.kind, message.reference): message
-            for message in originals
+            for statement in statements
+            for message in statement.messages
             if isinstance(message, TradeMessage)
         }
+        self._statements = {
+            (message.kind, message.reference): each for each in statements for message in each.messages
+        }
+        self._changes = {
+            (each.sender, earlier): each.messages[0]
+            for each in statements
+            if (earlier := get_superseded(each.messages[0]))
+        }
+        self._cancelled = [
+            message
+            for message in self._originals.values()
+            if isinstance(self._get_change(message), Cancellation)
+        ]
         self._seen = set[str]()
         self._by_fund = defaultdict[str, dict[str, list[FieldDifference]]](dict)
 
@@ -94,11 +109,18 @@ class ComparedTrades:
         if missing and result.block.status is Status.UNMATCHED:
             prices = (each for each in _compare_outlines(sides) if each.field in ("price", "currency"))
             missing += (replace(each, explanation="not matched until all funds are there") for each in prices)
+        keys = ((message.kind, message.reference) for own in sides.values() for message in own)
+        statements = dict.fromkeys(self._statements[key] for key in keys if key in self._statements)
+        reported = {(each.fund, each.field) for each in differences}
+        differences += (
+            each for each in compare_stated_amounts([*statements]) if (each.fund, each.field) not in reported
+        )
+        differences += self._compare_statuses(sides)
         verdict: Verdict
         # The dry run has only two firms. A node would never bring these messages together.
         if firms:
             verdict = "unpaired"
-        elif result.status is TradeStatus.MATCH_AGREED:
+        elif result.status is TradeStatus.MATCH_AGREED and not differences:
             verdict = "incomplete" if missing else "agreed"
         elif result.status is not TradeStatus.PENDING or differences:
             verdict = "differs"
@@ -122,7 +144,41 @@ class ComparedTrades:
             differences = [
                 replace(each, explanation="the matching pairs trades by this") for each in differences
             ]
-            yield self._build_trade(sides, "unpaired", differences)
+            if len(sides) == 1:
+                sides = self._find_cancelled(sides) | sides
+            yield self._build_trade(sides, "unpaired", [*differences, *self._compare_statuses(sides)])
+
+    def _find_cancelled(self, sides: _Sides) -> _Sides:
+        """Find the cancelled messages that have a lone trade's security, side and trade date."""
+        [messages] = sides.values()
+        terms, found = messages[0].terms, _Sides()
+        for message in self._cancelled:
+            other = self._codes.restate_terms(message.terms)
+            if (other.instrument.isin, other.side, other.trade_date) == (
+                terms.instrument.isin,
+                terms.side,
+                terms.trade_date,
+            ):
+                found.setdefault(get_sender(message), []).append(message.model_copy(update={"terms": other}))
+        return found
+
+    def _compare_statuses(self, sides: _Sides) -> Iterator[FieldDifference]:
+        """Report the messages of a trade that their sender has since cancelled or replaced."""
+        statuses = dict[Role, str]()
+        for role, messages in sides.items():
+            for message in messages:
+                change = self._get_change(message)
+                if isinstance(change, Cancellation):
+                    fund = f" for {change.account.code}" if change.account else ""
+                    statuses[role] = f"cancelled by {change.reference}{fund}"
+                elif change and change.reference != message.reference:
+                    statuses[role] = f"replaced by {change.reference}"
+        if statuses:
+            broker, investor = (statuses.get(role, "live" if role in sides else "") for role in Role)
+            yield FieldDifference("", "status", broker, investor)
+
+    def _get_change(self, message: TradeMessage) -> Message | None:
+        return self._changes.get((get_sender(message), message.reference))
 
     def _compare_firms(self, sides: _Sides) -> Iterator[FieldDifference]:
         """Compare the firms where both sides name them by BIC, or both by LEI."""
@@ -163,6 +219,11 @@ class ComparedTrades:
             tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role
         )
         return TradeMatch(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
+
+
+def get_superseded(message: Message) -> str | None:
+    """Return the reference that a message cancels or replaces."""
+    return message.cancels if isinstance(message, Cancellation) else message.replaces
 
 
 def _explain(

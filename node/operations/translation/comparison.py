@@ -5,13 +5,17 @@ from dataclasses import replace
 from datetime import UTC
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.clock import current_time
 from adapters.errors import YakujoError
-from canonical.problems import Problem
+from canonical.problems import Problem, Rule
 from node.consortium.network_state.state import NetworkState
 from node.core.store.store import fetch_all
-from node.operations.translation.compared_trades import ComparedTrades
+from node.operations.translation.compared_trades import ComparedTrades, get_superseded
 from node.operations.translation.implied_codes import ImpliedCodes
+from node.operations.translation.missing_currency import (
+    lacks_currency,
+)
 from node.operations.translation.placeholders import LEIS, OPPOSITE, ROLE_NAMES
 from node.operations.translation.reader import SENDER_NOTES, read_messages
 from node.operations.translation.results import (
@@ -28,6 +32,7 @@ from node.pipeline.preview.dry_run import scratch_run
 MESSAGES_MAX: Final = 2000
 _FILES: Final = ("first file", "second file")
 _REJECTED: Final = "SELECT problems, codes FROM refused ORDER BY rowid"
+_OTHERWISE: Final = {"agreed": "all figures agree", "consistent": "all figures that both sides state agree"}
 _RULES_NOTE: Final = TranslationNote(
     "assumed", "the default rules, without the tariffs and tolerances that two firms sign"
 )
@@ -53,6 +58,7 @@ def read_sides(first: ParsedInput | bytes | str, second: ParsedInput | bytes | s
 
 def compare_readings(first: ParsedInput, second: ParsedInput) -> MatchReport:
     """Match the messages of two readings. Raises YakujoError unless they are of both sides."""
+    first, second = _require_currency(first), _require_currency(second)
     problems, notes = list[Problem](), list[TranslationNote]()
     for name, reading in zip(_FILES, (first, second), strict=True):
         notes += (replace(note, text=f"{note.text} ({name})") for note in reading.notes)
@@ -76,10 +82,25 @@ def compare_readings(first: ParsedInput, second: ParsedInput) -> MatchReport:
         forced, _ = _match(statements, codes, as_one_order=True)
         known = {difference.field for difference in trades[0].differences}
         further = [each for trade in forced for each in trade.differences if each.field not in known]
-        trades = [replace(trades[0], differences=(*trades[0].differences, *further))]
+        differences = [*trades[0].differences, *further]
+        if differences and len(forced) == 1 and (rest := _OTHERWISE.get(forced[0].verdict)):
+            differences[-1] = replace(differences[-1], explanation=f"{differences[-1].explanation}; {rest}")
+        trades = [replace(trades[0], differences=tuple(differences))]
     return MatchReport(
         (*trades,), (*problems, *rejections), tuple(dict.fromkeys((*notes, *codes.notes, _RULES_NOTE)))
     )
+
+
+def _require_currency(reading: ParsedInput) -> ParsedInput:
+    """Reject the trades without a currency: equal numbers need not be equal prices."""
+    statements, problems = list[Statement](), [*reading.problems]
+    for statement in reading.statements:
+        if lacks_currency(statement.messages):
+            text = f"the price of {statement.messages[0].reference} cannot be compared: add its currency"
+            problems.append(build_problem(field="15", rule=Rule.REQUIRED, text=text))
+        else:
+            statements.append(statement)
+    return replace(reading, statements=tuple(statements), problems=tuple(problems))
 
 
 def _match(
@@ -87,9 +108,12 @@ def _match(
 ) -> tuple[list[TradeMatch], list[Problem]]:
     network = codes.build_network()
     with scratch_run(NetworkState(network), network.members[0].sp, {}, current_time(UTC).date()) as run:
-        compared = ComparedTrades(run, ParsedInput(tuple(statements)).messages, codes)
-        # A response needs the message that it answers.
-        for statement in sorted(statements, key=lambda each: hasattr(each.messages[0], "answers")):
+        compared = ComparedTrades(run, statements, codes)
+        # A response needs the message that it answers. A change after the match would wait for consent.
+        changing = {each.sender for each in statements if get_superseded(each.messages[0])}
+        for statement in sorted(
+            statements, key=lambda each: (hasattr(each.messages[0], "answers"), each.sender not in changing)
+        ):
             messages = tuple(
                 codes.restate(message, as_one_order=as_one_order) for message in statement.messages
             )

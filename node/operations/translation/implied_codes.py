@@ -68,10 +68,11 @@ class ImpliedCodes:
                     replace(part, account=self._funds[fold_code(part.account.code)]) for part in parts
                 )
         if isinstance(message, TradeMessage):
-            changes["terms"] = self._restate_terms(message.terms)
+            changes["terms"] = self.restate_terms(message.terms)
         return message.model_copy(update=changes)
 
-    def _restate_terms(self, terms: Terms) -> Terms:
+    def restate_terms(self, terms: Terms) -> Terms:
+        """Return terms with the ISIN and the settlement date that the dry run uses."""
         isin, settles = self._choose_isin(terms), terms.settlement_date
         if settles == NO_DATE:
             settles = self._settlement_dates.get((isin, terms.trade_date), terms.trade_date)

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from canonical.message import Message
+from canonical.settlement.annotations import read_annotations, without_annotations
 from node.onboarding.mapping_tools.trial import format_value
 from node.operations.translation.placeholders import BICS
 from node.operations.translation.results import TranslationNote
@@ -41,7 +42,10 @@ def _collect(messages: Sequence[Message]) -> defaultdict[str, dict[tuple[str, st
     """Collect each field's values with their funds, however the messages package them."""
     found = defaultdict[str, dict[tuple[str, str], None]](dict)
     for message in messages:
-        tree = message.model_dump(exclude_none=True)
+        for annotation in read_annotations(message):
+            for fund in annotation.funds or ("",):
+                found[f"settlement detail {annotation.field}"][fund, annotation.value] = None
+        tree = without_annotations(message).model_dump(exclude_none=True)
         funds = [*tree.pop("allocations", ()), *tree.pop("funds", ())]
         tree |= tree.pop("terms", {}) | tree.pop("as_stated", {})
         for fund, part in (("", tree), *((fund["account"]["code"], fund) for fund in funds)):

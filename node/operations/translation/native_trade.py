@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import product
 
@@ -26,8 +27,9 @@ from adapters.mapping.security_codes import IDENTIFIED_ISIN
 from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.mapping.tax_default import DefaultText
 from adapters.mapping.unused_fields import find_unused_fields
+from canonical.as_stated import AsStated
 from canonical.currencies import MINOR_UNITS
-from canonical.identifiers import Party, short_form
+from canonical.identifiers import Party, SecurityCode, SecurityScheme, short_form
 from canonical.message import Message, Role
 from canonical.problems import Problem, Rule
 from canonical.settlement.participants import is_among
@@ -37,12 +39,23 @@ from node.consortium.securities.venues import YEN
 from node.onboarding.mapping_tools.pasted_text import NO_BIC
 from node.onboarding.mapping_tools.selection import LoadedMapping
 from node.onboarding.mapping_tools.trial import apply_mapping
+from node.operations.rehearsal.stand_in import TradeMessage
+from node.operations.translation.missing_currency import (
+    CURRENCY_NOTE,
+    READING_CURRENCY,
+    has_amounts,
+    is_missing_currency,
+    relabel_prices,
+)
 from node.operations.translation.placeholders import LEIS, NO_DATE, OPPOSITE, UNNAMED, build_isin, note_isin
 from node.operations.translation.results import ParsedInput, Statement, TranslationNote
 from node.operations.translation.senders import find_firm
+from node.operations.translation.stated_amounts import note_block_net, read_stated_amounts
+from node.operations.translation.stated_fields import list_stated_fields
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
+from node.pipeline.terms.counterparty_codes import get_addressee
 from node.pipeline.terms.market_dates import find_market_date, find_timestamps
 from node.pipeline.terms.security_kind import detect_security_kind, mark_units
 from node.pipeline.terms.security_lookup import get_currency, list_codes
@@ -71,6 +84,16 @@ class NativeTrade:
 
     def read(self) -> ParsedInput:
         """Return the canonical messages with their notes, or the problems."""
+        reading = self._read_as_stated()
+        if not any(map(is_missing_currency, reading.problems)):
+            return reading
+        parts = [replace(part, fields={**part.fields, "15": READING_CURRENCY}) for part in self._parts]
+        retried = NativeTrade(self._chosen, parts, self._sender, self._index)._read_as_stated()
+        if not retried.statements or has_amounts(retried.statements[0]):
+            return reading
+        return ParsedInput((relabel_prices(retried.statements[0]),), notes=(*retried.notes, CURRENCY_NOTE))
+
+    def _read_as_stated(self) -> ParsedInput:
         mapping, parts, given = self._mapping, self._parts, self._build_context()
         mapped = read_trade(self._index, mapping, parts, given, self._apply)
         mapped = check_consistency(mapping, parts, mapped, partial(locate_problems, mapping, parts, given))
@@ -90,7 +113,22 @@ class NativeTrade:
             messages, detect_security_kind(mapping, parts, messages), self._index.securities
         )
         notes = (*self._notes, *self._note_defaults(mapped, given), *self._note_unused())
-        return ParsedInput((Statement(self._sender, messages),), notes=notes)
+        messages = tuple(map(self._keep_security_code, messages))
+        amounts = tuple(read_stated_amounts(mapping, parts, given, messages))
+        statement = Statement(self._sender, messages, list_stated_fields(parts), amounts)
+        return ParsedInput((statement,), notes=(*notes, *note_block_net(statement)))
+
+    def _keep_security_code(self, message: Message) -> Message:
+        """Keep a CUSIP or SEDOL beside its placeholder ISIN, as a node does beside the real one."""
+        if not isinstance(message, TradeMessage):
+            return message
+        for stated in self._security.codes:
+            is_replaced = message.terms.instrument.isin == build_isin(stated.code)
+            if is_replaced and stated.scheme in (SecurityScheme.CUSIP, SecurityScheme.SEDOL):
+                code = try_validate(SecurityCode, {"scheme": stated.scheme, "code": stated.code})
+                as_stated = (message.as_stated or AsStated()).model_copy(update={"code": code})
+                return message.model_copy(update={"as_stated": as_stated})
+        return message
 
     def _build_context(self) -> dict[str, str]:
         given = {
@@ -164,7 +202,9 @@ class NativeTrade:
             is_masked = stated == {"bic": text_at(self._parts[0], "header/receiver")} and not try_validate(
                 Party, stated
             )
-            if not stated or is_masked:
+            # Only master data leads from an Account (1) to its asset manager.
+            is_account = stated.get("local", {}).get("code") == text_at(self._parts[0], "1")
+            if not stated or is_masked or (is_account and get_addressee(self._parts[0].fields)):
                 firm = find_firm(self._parts[0], role, self._sender) or UNNAMED
                 stated = firm.model_dump(exclude_none=True)
             document[role.value] = stated

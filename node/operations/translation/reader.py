@@ -44,6 +44,10 @@ from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_de
 BYTES_MAX: Final = 4_000_000  # holds the ISO 20022 messages of a block with 1,000 funds
 OWN_MAPPINGS: Final = Path(__file__).with_name("mappings")
 _FIX_FOLDERS: Final = {"FIX.4.2": "fix42", "FIX.4.4": "fix44", "FIXT.1.1": "fix50sp2"}
+_WITHOUT_NET: Final = {
+    "iso20022/setr.027": "setr.027.calculation",
+    "iso20022/setr.027.broker": "setr.027.confirmation",
+}
 _SAMPLE_BYTES: Final = 20_000
 SENDER_NOTES: Final = {
     role: TranslationNote("assumed", f"the sender is the {name}: either side may send this")
@@ -205,10 +209,15 @@ def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: Ma
     reading = NativeTrade(chosen, parts, sender, index).read()
     if rule is None or not rule.head_lacks:
         return reading
+    has_amounts = any(name in part.fields for part in parts for name in ("SttlmAmt", "OthrAmts"))
+    lacks_net = any((each.field, each.rule) == ("SttlmAmt/Amt", Rule.REQUIRED) for each in reading.problems)
+    # The variants have only the shipped rules, so they cannot stand in for a firm's own mapping.
+    if lacks_net and chosen.name in _WITHOUT_NET and (has_amounts or sender is Role.BROKER):
+        reading = NativeTrade(_load_own(_WITHOUT_NET[chosen.name]), parts, sender, index).read()
+        note = TranslationNote("assumed", "all charges are stated: a node needs SttlmAmt in a setr.027")
+        reading = replace(reading, notes=(*reading.notes, note))
     if sender is Role.INVESTOR:
-        if not reading.problems or any(
-            name in part.fields for part in parts for name in ("SttlmAmt", "OthrAmts")
-        ):
+        if not reading.problems or has_amounts:
             return reading
         reading = NativeTrade(_load_own("setr.027.quantities"), parts, sender, index).read()
         note = TranslationNote(
@@ -222,7 +231,7 @@ def _read_parts(chosen: LoadedMapping, parts: Sequence[NativeMessage], index: Ma
         return reading
     # The sum of these funds need not be the whole block.
     confirmation = reading.messages[-1].model_copy(update={"block": None})
-    return replace(reading, statements=(Statement(sender, (confirmation,)),))
+    return replace(reading, statements=(replace(reading.statements[0], messages=(confirmation,)),))
 
 
 def _report_unread(message: NativeMessage, standard: Standard | None) -> ParsedInput:

@@ -1,7 +1,8 @@
 """The results of reading, writing and comparing messages without a node."""
 
 from dataclasses import dataclass
-from typing import Literal
+from decimal import Decimal
+from typing import Literal, NamedTuple
 
 from canonical.message import Message, Role
 from canonical.problems import Problem
@@ -21,12 +22,32 @@ class TranslationNote:
         return f"{self.kind}: {self.text}"
 
 
+class StatedField(NamedTuple):
+    """A code or reference, with its place in a native message."""
+
+    place: str
+    value: str
+
+
+class StatedAmount(NamedTuple):
+    """An amount that the canonical messages lack. fund: empty for the block's."""
+
+    fund: str
+    name: str
+    value: Decimal
+
+
 @dataclass(frozen=True, slots=True)
 class Statement:
-    """The canonical messages in one native message, such as a block and its confirmation."""
+    """The canonical messages in one native message, such as a block and its confirmation.
+
+    fields, amounts: for the notes and the comparison, and no part of the public interface.
+    """
 
     sender: Role
     messages: tuple[Message, ...]
+    fields: tuple[StatedField, ...] = ()
+    amounts: tuple[StatedAmount, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

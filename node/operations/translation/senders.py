@@ -49,3 +49,5 @@ def _iter_parties(message: NativeMessage, role: Role) -> Iterator[Tree]:
     for parties in (MtParties(message.fields), IsoParties(message.fields)):
         for party in parties.other_side if role is Role.BROKER else parties.own_side:
             yield from party.firms
+    if role is Role.BROKER:
+        yield {"bic": text_at(message, "ConfPties/ExctgBrkr/Id/AnyBIC")}

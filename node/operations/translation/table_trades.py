@@ -1,5 +1,6 @@
 """Read a table in a firm's own layout, with the mapping that `yakujo map new` would draft."""
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -7,6 +8,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from adapters.errors import YakujoError
+from canonical.amounts import FeeKind
 from canonical.identifiers import Instrument, Party
 from canonical.message import Message, Role
 from node.onboarding.mapping_tools.selection import LoadedMapping, select_mapping
@@ -22,6 +24,8 @@ from node.pipeline.tables.stated_master_data import NO_COUNTRY, find_role
 from node.pipeline.terms.code_lookup import try_validate
 
 _QUESTIONS_SHOWN = 5
+_OTHER_FEE = "fund/fees[kind=other]"
+_REGULATORY = re.compile(r"(sec|(sec|section) ?31|reg|regulatory|(finra )?taf)[ _.-]*(fees?)?", re.IGNORECASE)
 
 
 def draft_table_mapping(raw: bytes, sender: Role | None) -> tuple[LoadedMapping, list[TranslationNote]]:
@@ -79,4 +83,21 @@ def _restate_codes(
                 TranslationNote("assumed", f"settlement date {terms.settlement_date}: the row states none")
             )
     restated = tuple(message.model_copy(update=changes) for message in messages)
+    # The table reader adds up all fees for which it has no kind, and it has none for a regulator's.
+    headings = dict.fromkeys(cell.native for cell in cells if cell.canonical == _OTHER_FEE)
+    is_regulatory = bool(headings) and all(map(_REGULATORY.fullmatch, headings))
+    if is_regulatory:
+        restated = tuple(map(_mark_regulatory, restated))
+    kind = 'a regulatory fee, which a node reads as "other"' if is_regulatory else 'a fee of the kind "other"'
+    notes += (TranslationNote("assumed", f"column {heading} is {kind}") for heading in headings)
     return ParsedInput((Statement(sender, restated),), notes=tuple(notes))
+
+
+def _mark_regulatory(message: Message) -> Message:
+    funds = []
+    for fund in getattr(message, "funds", ()):
+        fees = (
+            replace(fee, kind=FeeKind.REGULATORY) if fee.kind is FeeKind.OTHER else fee for fee in fund.fees
+        )
+        funds.append(replace(fund, fees=tuple(fees)))
+    return message.model_copy(update={"funds": tuple(funds)}) if funds else message

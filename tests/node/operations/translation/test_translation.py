@@ -136,9 +136,9 @@ def test_unreadable_input_gets_its_cause(text, cause):
 @pytest.mark.parametrize(
     ("text", "field"),
     [
-        (FILL, "15"),
-        (FILL.replace("AAPL", "1357|207=HKE"), "15"),
-        (FILL.replace("AAPL", "1357.HK"), "15"),
+        (PRICED_J.replace("|15=USD", ""), "15"),
+        (J.replace("15=USD", "381=250100"), "15"),
+        (J.replace("15=USD", "118=250110"), "15"),
         (AK.replace("US0378331005", "US0378331006"), "48"),
         (AK.replace("118=250110", "118=250111"), "118"),
     ],
@@ -196,6 +196,21 @@ def test_a_comparison_names_each_difference(other, verdict, fields):
         assert comparison.matches == (not fields)
 
 
+@pytest.mark.parametrize("target", FORMATS)
+@pytest.mark.parametrize("symbol", ["AAPL", "1357|207=HKE", "1357.HK"])
+def test_a_missing_currency_is_a_marked_placeholder(symbol, target):
+    translation = translate(FILL.replace("AAPL", symbol), target)
+    notes = "\n".join(map(str, translation.notes))
+    assert re.search(r"\bXXX(?![A-Z])", translation.text)
+    assert "placeholder: currency XXX" in notes
+    assert not re.search("JPY|BTN|reject|block/price", translation.text + notes)
+
+
+def test_a_price_without_a_currency_is_not_compared():
+    comparison = yakujo.compare(FILL, J)
+    assert (comparison.trades, comparison.problems[0].field) == ((), "15")
+
+
 def test_two_files_of_one_side_are_refused():
     with pytest.raises(yakujo.YakujoError, match="both files are the broker's"):
         yakujo.compare(AK, AK)
@@ -205,7 +220,12 @@ def test_the_command_keeps_notes_out_of_the_result():
     done = CliRunner().invoke(map_command, ["try", "-", "--to", "canonical"], input=AK)
     assert (done.exit_code, json.loads(done.stdout)["messages"][0]["reference"]) == (0, "C-1")
     assert "lookup: " in done.stderr
-    assert CliRunner().invoke(map_command, ["try", "-", "--to", "mt"], input=FILL).exit_code == 1
+    assert (
+        CliRunner()
+        .invoke(map_command, ["try", "-", "--to", "mt"], input=AK.replace("118=250110", "118=1"))
+        .exit_code
+        == 1
+    )
 
 
 def test_the_field_view_shows_apple_neither_in_yen_nor_a_day_late():
