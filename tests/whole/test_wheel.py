@@ -124,7 +124,7 @@ def test_an_installation_translates_outside_the_checkout(wheel: zipfile.ZipFile,
     run("env/bin/python", "-m", "pip", "install", *options, package)
     (tmp_path / "env/share/quickfix").symlink_to(f"{sys.prefix}/share/quickfix")
     for name in ("confirmation.fix", "manager.csv"):
-        shutil.copy(tmp_path / "env/share/yakujo/conf/samples" / name, tmp_path)
+        shutil.copy(tmp_path / "env/share/yakujo/conf/samples/pair" / name, tmp_path)
     for command in (["env/bin/yakujo"], ["env/bin/python", "-m", "yakujo"]):
         assert ":19A::SETT//USD250110," in run(*command, "map", "try", "confirmation.fix", "--to", "mt")
     page = (ROOT / "docs/reference/mappings.md").read_text(encoding="utf-8")

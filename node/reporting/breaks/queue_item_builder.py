@@ -53,7 +53,7 @@ class QueueItemBuilder:
 
     def __init__(self, view: StoreReader, institution: str, at: datetime) -> None:
         self.view, self.institution, self.at = view, institution, at
-        self._securities = SecurityNames(view.network_state)
+        self._look_up_security = cache(partial(_look_up_security, view, SecurityNames(view.network_state)))
         self._position = count_entries(view.connection)
         self._clock = cache(partial(clock_for_security, view.network_state.now))
         self._deadlines: dict[tuple[str, str, date, str], datetime] = {}
@@ -207,20 +207,26 @@ class QueueItemBuilder:
 
     def _describe(self, trade: IndexedTrade, clock: TradingClock) -> QueuedTrade:
         other = trade.investor if trade.broker == self.institution else trade.broker
-        english, japanese = (
-            self._securities.label(trade.isin, trade.japan_code, one) for one in ("en", "ja")
-        )
+        security, is_bond = self._look_up_security(trade.isin, trade.japan_code)
         return QueuedTrade(
             id=trade.id,
-            security=Words(en=english, ja=japanese),
+            security=security,
             side=trade.side,
             quantity=plain(trade.quantity) if trade.quantity is not None else None,
-            is_bond=bond_terms_of(self.view.network_state, trade.isin, trade.bond) is not None,
+            is_bond=is_bond or trade.bond is not None,
             counterparty=self.view.name_of(other),
             counterparty_lei=other,
             market=clock.name,
             settlement_date=trade.settlement_date,
         )
+
+
+def _look_up_security(
+    view: StoreReader, names: SecurityNames, isin: str | None, japan_code: str | None
+) -> tuple[Words, bool]:
+    """Return a security's label, and whether master data has it as a bond."""
+    label = Words(en=names.label(isin, japan_code, "en"), ja=names.label(isin, japan_code, "ja"))
+    return label, bond_terms_of(view.network_state, isin, None) is not None
 
 
 def gross_amount(trade: IndexedTrade) -> str | None:

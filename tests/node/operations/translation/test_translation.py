@@ -16,7 +16,7 @@ from typer.testing import CliRunner
 import yakujo
 from node.cli.map import map as map_command
 
-SAMPLES = Path(__file__).parents[4] / "conf" / "samples"
+SAMPLES = Path(__file__).parents[4] / "conf" / "samples" / "pair"
 FORMATS = ("canonical", "fix", "fix42", "fix50sp2", "mt", "iso20022", "csv")
 AK = (SAMPLES / "confirmation.fix").read_text()
 APPLE = "55=AAPL|48=US0378331005|22=4"
