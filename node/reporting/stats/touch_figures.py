@@ -16,7 +16,6 @@ from canonical.identifiers import Lei
 from node.core.base.output_model import OutputModel
 from node.reporting.breaks.cure_advice import choose_advice
 from node.reporting.breaks.cures import CureKind, name_cause
-from node.reporting.breaks.message_touches import find_last_rejection_day
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_touches import list_open_touches
 from node.reporting.breaks.queue_models import QueueItem
@@ -131,10 +130,9 @@ class TouchCounter:
 
 
 def choose_days(view: StoreReader, index: TradeIndex, lei: str, at: datetime) -> DateRange:
-    """Return the default period: up to a firm's latest trade date, or its latest rejection."""
+    """Return the default period, which ends on a firm's latest trade date."""
     today = at.astimezone(view.zone).date()
     last = index.latest_day(lei, today) or today
-    last = max(last, min(find_last_rejection_day(view, lei) or last, today))
     return DateRange(last - timedelta(days=DEFAULT_DAYS - 1), last)
 
 

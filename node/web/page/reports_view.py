@@ -11,6 +11,7 @@ from typing import Any
 
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.message_touches import find_last_rejection_day
 from node.reporting.breaks.queue_models import QueueItem
 from node.reporting.breaks.settlement_queue import list_settlement_problems
 from node.reporting.breaks.touch_causes import Touch
@@ -24,7 +25,7 @@ from node.reporting.stats.period_trades import (
     PeriodTrade,
     Progress,
 )
-from node.reporting.stats.touch_figures import TouchCounter, build_touch_report, choose_days
+from node.reporting.stats.touch_figures import TouchCounter, build_touch_report
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.period_rows import count_period
 from node.reporting.trade_index.search_query import SearchQuery
@@ -113,7 +114,7 @@ def _build(
     """Count the period's trades and present them, or say why that cannot be done yet."""
     firm, today = reader.rights.institution, now.astimezone(store.zone).date()
     complete_from = index.catch_up(store, INDEX_SECONDS).complete_from
-    latest = choose_days(store, index, firm, now).last
+    latest = _choose_last_day(store, index, firm, today)
     values = _chooser(store, reader, parse_report_address({}, latest))
     try:
         address = parse_report_address(query, latest)
@@ -134,6 +135,14 @@ def _build(
         values |= {"wrong": get_translator(reader.language)(str(error), **limits), "typed": query}
         return ViewResult("reports_waiting.html", values, HTTPStatus.BAD_REQUEST)
     return ViewResult(template, values | more)
+
+
+def _choose_last_day(store: StoreReader, index: TradeIndex, firm: str, today: date) -> date:
+    """Return the day on which a preset ends. A rejection counts on its own day, which may have no trade."""
+    latest = index.latest_day(firm, today) or today
+    rejected = min(find_last_rejection_day(store, firm) or latest, today)
+    # Even the shortest period keeps the latest trades.
+    return rejected if 0 < (rejected - latest).days < PRESETS[0] else latest
 
 
 def _chooser(store: StoreReader, reader: Viewer, address: ReportAddress) -> dict[str, Any]:
