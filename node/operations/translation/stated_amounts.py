@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
@@ -17,6 +17,7 @@ from canonical.currencies import MINOR_UNITS
 from canonical.message import AllocationInstruction, Message, Role
 from canonical.settlement.annotations import list_parts
 from canonical.trade import FundFigures
+from node.operations.translation.placeholders import OPPOSITE
 from node.operations.translation.results import FieldDifference, StatedAmount, Statement, TranslationNote
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.funds.records import fold_code
@@ -92,9 +93,27 @@ def compare_stated_amounts(statements: Sequence[Statement]) -> Iterator[FieldDif
         )
         if broker is not None and investor is not None and broker != investor:
             yield FieldDifference(code, name, plain(broker), plain(investor), _NOT_MATCHED)
+    yield from _compare_block_gross(statements, {role: funds[role][""] for role in Role})
     messages = [message for statement in statements for message in statement.messages]
     for commission in _list_commissions(messages):
         yield from _compare_commission(commission, funds[Role.BROKER][fold_code(commission.account.code)])
+
+
+def _compare_block_gross(
+    statements: Sequence[Statement], funds: Mapping[Role, Sequence[FundFigures]]
+) -> Iterator[FieldDifference]:
+    """Compare a block's gross amount with the funds of a side that states none for the block."""
+    blocks = ((each.sender, getattr(each.messages[0], "block", None)) for each in statements)
+    stated = {role: block.gross for role, block in blocks if block and block.gross}
+    if len(stated) != 1:  # the matching compares two
+        return
+    [(role, gross)] = stated.items()
+    others = funds[OPPOSITE[role]]
+    summed = _sum_figure(others, "gross")
+    # Each fund's amount is rounded by itself.
+    if summed is not None and abs(summed - gross.amount).scaleb(MINOR_UNITS[gross.currency]) >= len(others):
+        broker, investor = (plain(gross.amount if side is role else summed) for side in Role)
+        yield FieldDifference("", "gross", broker, investor, _NOT_MATCHED)
 
 
 def _compare_commission(

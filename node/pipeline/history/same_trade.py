@@ -63,6 +63,9 @@ def has_same_name(stopped: TradeOutline, later: TradeOutline) -> bool:
     # All funds of a block have its reference.
     if stopped.is_part and not any(_agree(stopped.funds[0].code, fund.code) for fund in later.funds):
         return False
+    # The sender has resent only the faulty rows, although the whole block was rejected.
+    if _is_piece(stopped, later):
+        return False
     # A rejected reference is free, so the sender's system may give it to its next trade.
     return _has_same_deal(_without_corrected_cause(stopped, later), later)
 
@@ -115,6 +118,11 @@ def is_unbalanced(outline: TradeOutline) -> bool:
     return add_up(fund.quantity for fund in outline.funds) not in (None, outline.quantity)
 
 
+def _is_piece(stopped: TradeOutline, later: TradeOutline) -> bool:
+    """Return whether a later block lacks some of the funds, and has not given their quantity to others."""
+    return 0 < len(later.funds) < len(stopped.funds) and later.quantity != stopped.quantity
+
+
 def _may_be_equal_lot(stopped: TradeOutline, later: TradeOutline) -> bool:
     """Return whether the unreadable value is one by which a firm's trades of equal size often differ."""
     # A block is split equally and confirmed fund by fund. Only the same code, once added, is the same fund.
@@ -154,10 +162,11 @@ def _without_corrected_cause(stopped: TradeOutline, later: TradeOutline) -> Trad
     """
     if "settlement_date" in stopped.disputed and stopped.settlement_date == later.settlement_date:
         stopped = replace(stopped, trade_date=None)
-    # Either the block's quantity was wrong, or a fund's.
+    # Either the block's quantity was wrong, or a fund's, or a fund was missing.
     if is_unbalanced(stopped):
         if stopped.quantity == later.quantity:
-            return replace(stopped, funds=_without_quantities(stopped))
+            missing = (OutlinedFund(),) * (len(later.funds) - len(stopped.funds))
+            return replace(stopped, funds=(*_without_quantities(stopped), *missing))
         return replace(stopped, quantity=None)
     if not (_repeats_amount(stopped, later, "gross") or _repeats_amount(stopped, later, "net")):
         return stopped

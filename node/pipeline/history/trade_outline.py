@@ -151,6 +151,8 @@ def _read_funds(documents: Sequence[Mapping[str, Any]]) -> tuple[OutlinedFund, .
     with_amounts = [line for document in documents for line in list_entries(document, "funds")]
     allocated = [line for document in documents for line in list_entries(document, "allocations")]
     answered = [document for document in documents if document.get("account")]
+    lists: tuple[Sequence[Mapping[str, Any]], ...] = (with_amounts, allocated, answered)
+    lines = max(lists, key=len)
     return tuple(
         OutlinedFund(
             code=_read_text(line, "account", "code"),
@@ -160,7 +162,7 @@ def _read_funds(documents: Sequence[Mapping[str, Any]]) -> tuple[OutlinedFund, .
             net=_read_number(line, "net", "amount"),
             key=_read_text(line, "reference"),
         )
-        for line in max((with_amounts, allocated, answered), key=len)
+        for line in lines
     )
 
 

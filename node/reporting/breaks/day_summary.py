@@ -51,7 +51,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
 
-Trade = TypeVar("Trade", OpenTrade, IndexedTrade)
+Trade = TypeVar("Trade", bound=OpenTrade | IndexedTrade)
 Security = tuple[str | None, str | None]  # the ISIN and the country of its market
 Place = tuple[str, str, Security]
 """A trade's broker, investor and ISIN."""

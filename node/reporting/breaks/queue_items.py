@@ -5,7 +5,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
-from functools import lru_cache
 from typing import Any, Final
 
 from canonical.guest_ids import is_guest_id
@@ -123,16 +122,12 @@ def _must_chase(builder: QueueItemBuilder, cause: OpenCause, trade: IndexedTrade
 
 
 def _describe_overdue(cause: OpenCause) -> dict[str, Any]:
-    return _word_overdue(cause.key.partition("-")[0], cause.title, cause.counterparty_lei)
-
-
-@lru_cache(maxsize=1)  # all trades of a cause come in a row
-def _word_overdue(kind: str, cause: Words, counterparty: str) -> dict[str, Any]:
-    if kind in (Kind.ONE_SIDED, Kind.WORD) and is_guest_id(counterparty):
+    kind = cause.key.partition("-")[0]
+    if kind in (Kind.ONE_SIDED, Kind.WORD) and is_guest_id(cause.counterparty_lei):
         return {"title": words("queue_overdue_guest"), "step": words("advice_overdue_guest")}
     if kind == Kind.ONE_SIDED:
-        return {"title": words("queue_overdue_unsent", cause=cause), "step": words("advice_overdue")}
-    title = words("queue_overdue_other", cause=cause)
+        return {"title": words("queue_overdue_unsent", cause=cause.title), "step": words("advice_overdue")}
+    title = words("queue_overdue_other", cause=cause.title)
     return {"title": title, "step": words("advice_overdue"), "summary": title}
 
 

@@ -130,10 +130,10 @@ class ResendMatcher:
         opened = decrypted_table.find_first_position(self._connection, reference, sender)
         if opened is None or opened >= position or outcome_table.is_rejected_at(self._connection, opened):
             return []
-        *_, original = (None, *decrypted_table.submissions_with(self._connection, reference, sender))
-        if original is None:
+        earlier = list(decrypted_table.submissions_with(self._connection, reference, sender))
+        if not earlier:
             return list(units)
-        before = outline_messages(sender, original.messages)
+        before = outline_messages(sender, earlier[-1].messages)
         # A confirmation may follow its notice of execution under the same reference.
         if set(before.kinds).isdisjoint(units[0].kinds):
             return []

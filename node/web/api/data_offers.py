@@ -233,9 +233,9 @@ def _list_holds(
             yield trade, item.key, hold
     # An SSI without its depository's needs holds only the counterparty, so the trade is no item here.
     unlisted = sorted(asked - {trade for trade, _ in failing}) if holds_others else []
-    for name, trade in index.find_trades(lei, unlisted[:HELD_MAX]).items():
-        if trade.status is TradeStatus.MATCH_AGREED:
-            holds = list_ssi_holds(view, lei, name, trade.currency or "", is_asked=True)
+    for name, indexed in index.find_trades(lei, unlisted[:HELD_MAX]).items():
+        if indexed.status is TradeStatus.MATCH_AGREED:
+            holds = list_ssi_holds(view, lei, name, indexed.currency or "", is_asked=True)
             yield from ((name, "", hold) for hold in holds if hold.ssi is not None)
 
 

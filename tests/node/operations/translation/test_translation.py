@@ -247,3 +247,14 @@ assert not events & {{"subprocess.Popen", "os.fork", "os.posix_spawn", "os.syste
 assert not sys.modules.keys() & {{"quickfix", "_quickfix"}}
 """
     subprocess.run([sys.executable, "-c", program], check=True)
+
+
+@pytest.mark.parametrize(("gross", "differences"), [(250100, []), (250000, [("gross", "250100", "250000")])])
+def test_a_blocks_gross_amount_is_compared_with_the_other_sides_funds(gross, differences):
+    deal = "75=20261231|64=20270104|54=1|55=AAPL|48=US0378331005|22=4|6=250.10|15=USD"
+    confirmed = (
+        f"8=FIX.4.4|35=AK|664=C1|666=0|773=2|665=4|{deal}|79=F1|80=1000|381=250100|12=10|13=3|118=250110"
+    )
+    allocated = f"8=FIX.4.4|35=J|70=A1|71=0|626=2|857=0|53=1000|{deal}|381={gross}|78=1|79=F1|80=1000"
+    [trade] = yakujo.compare(confirmed, allocated).trades
+    assert [(each.field, each.broker, each.investor) for each in trade.differences] == differences

@@ -72,6 +72,9 @@ NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("se
         ({}, NAMED | {"kinds": ("affirmation",)}, "POSSIBLY"),
         ({"names": (GENERATED,)}, {"names": (GENERATED,)} | LARGER, "OTHER"),
         (ONE_FUND, NAMED | ONE_FUND | {"funds": funds(("F2", 100))}, "POSSIBLY"),
+        ({}, NAMED | {"quantity": 100, "funds": funds(("F1", 100))}, "POSSIBLY"),
+        ({}, NAMED | {"funds": funds(("F1", 300))}, "SAME"),
+        ({}, NAMED | {"quantity": 100, "funds": ()}, "SAME"),
         # Unreadable values
         ({"isin": "", "side": ""}, {}, "SAME"),
         ({"isin": "", "side": "", "trade_date": None}, {}, "POSSIBLY"),
@@ -107,6 +110,8 @@ NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("se
         (NET, {"price": 21, "funds": funds(("F1", 100), ("F2", 200), amount=3150)}, "POSSIBLY"),
         ({"disputed": ("gross",)}, {"price": 21}, "SAME"),
         ({"disputed": ("gross",)}, {"side": "sell"}, "OTHER"),
+        ({"funds": funds(("F1", 100))}, {}, "SAME"),
+        ({"funds": funds(("F3", 100))}, {}, "POSSIBLY"),
         # Responses
         ({"answers": "C1"}, {"answers": "C1"}, "SAME"),
         ({"answers": "C1"}, {"answers": "C2"}, "POSSIBLY"),

@@ -304,3 +304,11 @@ async def test_one_trade_of_an_unreadable_document_does_not_stand_for_the_others
         await desk.send(write_json(*trades)[:-2])
         await desk.send(trades[0])
         assert desk.list_open() == [1]
+
+
+async def test_a_block_stays_if_only_its_faulty_row_is_resent(tmp_path):
+    first, second = Booking("T51", 100), Booking("T51", 200, "F2")
+    async with open_desk(tmp_path, "numbered") as desk:
+        await desk.send([first, spoil(second)])
+        await desk.send(second)
+        assert desk.list_open() == [1]
