@@ -2281,7 +2281,7 @@ class QueueItem(TypedDict):
     reference of a rejected message, and the name of the file that held it. summary: a long title in one
     line. link: the path of the page's screen that resolves the item, if that is not its trade's.
     compared: the earlier trade for which this one's instructions wait, and then this one.
-    waits_for: "us" for all of the queue's `items`, even if the task is only to chase another party.
+    waits_for: "us" if Today counts it, even if the task is only to chase another party.
     difference: the counterparty's value of `figure` less the institution's, if both are numbers.
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.

@@ -130,6 +130,11 @@ def _may_be_equal_lot(stopped: TradeOutline, later: TradeOutline) -> bool:
     is_code_repeated = any(fund.code in stopped.rejected_values for fund in later.funds)
     if is_one_confirmation and not stopped.funds[0].code and not is_code_repeated:
         return True
+    # Correcting a fund's code changes no amount, whereas another fund may pay other charges.
+    if not all(fund.code for fund in stopped.funds) and not _agree(
+        _add_amounts(stopped, "net"), _add_amounts(later, "net")
+    ):
+        return True
     has_same_order = not set(stopped.orders).isdisjoint(later.orders)
     # Equal lots are traded at several prices. The amounts tell the price; without any, the order must do.
     if not stopped.price:

@@ -118,7 +118,7 @@ def summarize_day(
             rejected=group_rejections(view, institution, rejected, unresolved),
             delayed=list_delays(view, institution, asked, rows_max),
             **_group_queued(items, asked, failing, fails),
-            queue_count=len(queue.items) if queue else 0,
+            queue_count=len(_list_tasks(queue)),
             uninstructed=queue.uninstructed if queue else None,
         )
 
@@ -142,10 +142,14 @@ def _group_by_verdict(
     return (*found, *(cause for cause in waiting if cause.acts is Acts.THEY))
 
 
+def _list_tasks(queue: WorkQueue | None) -> list[QueueItem]:
+    return [item for item in (queue.items if queue else ()) if item.waits_for is WaitsFor.US]
+
+
 def _list_other_items(queue: WorkQueue | None, rejected: Iterable[RejectionSummary]) -> list[QueueItem]:
     """List the queue's items without the day's rejections, which may have arrived after the trade date."""
     shown = {rejection.key for rejection in rejected}
-    return [item for item in (queue.items if queue else ()) if item.key not in shown]
+    return [item for item in _list_tasks(queue) if item.key not in shown]
 
 
 def _is_named(item: QueueItem, failing: Collection[str]) -> bool:
@@ -243,7 +247,7 @@ def _headline(
     queue: WorkQueue | None,
 ) -> Words:
     """Build the headline. backlog: the viewer's messages that are still being processed."""
-    messages, queued = backlog.messages if backlog else 0, len(queue.items) if queue else 0
+    messages, queued = backlog.messages if backlog else 0, len(_list_tasks(queue))
     trades, open_ones, needs_you, elsewhere = totals.trades, totals.open, totals.needs_you, totals.other_days
     parts = [
         format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)

@@ -12,6 +12,7 @@ from node.reporting.breaks.touch_causes import TouchCause
 
 _FIELDS: Final = {
     TouchCause.REFUSED: REFUSING,
+    TouchCause.OTHER_TERMS: ("side", "instrument", "currency"),
     TouchCause.QUANTITY: ("quantity",),
     TouchCause.PRICE: ("price",),
     TouchCause.FUNDS: ("account", "funds_quantity"),

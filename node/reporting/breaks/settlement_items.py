@@ -98,6 +98,11 @@ def _judge_settlement(
     return _hand_to_firm(item, can_dismiss=is_manual or is_past)
 
 
+def is_awaited_exception(item: QueueItem) -> bool:
+    """Return whether an item is a hold or a cancellation that waits for a custodian or the provider."""
+    return item.key.startswith("settlement-") and item.awaited in CHASED
+
+
 def _hand_to_firm(item: QueueItem, *, can_dismiss: bool) -> QueueItem:
     update = {"waits_for": WaitsFor.US, "dismissible": item.key if can_dismiss else None}
     return item.model_copy(update=update)

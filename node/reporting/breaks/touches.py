@@ -35,7 +35,7 @@ CACHED_MAX: Final = 250_000  # trades
 _DAY: Final = 86_400 * 1_000_000
 _LATE_DAYS: Final = 10  # after a period, in which a rejected message can still belong to one of its trades
 
-_BREAKS: Final = frozenset(
+BREAK_CAUSES: Final = frozenset(
     map(
         TouchCause,
         ("rounding", "charges", "quantity", "price", "funds", "dates", "other_terms", "pairing", "refused"),
@@ -171,7 +171,7 @@ def _select_incidents(
     ended_by_user = set[TouchCause]()
     # A break has not passed by itself if a user changed the trade.
     if TouchCause.MANUAL_CHANGE in steps:
-        ended_by_user |= _BREAKS
+        ended_by_user |= BREAK_CAUSES
     # Nor has a rounding, if a user affirmed or confirmed the other side's amounts.
     if _STEPS & steps.keys():
         ended_by_user.add(TouchCause.ROUNDING)
@@ -180,8 +180,8 @@ def _select_incidents(
     if was_stopped or _STEPS & steps.keys():
         kept = {cause: one for cause, one in kept.items() if cause not in _STEPS}
     # The action that resolves a break is that break's touch.
-    if _BREAKS & kept.keys():
-        resolving = {TouchCause.MANUAL_CHANGE, *_STEPS, *_BREAKS}
+    if BREAK_CAUSES & kept.keys():
+        resolving = {TouchCause.MANUAL_CHANGE, *_STEPS, *BREAK_CAUSES}
         steps = {cause: one for cause, one in steps.items() if cause not in resolving}
     return list((steps | kept).values())
 

@@ -15,6 +15,7 @@ from canonical.result import (
     Status,
     TradeStatus,
     Waiting,
+    parting,
 )
 from canonical.trade import BondTerms, Side
 from canonical.trade_ids import plain_id, qualify_id
@@ -250,6 +251,8 @@ def list_mismatched_fields(
     """
     funds = list[FundState]()
     if standing is not None and standing.status is status:
+        if parting(block.differences):  # that is the break, and the other funds only follow from it
+            earlier = ()
         open_funds = (fund for fund in (*standing.funds, *earlier) if not fund.status.is_matched)
         # While any fund has a break, the tolerated differences of the others would only distract from it.
         funds = [fund for fund in open_funds if fund.differences] or list(standing.funds)

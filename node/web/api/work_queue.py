@@ -26,6 +26,7 @@ from node.reporting.breaks.queue_models import (
     sort_items,
     sum_amounts,
 )
+from node.reporting.breaks.settlement_items import is_awaited_exception
 from node.reporting.breaks.uninstructed_money import total_uninstructed
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.inspection.store_reader import StoreReader
@@ -101,7 +102,7 @@ class WorkQueueReader:
         items = collect_items(reading)
         add_notes_and_assignees(builder, items, listed, halves)
         uninstructed = total_uninstructed(items.values(), is_complete=self._listers.settlement.is_complete)
-        waiting = _take_waiting(items)
+        waiting = _take_waiting(items, with_waiting=with_waiting)
         cures = self._list_cures(reading, items)
         return WorkQueue(
             institution=view.name_of(institution),
@@ -135,10 +136,13 @@ class WorkQueueReader:
             yield from (show_to_sponsor(guest, one) for one in queue.items if one.cause in SPONSORS_CAUSES)
 
 
-def _take_waiting(items: dict[str, QueueItem]) -> list[QueueItem]:
+def _take_waiting(items: dict[str, QueueItem], *, with_waiting: bool) -> list[QueueItem]:
     """Remove and return the items that wait for others. A break does not while its settlement is a task."""
-    waiting = [items.pop(key) for key, item in list(items.items()) if item.waits_for is not WaitsFor.US]
-    tasks = {item.trade.id for item in items.values() if item.trade and item.cause is QueueCause.SETTLEMENT}
+    own = (item for item in items.values() if item.waits_for is WaitsFor.US)
+    tasks = {item.trade.id for item in own if item.trade and item.cause is QueueCause.SETTLEMENT}
+    others = [item for item in items.values() if item.waits_for is not WaitsFor.US]
+    # A program that does not ask for the waiting trades must still see an unconfirmed cancellation.
+    waiting = [items.pop(item.key) for item in others if with_waiting or not is_awaited_exception(item)]
     return [item for item in waiting if item.key not in tasks]
 
 

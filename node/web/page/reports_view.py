@@ -15,7 +15,7 @@ from node.reporting.breaks.message_touches import find_last_rejection_day
 from node.reporting.breaks.queue_models import QueueItem
 from node.reporting.breaks.settlement_queue import list_settlement_problems
 from node.reporting.breaks.touch_causes import Touch
-from node.reporting.breaks.touches import TouchesPendingError
+from node.reporting.breaks.touches import BREAK_CAUSES, TouchesPendingError
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, select_trades
 from node.reporting.stats.period_trades import (
@@ -186,7 +186,9 @@ def _report(counter: TouchCounter, counted: _Counted) -> tuple[str, dict[str, An
     rows = [(touches, one) for one in touches.causes]
     # The ranking has the most frequent cause first, so that one is written last.
     main_causes = {
-        one.counterparty_lei: f"touch.{one.cause}" for one in reversed(touches.causes) if one.trades
+        one.counterparty_lei: f"touch.{one.cause}"
+        for one in reversed(touches.causes)
+        if one.cause in BREAK_CAUSES
     }
     return "reports.html", {
         "tables": tables,

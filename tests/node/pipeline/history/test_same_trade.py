@@ -84,6 +84,7 @@ NAMED, NET, DATE = {"names": ("A1",)}, {"disputed": ("net",)}, {"disputed": ("se
         ({"isin": "", "price": Decimal(2000)}, {}, "SAME"),
         ({"price": Decimal(2000)}, {}, "POSSIBLY"),
         # Equal lots
+        ({"funds": funds(("", 100), ("F2", 200), amount=3001)}, {}, "POSSIBLY"),
         (NO_FUND, ONE_FUND, "POSSIBLY"),
         (NO_FUND | {"rejected_values": ("F1",)}, ONE_FUND, "SAME"),
         (NO_FUND, NAMED | ONE_FUND, "SAME"),

@@ -123,8 +123,8 @@ async def check_report(seen: PageViewer, trades: list[TimedTrade], firm: str, qu
     assert f"Without a touch: {causes.count(None)} of {len(causes)} trade" in page
     ranked = [int(count) for count in re.findall(r'data-of="Touches"><span><b>(\d+)', page)]
     assert ranked == sorted(ranked, reverse=True)
-    stories = {one.plan.story for one in expected(trades, firm, whole | {"figure": "breaks"})}
-    assert {one["figure"].split(".")[1] for _, one, _ in links if "currency" in one} == stories
+    named = {one["figure"] for _, one, _ in links if one["figure"].startswith(("touch.", "cause."))}
+    assert named == {f"touch.{cause}" for cause in causes if cause}
     for _, asked, text in links:
         planned = expected(trades, firm, asked)
         if text.isdecimal():
@@ -293,6 +293,10 @@ async def test_a_fail_is_at_risk_then_overdue_and_only_its_firm_sees_it(tmp_path
             assert "1 trade<" in await seen.text(f"/reports/trades?figure={state}")
         assert totals(await seen.text("/reports", SATO))[-1] == 0  # as if this node served the broker too
         await scene.sp2.arrives("custodian", confirmation(reference, 10_000, 28_486_300, "F2"))
+        await scene.settled()
+        assert totals(await seen.text("/reports"))[-1] == 1  # F1 is not confirmed either, long after its date
+        [(other,)] = scene.sp2.rows("SELECT reference FROM instruction WHERE account LIKE '%F1'")
+        await scene.sp2.arrives("custodian", confirmation(other, 20_000, 56_972_601))
         await scene.settled()
         assert totals(await seen.text("/reports"))[-1] == 0
 

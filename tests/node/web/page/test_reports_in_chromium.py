@@ -61,7 +61,7 @@ async def test_a_team_lead_finds_the_worst_counterparty_and_its_main_cause(shown
         await first.click()
         await tab.wait_for_url(f"**counterparty={worst}")
         await tab.locator(".lead a").click()
-        await expect(tab.locator("h1")).to_contain_text(cause.capitalize())
+        await expect(tab.locator("h1")).to_contain_text({"commission": "Charges", "price": "Price"}[cause])
         await expect(tab.locator("#count")).to_have_text(f"{count} trades")
         wanted = [one.number for one in breaks if (one.investor, one.story) == (worst, cause)]
         assert sorted(listed_numbers(await tab.content())) == wanted

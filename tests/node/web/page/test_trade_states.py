@@ -77,7 +77,7 @@ async def test_a_rejected_trade_leaves_the_rejecting_firms_cash_and_totals(
     lists = [await read(one, f"/trades?words=Rejected+by+{by}") for one, by in searches]
     assert [f">{name}<" in one for one in lists] == [True, False, False, True]
     assert "85,458,901" in lists[0]
-    assert "Trade rejected" in await read(firm, "/reports?first=2026-11-20&last=2026-11-20")
+    assert "Rejected by the other party" in await read(firm, "/reports?first=2026-11-20&last=2026-11-20")
     await firm.press(name, "Take it back")
     assert (await read(firm, cash), firm.trade(name).rejected_by) == (with_trade, None)
 
@@ -201,9 +201,9 @@ async def test_items_are_assigned_within_the_firm_and_a_bulk_review_names_each(
 
 async def test_reports_name_the_cause_that_the_queue_names(scene: Scene, desks: dict[str, Desk]):
     await trade(scene, investor="12347")
-    assert "yours does not follow the agreed rules" in await read(desks[INVESTOR], "/")
+    assert "yours does not follow the agreed rules" in await read(desks[INVESTOR], "/?cause=charges")
     report = await read(desks[INVESTOR], "/reports?first=2026-11-20&last=2026-11-20")
-    assert "Commission: does not follow the agreed rules" in report
+    assert "Charges differ" in report
 
 
 async def test_an_investor_that_only_allocated_and_affirmed_can_amend(scene: Scene, desks: dict[str, Desk]):
