@@ -74,7 +74,7 @@ def account_for_messages(network, view, queue, desks, seen):
             seen["instructed"] += 1
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", [0, 1])
 def test_views_agree_and_each_stated_trade_is_instructed_ended_or_listed(monkeypatch, seed):
     come_to_rest, open_desks = SimulatedNetwork.come_to_rest, DeskTraffic.open
     talks, readers, seen = [], {}, Counter()

@@ -29,7 +29,7 @@ class StatedField(NamedTuple):
     value: str
 
 
-class StatedAmount(NamedTuple):
+class UnmatchedAmount(NamedTuple):
     """An amount that the canonical messages lack. fund: empty for the block's."""
 
     fund: str
@@ -47,7 +47,7 @@ class Statement:
     sender: Role
     messages: tuple[Message, ...]
     fields: tuple[StatedField, ...] = ()
-    amounts: tuple[StatedAmount, ...] = ()
+    amounts: tuple[UnmatchedAmount, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from canonical.message import AllocationInstruction, Message, Role
 from canonical.settlement.annotations import list_parts
 from canonical.trade import FundFigures
 from node.operations.translation.placeholders import OPPOSITE
-from node.operations.translation.results import FieldDifference, StatedAmount, Statement, TranslationNote
+from node.operations.translation.results import FieldDifference, Statement, TranslationNote, UnmatchedAmount
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.funds.records import fold_code
 
@@ -28,11 +28,11 @@ _NUMBER: Final = re.compile(r"-?[0-9]{1,18}(\.[0-9]{0,10})?")
 
 def read_stated_amounts(
     mapping: MappingFile, parts: Sequence[NativeMessage], given: ReadContext, messages: Sequence[Message]
-) -> Iterator[StatedAmount]:
+) -> Iterator[UnmatchedAmount]:
     """Yield the amounts of a native message that its canonical `messages` lack."""
     net = text_at(parts[0], "118")
     if getattr(messages[0], "block", None) and _NUMBER.fullmatch(net):
-        yield StatedAmount("", "net", abs(Decimal(net)))
+        yield UnmatchedAmount("", "net", abs(Decimal(net)))
     if not isinstance(messages[0], AllocationInstruction) or _list_funds(messages):
         return
     mapped = read_parts(mapping, parts, given, frozenset({"funds"}), traced=True)
@@ -46,7 +46,7 @@ def read_stated_amounts(
                 figures.append((name, fund.get(name, {})))
         for name, money in figures:
             if (code := fund.get("account", {}).get("code")) and "amount" in money:
-                yield StatedAmount(code, name, Decimal(money["amount"]))
+                yield UnmatchedAmount(code, name, Decimal(money["amount"]))
 
 
 def note_block_net(statement: Statement) -> Iterator[TranslationNote]:

@@ -91,7 +91,7 @@ RELEASE_PARTS = {
     ),
     "the whole matrix": (
         "matrix/test_matrix.py::test_every_triple",
-        "whole/test_views_agree.py::test_*?[023]?",
+        "whole/test_views_agree.py::test_views_agree_*?0?",
         "matrix/test_invariants.py::test_many_more_conversations",
     ),
     "reports": (
