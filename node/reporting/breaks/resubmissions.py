@@ -55,7 +55,7 @@ class MissingTrade:
 
 
 class ResendMatcher:
-    """Marks missing trades as resent. clients: the firm's. replacing: see `_is_spoken_for`."""
+    """Marks missing trades as resent. clients: the firm's. replacing: see `_names_rejection`."""
 
     def __init__(
         self,
@@ -93,7 +93,7 @@ class ResendMatcher:
         units = [whole, *(replace(part, names=(*names, part.funds[0].key)) for part in whole.split())]
         booked = self._list_booked(position, sender, first, units)
         free = _take_by_name(self._select(named, position, submission["source"]), units, booked)
-        if free and alike and not self._is_spoken_for(whole, first["reference"]):
+        if free and alike and not self._names_rejection(whole, first["reference"]):
             _take_by_values(self._select(alike, position, submission["source"]), free)
 
     def _may_concern(self, message: Mapping[str, Any]) -> bool:
@@ -140,7 +140,7 @@ class ResendMatcher:
         codes = {fund.code for fund in before.funds}
         return [unit for unit in units if not unit.is_part or unit.funds[0].code in codes]
 
-    def _is_spoken_for(self, outline: TradeOutline, reference: str) -> bool:
+    def _names_rejection(self, outline: TradeOutline, reference: str) -> bool:
         """Return whether a message repeats or replaces a rejected one, even if that has left the queue."""
         if reference in self._replacing:
             return True
