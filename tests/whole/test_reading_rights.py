@@ -55,7 +55,7 @@ MARKS = {
     "C2": r"\bC2\b",  # a trade in which the figures differ
     # an asset manager's own submissions, corrected or not
     "investor": r'investor_said":\[\{|56972602|14243120',
-    "G1": r"\bG1\b|GF1",  # a trade of the other manager's, and its fund
+    "G1": r"\bG1\b|\bGF1\b",  # the other manager's trade and fund; whole words, as a UTI has random letters
     "rules": r"0\.1 %",
     "note": "NOTED",  # what the manager has written about C2
     "counts": r'"trades":[1-9]|(?m:^YAKUJO)',  # of statistics and scorecards
