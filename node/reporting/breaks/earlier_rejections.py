@@ -3,9 +3,11 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from adapters.mapping.file import MappingError
+from node.consortium.setup.settings import SettingsError
 from node.core.store import raw_table
 from node.core.store.archive_table import count_entries
-from node.core.store.internal_errors import raise_if_fatal
+from node.core.store.internal_errors import raise_if_fatal, report_error
 from node.pipeline.clients.action_origins import STAFF_PREFIX
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
@@ -40,12 +42,23 @@ class EarlierRejections:
     def outline(self, client: str, raw: int, source: str, reference: str) -> Sequence[TradeOutline]:
         """Outline a rejected message of an arrival; nothing if it cannot be found there any more."""
         if raw not in self._arrivals:
-            try:
-                self._arrivals[raw] = self._read(self._get_client(client), raw)
-            except Exception as error:  # noqa: BLE001 - its link is gone, or this error has rejected it
-                raise_if_fatal(error)
-                self._arrivals[raw] = {}
+            self._arrivals[raw] = self._try_reading(client, raw)
         return self._arrivals[raw].get((source, reference), ())
+
+    def _try_reading(self, name: str, raw: int) -> _Outlines:
+        try:
+            client = self._get_client(name)
+        except (KeyError, SettingsError, MappingError):
+            return {}  # the client was removed, or `status` already reports its invalid files
+        try:
+            return self._read(client, raw)
+        except Exception as error:  # noqa: BLE001 - an alarm is raised
+            raise_if_fatal(error)
+            consequence = "Its rejection stays on Today until it is dismissed or resent under its reference"
+            report_error(
+                self._view.settings.data_folder, f"reading message raw:{raw} again", consequence, error
+            )
+            return {}
 
     def _get_client(self, name: str) -> Client:
         if name not in self._clients:

@@ -31,6 +31,7 @@ from scenes.stores.store_reader import open_reader
 from adapters.clock import current_time
 from canonical.contracts import NEWEST
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
+from node.reporting.breaks import earlier_rejections
 from node.reporting.breaks.rejections import build_rejection_key
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.dispatcher import ActionDispatcher
@@ -312,3 +313,13 @@ async def test_a_block_stays_if_only_its_faulty_row_is_resent(tmp_path):
         await desk.send([first, spoil(second)])
         await desk.send(second)
         assert desk.list_open() == [1]
+
+
+async def test_a_bug_in_reading_an_earlier_rejection_is_reported(tmp_path, monkeypatch):
+    async with open_desk(tmp_path, "fix") as desk:
+        await desk.send(spoil(Booking("A100", 100)), Booking("B100", 100))
+        desk.node.change("""UPDATE submission SET echo = json_remove(echo, '$."@outlines"')""")
+    monkeypatch.setattr(earlier_rejections, "outline_rejection", lambda *_: 1 / 0)
+    assert desk.list_open() == [1]
+    [report] = (desk.node.settings.data_folder / "errors").iterdir()
+    assert "ZeroDivisionError" in report.read_text()
