@@ -13,7 +13,7 @@ from node.consortium.setup.settings import load_valid_settings
 from node.core.base.exit_codes import FOUND, LACKS_CONTRACT
 from node.pipeline.contracts.matching_status import NodeState
 from node.reporting.audit.scrub import ScrubReport
-from node.reporting.inspection.archive_status import ArchivedDaysStatus
+from node.reporting.inspection.archive_status import UNCONFIRMED_MAX, ArchivedDaysStatus
 from node.reporting.inspection.config_errors import list_config_errors
 from node.reporting.inspection.disk_forecast import DiskStatus
 from node.reporting.inspection.processes import MATCH_WORKER
@@ -55,6 +55,8 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
             f", {queue.held_back} not sent: another provider answers this client" if queue.held_back else ""
         )
         console.print(f"client {queue.client}: {queue.delivered} delivered{held}{waits}")
+    if found.archived_days:
+        _print_unconfirmed(console, found.archived_days)
     _print_intake(console, found, clock)
     for session in found.sessions:
         away = "logged off by an operator" if session.held_off else "away"
@@ -191,6 +193,23 @@ def _archived(days: ArchivedDaysStatus) -> str:
     span = days.first if days.days == 1 else f"{days.first} to {days.last}"
     stopped = "; off now" if days.after_days is None else ""
     return f"{format_count(days.days, 'day')}, {span}, {_size(days.bytes)}{stopped}"
+
+
+def _print_unconfirmed(console: Console, days: ArchivedDaysStatus) -> None:
+    for group in days.unconfirmed:
+        at_least = "at least " if group.count == UNCONFIRMED_MAX else ""
+        console.print(
+            f"client {', '.join(group.custodians)}: {at_least}{format_count(group.count, 'instruction')}"
+            f" of {group.institution} never confirmed, due since {group.since};"
+            f" oldest: {', '.join(group.references)}",
+            markup=False,
+        )
+    if days.unconfirmed:
+        console.print(
+            "Unconfirmed instructions cannot be archived, so the store grows. Ask the custodian for its"
+            " confirmations (MT544 to MT547, sese.025), for a statement of transactions (MT536), or to"
+            " report them as cancelled."
+        )
 
 
 def _print_intake(console: Console, found: NodeStatus, clock: MarketClock) -> None:

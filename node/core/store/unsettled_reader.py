@@ -47,3 +47,13 @@ def list_unsettled(
         UnsettledTrade(trade, datetime.date.fromisoformat(due), tuple(sorted(references.split())), version)
         for trade, due, references, version in rows
     ]
+
+
+def list_oldest_unsettled(
+    connection: sqlite3.Connection, lei: str, recipients: str, before: datetime.date, limit: int
+) -> list[tuple[str, str]]:
+    """List the reference and settlement date of live instructions due before a day, the oldest first."""
+    query = """SELECT reference, settlement_date FROM main.instruction
+        WHERE institution = ? AND standing = 'instructed' AND recipients <> '' AND recipients = ?
+        AND settlement_date > '' AND settlement_date < ? ORDER BY settlement_date LIMIT ?"""
+    return fetch_all(connection, declare(query, "instruction"), lei, recipients, before.isoformat(), limit)
