@@ -6,7 +6,6 @@ from contextlib import AsyncExitStack, asynccontextmanager, closing, nullcontext
 from dataclasses import dataclass, replace
 
 from adapters.secret_files import read_secret_text
-from canonical.contracts import CONTRACTS
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.jetstream import WAIT_SECONDS, JetStreamLedger, LedgerSettings
 from node.consortium.nats.server import EmbeddedServer
@@ -36,7 +35,7 @@ from node.operations.recovery.generation import (
     name_for_generation,
 )
 from node.operations.recovery.stream_refill import may_create_stream, prepare_stream
-from node.pipeline.contracts.determinism import are_sources_checked, lint_versions
+from node.pipeline.contracts.determinism import lint_installation
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.replicas import count_replicas
 
@@ -258,13 +257,8 @@ def server_settings(settings: NodeSettings, chosen: EmbeddedLedger, network: Net
 
 
 def check_contracts() -> None:
-    """Raise SettingsError if an installed matching version could compute differently from other nodes.
-
-    Syntax trees are inspected only if the sources differ from the release, because that takes seconds.
-    """
-    if are_sources_checked():
-        return
-    found = [str(finding) for finding in lint_versions(*CONTRACTS)]
+    """Raise SettingsError if an installed matching version could compute differently from other nodes."""
+    found = [str(finding) for finding in lint_installation()]
     if found:
         raise SettingsError(
             "the matching versions installed here differ from the released ones: "

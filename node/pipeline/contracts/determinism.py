@@ -1,22 +1,20 @@
 """Lint the sources of matching versions for anything that could compute differently between nodes.
 
 The rules inspect the syntax tree. Tests run them on the whole pure layer; a node runs them at start-up if its
-sources differ from the tested ones. A value that a rule cannot resolve is assessed by its name and
-annotation.
+sources have changed. A value that a rule cannot resolve is assessed by its name and annotation.
 """
 
 import ast
 import hashlib
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 
+from canonical.contracts import CONTRACTS
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
-
-JUDGED = "2e7999b96c655cb28e51e86f57b18b7fe05e53bf5f537ddb625d94acffa2ce0a"
-"""The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
 PURE_IMPORTS = """
@@ -62,9 +60,21 @@ Found = Iterator[tuple[int, str]]
 """Violations, as line number and description."""
 
 
-def are_sources_checked(package: Path = PACKAGE) -> bool:
-    """Return whether the pure layer's sources are byte for byte those that the tests have checked."""
-    return digest_of_sources(package) == JUDGED
+def lint_installation(package: Path = PACKAGE) -> list[DeterminismViolation]:
+    """Lint all installed matching versions, unless the same sources have passed before.
+
+    The lint takes seconds, so a pass is cached beside Python's bytecode. The installers call this function,
+    because a service cannot write there.
+    """
+    passed = package / "__pycache__" / f"{digest_of_sources(package)}.linted"
+    if passed.exists():
+        return []
+    violations = list(lint_versions(*CONTRACTS, package=package))
+    if not violations:
+        with suppress(OSError):  # a read-only installation is linted at every start
+            passed.parent.mkdir(exist_ok=True)
+            passed.touch()
+    return violations
 
 
 def digest_of_sources(package: Path = PACKAGE) -> str:

@@ -9,7 +9,7 @@ from canonical.contracts import CONTRACTS
 from node.consortium.setup.settings import SettingsError
 from node.daemon import startup
 from node.pipeline.contracts import determinism
-from node.pipeline.contracts.determinism import JUDGED, digest_of_sources, lint_versions
+from node.pipeline.contracts.determinism import lint_installation, lint_versions
 from node.pipeline.contracts.identity import PACKAGE
 
 
@@ -21,18 +21,21 @@ def copy(tmp_path: Path) -> Path:
 @pytest.mark.heavy
 def test_the_contracts_of_this_release_follow_the_rules():
     assert list(lint_versions(*CONTRACTS)) == []
-    assert digest_of_sources() == JUDGED, "write this digest into node/pipeline/contracts/determinism.py"
 
 
 @pytest.mark.heavy
 def test_a_node_judges_what_was_changed_after_the_release(monkeypatch: pytest.MonkeyPatch, copy: Path):
     """Somebody has edited the installed files: the node looks for itself, and says what it finds."""
+    monkeypatch.setattr(startup, "lint_installation", lambda: lint_installation(copy))
+    startup.check_contracts()
+    with monkeypatch.context() as patch:  # unchanged sources are not linted again
+        patch.delattr(determinism, "lint_versions")
+        startup.check_contracts()
     with (copy / "contracts/matching/v1/shares.py").open("a") as source:
         source.write("HALF = 1 / 2\n")
-    monkeypatch.setattr(startup, "are_sources_checked", lambda: determinism.are_sources_checked(copy))
-    monkeypatch.setattr(startup, "lint_versions", lambda *names: lint_versions(*names, package=copy))
-    with pytest.raises(SettingsError, match=r"shares.py:\d+: divides with /.*Install yakujo again"):
-        startup.check_contracts()
+    for _ in range(2):  # a failure is not cached as a pass
+        with pytest.raises(SettingsError, match=r"shares.py:\d+: divides with /.*Install yakujo again"):
+            startup.check_contracts()
 
 
 @pytest.mark.heavy
