@@ -1,4 +1,4 @@
-"""The worked examples of tests/golden/calculation, each done by hand in its comments."""
+"""The model-written examples of tests/golden/calculation, each with its arithmetic in comments."""
 
 import tomllib
 from datetime import date

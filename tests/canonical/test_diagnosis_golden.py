@@ -1,4 +1,4 @@
-"""The worked examples of tests/golden/diagnosis, each done by hand in its comment."""
+"""The model-written examples of tests/golden/diagnosis, each with its arithmetic in a comment."""
 
 from pathlib import Path
 

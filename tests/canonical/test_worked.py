@@ -1,4 +1,4 @@
-"""Trades worked by hand, from both sides' figures to the codes of the result in each format."""
+"""Model-written trades, from both sides' figures to the codes of the result in each format."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Judges SWIFT MT messages by the standard, written by hand from its published facts.
+"""Judges SWIFT MT messages by the standard. It is model-written from the published facts.
 
 It shares nothing with the format: a message is right when its fields, one after the other, fit a regular
 expression for its type, each value fits one for its tag, and the network's rules hold.

@@ -1,4 +1,4 @@
-"""Worked days: every figure computed by hand from what two sides say, and when, by ledger time."""
+"""Model-written days: every figure is worked out from what two sides say, and when, by ledger time."""
 
 from decimal import Decimal
 from pathlib import Path
