@@ -1,6 +1,6 @@
 """Registry of all formats, layouts and links. Other code looks them up here, never by import.
 
-docs/reference/adding-a-format.md explains how to add one.
+CONTRIBUTING.md explains how to add one.
 """
 
 from collections.abc import Callable, Mapping

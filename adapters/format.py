@@ -8,7 +8,7 @@ order in the tree is the order in the bytes. Numbers stay text until a mapping r
     encode(messages) -> the bytes of these messages
 
 A new format is a folder in adapters/formats and a row in adapters/catalog.py: see
-docs/reference/adding-a-format.md.
+CONTRIBUTING.md.
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence

@@ -9,7 +9,7 @@ sender alone decides whether another copy goes out, under the same id.
 make one client's call wait for another's.
 
 A new link is a folder in adapters/links and a row in adapters/catalog.py: see
-docs/reference/adding-a-format.md.
+CONTRIBUTING.md.
 """
 
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence

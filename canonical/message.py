@@ -1,6 +1,6 @@
 """The canonical messages: one class per kind, joined in a discriminated union.
 
-The table in docs/sequence.md shows who sends each kind, and when. `author` is the role that may send it; None
+The table in docs/integrators/sequence.md shows who sends each kind, and when. `author` is the role that may send it; None
 if either may.
 """
 

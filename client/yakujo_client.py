@@ -4167,7 +4167,7 @@ class Client(Caller):
         return found
 
     def get_statistics(self, *, by: str | None = None, at: int | None = None) -> FiguresReport:
-        """Statistics on how your trades were confirmed. docs/reference/reports.md explains them.
+        """Statistics on how your trades were confirmed. docs/clerks/reports.md explains them.
 
         by: The cut-off for an on-time match, in the time zone of the trade's market.
         at: The last ledger entry to count.

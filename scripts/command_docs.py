@@ -1,4 +1,4 @@
-"""Write docs/reference/commands.md from the commands' own help.
+"""Write docs/appendix/commands.md from the commands' own help.
 
 Options that many commands share are explained once at the top; each command lists the rest.
 """
@@ -21,7 +21,7 @@ from typer.main import get_command
 from node.cli import put_together
 from node.cli.command_list import COMMANDS, SECTIONS
 
-PAGE = Path(__file__).parent.parent / "docs" / "reference" / "commands.md"
+PAGE = Path(__file__).parent.parent / "docs" / "appendix" / "commands.md"
 HEAD = """\
 # All commands
 

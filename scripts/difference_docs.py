@@ -1,4 +1,4 @@
-"""Write docs/reference/read-a-difference.md, which explains the phrases that answers use for a mismatch."""
+"""Write docs/appendix/read-a-difference.md, which explains the phrases that answers use for a mismatch."""
 
 import sys
 import tomllib
@@ -15,7 +15,7 @@ from canonical.diagnosis.cause import Aspect, Choice, Convention  # noqa: E402 -
 from canonical.diagnosis.english import in_english  # noqa: E402 - after the path
 from canonical.diagnosis.japanese import in_japanese  # noqa: E402 - after the path
 
-PAGE = ROOT / "docs" / "reference" / "read-a-difference.md"
+PAGE = ROOT / "docs" / "appendix" / "read-a-difference.md"
 GOLDEN = ROOT / "tests" / "golden" / "diagnosis"
 HEAD = """\
 # Read a difference
@@ -360,7 +360,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
 
 
 def render_page() -> str:
-    """Render docs/reference/read-a-difference.md as Markdown."""
+    """Render docs/appendix/read-a-difference.md as Markdown."""
     [worked, *_] = _causes("worked_trade")
     statuses = "\n".join(_row(f"`{status}`", _WORDS[status], *ACTS[status]) for status in AnswerStatus)
     sentences = "\n".join(

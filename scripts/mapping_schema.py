@@ -1,6 +1,6 @@
 """Write mappings/mapping.schema.json, which editors use to complete and check mapping files.
 
-The schema derives from the models, and its descriptions from docs/reference/mapping-reference.md.
+The schema derives from the models, and its descriptions from docs/appendix/mapping-reference.md.
 """
 
 import json

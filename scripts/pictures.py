@@ -4,7 +4,7 @@
     scripts/pictures.py --check     # exit code 1 where one of them is stale
 
 providers   the shipped examples of clients (conf/clients)
-trade       the messages that docs/guide/1-first-trade.md shows, which a test compares with what is sent
+trade       the messages that docs/start/first-trade.md shows, which a test compares with what is sent
 readers     the kinds of entries on the ledger
 route       the packages of node/
 day         the deadlines of conf/rules.toml, and the alarm before them
@@ -73,8 +73,8 @@ def describe_format(client: str) -> str:
 
 
 def trade() -> str:
-    """Draw the messages of docs/guide/1-first-trade.md as a sequence diagram."""
-    page = (ROOT / "docs" / "guide" / "1-first-trade.md").read_text(encoding="utf-8")
+    """Draw the messages of docs/start/first-trade.md as a sequence diagram."""
+    page = (ROOT / "docs" / "start" / "first-trade.md").read_text(encoding="utf-8")
     acknowledged = re.findall(r"^35=(\w+)$.*?^87=(\d)$", page, re.DOTALL | re.MULTILINE)
     results = re.findall(r",(受付|一致|ファンド不一致),", page)
     meanings = {"3": "received", "2": "tax of F2 differs", "0": "matched"}

@@ -1,4 +1,4 @@
-"""Write docs/reference/settings.md from the models that validate node.toml and the clients' files."""
+"""Write docs/appendix/settings.md from the models that validate node.toml and the clients' files."""
 
 import json
 from collections.abc import Iterator
@@ -7,7 +7,7 @@ from typing import Any
 
 from node.consortium.setup.settings import NodeSettings
 
-PAGE = Path(__file__).parent.parent / "docs" / "reference" / "settings.md"
+PAGE = Path(__file__).parent.parent / "docs" / "appendix" / "settings.md"
 HEAD = """\
 # All settings
 

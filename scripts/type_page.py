@@ -2,7 +2,7 @@
 
     scripts/type_page.py README.md             # exit code 1 and a diff where it shows something else
     scripts/type_page.py --write README.md     # write what is seen into the page
-    scripts/type_page.py --after docs/reference/founding.md docs/guide/6-recover.md
+    scripts/type_page.py --after docs/operators/network.md docs/operators/recover.md
 
 Each block marked `sh` is typed; the block marked `text` right after it is what it prints. A block that ends
 in `yakujo run` keeps its terminal, and the next one is typed into another. What differs from run to run

@@ -1,10 +1,10 @@
-"""Write docs/reference/row-verdicts.md from the cells of the decision table."""
+"""Write docs/appendix/row-verdicts.md from the cells of the decision table."""
 
 from pathlib import Path
 
 from node.pipeline.tables.verdicts import ANY, DECISIONS, Mark, Relation
 
-PAGE = Path(__file__).resolve().parents[1] / "docs" / "reference" / "row-verdicts.md"
+PAGE = Path(__file__).resolve().parents[1] / "docs" / "appendix" / "row-verdicts.md"
 _HEAD = """\
 # What a row does
 

@@ -1,4 +1,4 @@
-"""Loads a mapping file. See rules.py and docs/reference/mapping-reference.md for its contents."""
+"""Loads a mapping file. See rules.py and docs/appendix/mapping-reference.md for its contents."""
 
 import os
 from collections.abc import Iterator

@@ -1,7 +1,7 @@
 """Reads signed rules for one trade as matching/6 does: no amount applies outside its own currency.
 
 An amount is in the currency of its tariff or fee, or else in the document's `currency`. Documents without
-one were signed before it existed: docs/matching.md has the table of how they are read.
+one were signed before it existed: docs/auditors/matching.md has the table of how they are read.
 """
 
 from collections.abc import Sequence

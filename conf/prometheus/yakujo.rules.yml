@@ -1,6 +1,6 @@
-# Alerts for Prometheus on the metrics of Yakujo's nodes. docs/reference/monitoring.md explains them.
+# Alerts for Prometheus on the metrics of Yakujo's nodes. docs/operators/run.md explains them.
 # `job="yakujo"` is the name of the scrape job in prometheus.yml.
-# The severity is the urgency in docs/reference/alarms.md: critical is "At once", warning is "Within the hour",
+# The severity is the urgency in docs/appendix/alarms.md: critical is "At once", warning is "Within the hour",
 # and info is "Today" or "Within some days".
 groups:
   - name: yakujo

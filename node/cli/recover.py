@@ -104,7 +104,7 @@ def _review_moves(settings: NodeSettings, name: str) -> bool:
     if missing:
         print_prose(
             f"If there is a later backup, move {name} away and recover from that one. Otherwise the node "
-            "serves only its other firms: see docs/reference/moving-a-firm.md."
+            "serves only its other firms: see docs/operators/network.md."
         )
     return bool(missing)
 

@@ -73,7 +73,7 @@ def stats(
     Two nodes that can read the same trades get the same statistics for any point of the ledger.
     Without --at and --verify, a last section adds what only this node knows: its firms' straight-through
     rates, and the causes for which a person had to act.
-    docs/reference/reports.md explains each number. Exit code 0: done. 1: with --verify, the store differs
+    docs/clerks/reports.md explains each number. Exit code 0: done. 1: with --verify, the store differs
     from the figures recomputed from the ledger. 2: the statistics could not be computed.
     """
     settings = load_lenient_settings(folder)

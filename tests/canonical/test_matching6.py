@@ -395,7 +395,7 @@ def test_rules_with_a_currency_need_this_version_and_leave_no_doubt():
 
 
 def test_the_specification_has_the_transition_table():
-    text = (PACKAGE.parent / "docs" / "matching.md").read_text()
+    text = (PACKAGE.parent / "docs" / "auditors" / "matching.md").read_text()
     assert "".join(f"| {old} | {event} | {new} |\n" for (old, event), new in TRANSITIONS.items()) in text
 
 

@@ -1,4 +1,4 @@
-"""docs/canonical.schema.json and docs/canonical-layout.md say what the layout is."""
+"""docs/canonical.schema.json and docs/appendix/canonical-layout.md say what the layout is."""
 
 import json
 import re

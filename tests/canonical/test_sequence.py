@@ -1,4 +1,4 @@
-"""docs/sequence.md says which kinds there are, who may say them, and what they answer."""
+"""docs/integrators/sequence.md says which kinds there are, who may say them, and what they answer."""
 
 import re
 from pathlib import Path
@@ -9,7 +9,7 @@ from canonical.answer import AnswerStatus, Finality, answers
 from canonical.message import CLASSES, Message, Role
 from canonical.result import Status, TradeStatus
 
-PAGE = (Path(__file__).parent.parent.parent / "docs" / "sequence.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parent.parent.parent / "docs" / "integrators" / "sequence.md").read_text(encoding="utf-8")
 
 
 def rows(heading: str) -> list[list[str]]:

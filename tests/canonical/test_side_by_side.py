@@ -13,7 +13,7 @@ from canonical.agreed.builder import build_agreed
 from canonical.result import Rejection, Result
 
 CONVERSATIONS = int(os.environ.get("YAKUJO_CONVERSATIONS", "100"))
-UPGRADE_PAGE = Path(__file__).parents[2] / "docs" / "reference" / "upgrade.md"
+UPGRADE_PAGE = Path(__file__).parents[2] / "docs" / "operators" / "upgrade.md"
 EARLIER = [f"matching/{number}" for number in range(1, 6)]
 
 

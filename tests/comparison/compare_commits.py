@@ -95,7 +95,7 @@ def list_cases(*, is_quick: bool) -> list[str]:
 
 def copy_commit(name: str, cache: Path) -> Path:
     """Copy a release or commit into the cache, with its test helpers, and return its folder."""
-    releases = (ROOT / "docs/reference/upgrade.md").read_text(encoding="utf-8")
+    releases = (ROOT / "docs/operators/upgrade.md").read_text(encoding="utf-8")
     listed = re.search(rf"^\| {re.escape(name)} \| `(\w+)`", releases, re.MULTILINE)
     command = ["git", "archive", listed[1] if listed else name, *PRODUCT, *HELPERS]
     archive = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=False)

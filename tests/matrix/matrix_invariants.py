@@ -1,4 +1,4 @@
-"""Check a conversation against the invariants of docs/matching.md.
+"""Check a conversation against the invariants of docs/auditors/matching.md.
 
 The checker knows only what each firm has sent and what the results say. It reads no state of the matching.
 """

@@ -17,7 +17,7 @@ from scripts import difference_docs
 
 ROOT = Path(__file__).parent.parent.parent
 ARCHITECTURE = ROOT / "ARCHITECTURE.md"
-ALARMS = (ROOT / "docs" / "reference" / "alarms.md").read_text(encoding="utf-8")
+ALARMS = (ROOT / "docs" / "appendix" / "alarms.md").read_text(encoding="utf-8")
 RAISING = {"raise_alarm", "sync_alarms"}
 
 
@@ -42,7 +42,7 @@ def test_every_place_is_there(page: Path):
 
 def test_the_glossary_names_what_is_released():
     """Each name of its last column stands in the code or in an example of conf."""
-    glossary = (ROOT / "docs" / "reference" / "glossary.md").read_text(encoding="utf-8")
+    glossary = (ROOT / "docs" / "start" / "glossary.md").read_text(encoding="utf-8")
     glossary += (ROOT / "docs/why/matching.md").read_text(encoding="utf-8").split("## Words in the code")[1]
     named = {name for cell in re.findall(r"\| ([^|]+) \|$", glossary, re.MULTILINE) for name in quoted(cell)}
     assert len(named) > 50

@@ -1,9 +1,9 @@
-"""Each case of docs/reference/wrong-money.md names a test that exists, or says that it has none."""
+"""Each case of docs/auditors/wrong-money.md names a test that exists, or says that it has none."""
 
 import re
 from pathlib import Path
 
-PAGE = Path(__file__).parents[2] / "docs" / "reference" / "wrong-money.md"
+PAGE = Path(__file__).parents[2] / "docs" / "auditors" / "wrong-money.md"
 NAMED_TEST = re.compile(r"(?:Both|Case only|Detection only): \[(?P<words>[\w ]+)\]\((?P<file>\S+\.py)\)")
 
 

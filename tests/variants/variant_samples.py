@@ -23,7 +23,7 @@ from node.pipeline.clients.native_fields import text_at
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 CONF = TESTS.parent / "conf" / "samples"
-ANSWERS = TESTS.parent / "docs" / "reference" / "conversations" / "settlement"
+ANSWERS = TESTS.parent / "docs" / "appendix" / "conversations" / "settlement"
 DIGEST = "a" * 64
 OF_BROKERS = ("8", "AE", "AK", "AS", "P", "MT513", "MT515", "MT509.broker")
 # The names that the test network has for the samples' firms, and a reference for the custodians' placeholder.

@@ -1,4 +1,4 @@
-"""The first trade of docs/reference/first-provider.md, sent as soon as `client activate` has returned."""
+"""The first trade of docs/start/first-provider.md, sent as soon as `client activate` has returned."""
 
 import shlex
 import shutil

@@ -1,4 +1,4 @@
-"""Set a provider up in the current folder, with the commands of docs/reference/first-provider.md."""
+"""Set a provider up in the current folder, with the commands of docs/start/first-provider.md."""
 
 import csv
 import re
@@ -71,7 +71,7 @@ class Setup:
         self.list_sponsors()
 
     async def _found_together(self) -> None:
-        """Found a network of two, as in docs/reference/founding.md."""
+        """Found a network of two, as in docs/operators/network.md."""
         cards, secret = [home / f"{home}.member.toml" for home in self.homes], secrets.token_hex(32)
         write_toml_data(Path("plan.toml"), {"name": "example", "replicas": 1, "time_zone": "Asia/Tokyo"})
         for home, bic in zip(self.homes, ("SPAAJPJT", "SPBBJPJT"), strict=True):

@@ -1,4 +1,4 @@
-"""Following docs/reference/adding-a-format.md to the letter gives a format that works."""
+"""Following CONTRIBUTING.md to the letter gives a format that works."""
 
 import os
 import re
@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).parent.parent.parent
-PAGE = (ROOT / "docs" / "reference" / "adding-a-format.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
 CATALOG = "adapters/catalog.py"
 
 

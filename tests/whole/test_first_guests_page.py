@@ -14,7 +14,7 @@ from scenes.tooling.waits import while_progressing
 
 from node.onboarding.fix_tools.recorded_log import read_fix_log
 
-PAGE = ROOT / "docs" / "reference" / "first-guests.md"
+PAGE = ROOT / "docs" / "start" / "first-provider.md"
 GUESTS = "/settings/guests"
 
 

@@ -16,7 +16,7 @@ from node.onboarding.mapping_tools.client_file import read_client_file
 from node.pipeline.settlement.ssi import list_ssi_changes
 from node.reporting.inspection.store_reader import open_reader
 
-PAGE = ROOT / "docs" / "reference" / "first-provider.md"
+PAGE = ROOT / "docs" / "start" / "first-provider.md"
 
 
 def test_the_page_has_ten_commands_and_edits_no_file():

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from scenes.manual.manual_shell import ROOT, execute, shell_of
 
-PAGE = ROOT / "docs" / "reference" / "new-layout.md"
+PAGE = ROOT / "docs" / "integrators" / "mappings.md"
 
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows

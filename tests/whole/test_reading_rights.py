@@ -1,6 +1,6 @@
 """Read access at a running node: every route and every format, checked for every kind of reader.
 
-docs/guide/8-security.md documents the same, and is compared with it.
+docs/auditors/security.md documents the same, and is compared with it.
 """
 
 import http.client
@@ -30,7 +30,7 @@ from scenes.nodes.running_node import PATIENCE_SECONDS, until, yakujo
 
 # ruff: noqa: E501 - a table
 
-PAGE = Path(__file__).parent.parent.parent / "docs" / "guide" / "8-security.md"
+PAGE = Path(__file__).parent.parent.parent / "docs" / "auditors" / "security.md"
 
 HEARS = {
     "bank F1": {"drop_copy": "agreed", "funds": ["F1"]},

@@ -95,6 +95,6 @@ async def test_a_node_that_is_killed_while_files_pass_has_each_trade_once(tmp_pa
 def test_an_operator_connects_a_client_with_openpgp_by_the_manual(tmp_path: Path):
     if missing := [program for program in ("gpg", "sftp", "ssh-keygen") if shutil.which(program) is None]:
         pytest.skip(f"not installed: {', '.join(missing)}")
-    page = (ROOT / "docs" / "reference" / "sftp-openpgp.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "integrators" / "links.md").read_text(encoding="utf-8")
     (tmp_path / "page.md").write_text(page.replace("2222", str(claim_ports(1)[0])), encoding="utf-8")
     check_pages(tmp_path / "page.md")

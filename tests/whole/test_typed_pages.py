@@ -6,7 +6,7 @@ from scenes.manual.manual_shell import check_pages
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
 @pytest.mark.timeout(600)  # each command is a process of its own
-@pytest.mark.parametrize("page", ["README.md", "docs/guide/1-first-trade.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/start/first-trade.md"])
 def test_page(page: str):
     """Write what is seen into it with `.venv/bin/python scripts/type_page.py --write` and the page."""
     check_pages(page)
@@ -15,5 +15,5 @@ def test_page(page: str):
 @pytest.mark.timeout(1800)  # some sixty commands, and three nodes for each page
 def test_the_recovery_commands_of_the_manual_work():
     """The troubles of these pages happen to the network of the page about founding; their lines repair it."""
-    pages = ("docs/guide/6-recover.md", "docs/reference/repairs.md", "docs/reference/keys.md")
-    check_pages("--after", "docs/reference/founding.md", *pages)
+    pages = ("docs/operators/recover.md", "docs/operators/recover.md", "docs/auditors/security.md")
+    check_pages("--after", "docs/operators/network.md", *pages)

@@ -78,7 +78,7 @@ def test_metadata(wheel: zipfile.ZipFile):
 @pytest.mark.skipif(os.name != "posix", reason="the installer is a shell script")
 def test_the_lines_of_the_docs_install_it(wheel: zipfile.ZipFile, tmp_path: Path):
     """In a clean prefix with the dependencies of this environment. `make try-installation` does all of it."""
-    page = (ROOT / "docs" / "guide" / "5-operate.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "operators" / "run.md").read_text(encoding="utf-8")
     install, service, start = re.findall(r"^```sh\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)[:3]
     archive(Path(wheel.filename or ""), tmp_path)
     sudo = tmp_path / "bin" / "sudo"
@@ -127,7 +127,7 @@ def test_an_installation_translates_outside_the_checkout(wheel: zipfile.ZipFile,
         shutil.copy(tmp_path / "env/share/yakujo/conf/samples/pair" / name, tmp_path)
     for command in (["env/bin/yakujo"], ["env/bin/python", "-m", "yakujo"]):
         assert ":19A::SETT//USD250110," in run(*command, "map", "try", "confirmation.fix", "--to", "mt")
-    page = (ROOT / "docs/reference/mappings.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/integrators/mappings.md").read_text(encoding="utf-8")
     [example] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     printed = run("env/bin/python", "-c", f"{example}print(yakujo.__file__)")
     assert "differs ['commission of GROWTH" in printed

@@ -63,7 +63,7 @@ KINDS = (
 )
 """All kinds of alarm. The kind is the part of an alarm's key before the first slash.
 
-docs/reference/alarms.md explains each, and what to do.
+docs/appendix/alarms.md explains each, and what to do.
 """
 
 

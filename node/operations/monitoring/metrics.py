@@ -274,4 +274,4 @@ METRICS: tuple[Metric, ...] = (
         _alone(lambda status: _seconds(status.last_scrub.began) if status.last_scrub else None),
     ),
 )
-"""All metrics. docs/reference/monitoring.md has the same list."""
+"""All metrics. docs/operators/run.md has the same list."""

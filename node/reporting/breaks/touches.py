@@ -1,7 +1,7 @@
 """List a firm's touches of some trade dates, for Today, Reports, the API, commands and the rehearsal.
 
 They are derived from the store's history, so a touch stays counted once it is resolved. Only the trades with
-an exception are read. docs/reference/reports.md has the definition. The caller must check access: only those
+an exception are read. docs/clerks/reports.md has the definition. The caller must check access: only those
 who may read all of the firm's trades.
 """
 

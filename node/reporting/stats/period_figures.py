@@ -1,4 +1,4 @@
-"""Add up a period's trades into the figures of the page's reports. docs/reference/reports.md defines them.
+"""Add up a period's trades into the figures of the page's reports. docs/clerks/reports.md defines them.
 
 `name_figures` alone decides in which figures a trade counts. Both a figure and the list of its trades come
 from it, so the two cannot differ.

@@ -1,6 +1,6 @@
 """The models of the statistics report, shared by the text, JSON and CSV outputs.
 
-docs/reference/reports.md defines each figure; node.reporting.stats.outcome_counter computes them.
+docs/clerks/reports.md defines each figure; node.reporting.stats.outcome_counter computes them.
 """
 
 import datetime

@@ -1,6 +1,6 @@
 """Drill: a network upgrades from another release node by node under load; then one node rolls back.
 
-The steps are those of docs/reference/upgrade.md.
+The steps are those of docs/operators/upgrade.md.
 """
 
 import asyncio

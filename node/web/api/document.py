@@ -27,7 +27,7 @@ _EVENTS = (
     "trades, whichever client sent it; it may be repeated. An idle stream gets a comment every "
     "15 s. To resume, send the last id as Last-Event-ID."
 )
-_EXPORT = "CSV in UTF-8 with a byte order mark and English headers. docs/reference/reports.md explains it."
+_EXPORT = "CSV in UTF-8 with a byte order mark and English headers. docs/clerks/reports.md explains it."
 _PARAMETERS = {
     "settlement_date": "Trades that settle on this date only.",
     "preview": "Also work out the effect of each action and open proposal.",
@@ -84,7 +84,7 @@ def build_openapi() -> dict[str, Any]:
         "info": {
             "title": "Yakujo",
             "version": VERSION,
-            "description": "The API of a node for its clients, explained in docs/reference/api.md.",
+            "description": "The API of a node for its clients, explained in docs/integrators/api.md.",
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
         "paths": paths,

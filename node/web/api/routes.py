@@ -117,7 +117,7 @@ async def get_queue(call: ApiCall, query: WorkQueueQuery) -> WorkQueue:
 
 @operation("/v1/statistics", responses={200: FiguresReport}, errors=(404, 409), csv=True)
 async def get_statistics(call: ApiCall, query: StatisticsQuery) -> HttpResponse:
-    """Statistics on how your trades were confirmed. docs/reference/reports.md explains them."""
+    """Statistics on how your trades were confirmed. docs/clerks/reports.md explains them."""
     return await _report(call, query)
 
 

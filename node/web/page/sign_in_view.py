@@ -117,7 +117,7 @@ class SignInPages:
             self._note_refusal(call, "the user has not set up an authenticator app", known)
             return self._form(call, to, error_key="no_app_yet", status=HTTPStatus.FORBIDDEN)
         except LoginThrottledError as error:
-            self._note_refusal(call, "too many sign-in attempts: see docs/reference/users.md", known)
+            self._note_refusal(call, "too many sign-in attempts: see docs/operators/users.md", known)
             wait = {"Retry-After": f"{error.seconds + 1:.0f}"}
             status = HTTPStatus.TOO_MANY_REQUESTS
             return self._form(call, to, error_key="too_many_tries", status=status, headers=wait)

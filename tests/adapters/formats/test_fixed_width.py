@@ -25,7 +25,7 @@ from adapters.mapping.mapping import read_native, write_native
 from canonical.problems import Rule
 from node.onboarding.mapping_tools.stated_table import read_stated_table
 
-PAGE = Path(__file__).parents[3] / "docs" / "reference" / "fixed-width.md"
+PAGE = Path(__file__).parents[3] / "docs" / "integrators" / "mappings.md"
 
 
 def on_page(language: str) -> list[str]:

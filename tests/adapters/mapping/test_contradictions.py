@@ -114,7 +114,7 @@ def test_a_message_names_one_counterparty(bic: str, *, is_read: bool):
 
 @pytest.mark.parametrize(("kind", "rejected"), [("AMOR", []), ("UNIT", ["FIAC/36ESTT[2]"])])
 def test_a_custodian_settles_one_quantity_of_a_type(kind: str, rejected: list[str]):
-    text = (TESTS.parent / "docs/reference/conversations/settlement/part.fin").read_text()
+    text = (TESTS.parent / "docs/appendix/conversations/settlement/part.fin").read_text()
     raw = text.replace("//@", "//I1").replace(":36B::RSTT", f":36B::ESTT//{kind}/300,\n:36B::RSTT").encode()
     result = read_custodian(mapping("mt/MT545"), codec("mt/MT545").decode(raw)[0], given_for("mt/MT545"))
     assert [one.field for one in result.problems] == rejected

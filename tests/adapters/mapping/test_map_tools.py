@@ -354,7 +354,7 @@ SLIPS = [
 @pytest.mark.parametrize(("right", "wrong"), SLIPS, ids=lambda text: text.splitlines()[0])
 def test_the_manual_lists_the_commands_first_error_messages(tmp_path: Path, right: str, wrong: str):
     """A reader who searches for a message finds it on the page, beside its cause."""
-    page = (TESTS.parent / "docs" / "reference" / "mappings.md").read_text(encoding="utf-8")
+    page = (TESTS.parent / "docs" / "integrators" / "mappings.md").read_text(encoding="utf-8")
     [text] = re.findall(r"^```toml\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
     text = text.replace('answer = ["result"]                   # the mappings that write its answers\n', "")
     assert right in text

@@ -165,7 +165,7 @@ def test_every_sample_has_its_expected_result() -> None:
 
 def example(folder: Path) -> tuple[MappingFile, dict[str, str]]:
     """The mapping that the documentation shows, and its other blocks by their language."""
-    text = (MAPPINGS.parent / "docs" / "reference" / "mappings.md").read_text(encoding="utf-8")
+    text = (MAPPINGS.parent / "docs" / "integrators" / "mappings.md").read_text(encoding="utf-8")
     blocks = dict(re.findall(r"^```(\w+)\n(.*?)^```$", text, re.DOTALL | re.MULTILINE))
     (folder / "trades.toml").write_text(blocks["toml"], encoding="utf-8")
     return load_mapping(folder / "trades.toml"), blocks
@@ -194,6 +194,6 @@ def test_example_of_the_documentation_cancels_and_refuses(tmp_path: Path) -> Non
 
 def test_documentation_names_every_converter_and_setting() -> None:
     """A setting that nobody can look up is not there."""
-    text = (MAPPINGS.parent / "docs" / "reference" / "mapping-reference.md").read_text(encoding="utf-8")
+    text = (MAPPINGS.parent / "docs" / "appendix" / "mapping-reference.md").read_text(encoding="utf-8")
     settings = {name for model in (MappingFile, *MODELS.values()) for name in model.model_fields}
     assert [name for name in sorted({*CONVERTERS, *settings}) if f"`{name}`" not in text] == []

@@ -1,4 +1,4 @@
-"""docs/sequence.md and the integrators' pages say by which messages and codes a format says what."""
+"""docs/integrators/sequence.md and the integrators' pages say by which messages and codes a format says what."""
 
 import re
 from collections.abc import Iterator

@@ -33,7 +33,7 @@ NO_PLACE = {
     "xml/trades": _ALL_BUT_THE_VENUE,
     "fixed_width/allocations": _ALL_BUT_THE_VENUE,
 }
-"""What a format has no place for, at least beside an agent's BIC: docs/reference/settlement.md says so."""
+"""What a format has no place for, at least beside an agent's BIC: docs/integrators/custodians.md says so."""
 _ALWAYS_SAID = {"mt/MT515": "transaction_type"}  # a confirmation must have :22F::SETR
 # An account stands beside its agent or bank, and is not there without it.
 _BESIDE = {"agent": ("account", "account_name"), "cash_agent": ("cash_account",)}

@@ -20,13 +20,13 @@ ROOT = Path(__file__).parents[3]
 ALIASES = {command.alias: command.name for command in COMMANDS if command.alias}
 TEXTS = ("node", "adapters", "conf", "mappings", "systemd", "docs", "README.md", "ARCHITECTURE.md")
 ABOUT_EARLIER_RELEASES = {
-    "docs/reference/upgrade.md",
+    "docs/operators/upgrade.md",
     "node/cli/downgrade.py",
     "node/core/store/file.py",
     "node/operations/recovery/downgrade.py",
     "node/trials/drill/program_upgrade.py",
 }
-GENERATED_FROM_HELP = "docs/reference/commands.md"
+GENERATED_FROM_HELP = "docs/appendix/commands.md"
 DOMAIN_LABEL = re.compile(r'"yakujo [a-z ]+ 1\b')  # part of a digest or a key, so it never changes
 
 

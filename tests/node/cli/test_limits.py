@@ -1,4 +1,4 @@
-"""docs/reference/limits.md says what the code does."""
+"""docs/appendix/limits.md says what the code does."""
 
 import re
 from importlib import import_module
@@ -7,7 +7,7 @@ from typing import Any, get_args
 
 import pytest
 
-PAGE = (Path(__file__).parents[3] / "docs" / "reference" / "limits.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[3] / "docs" / "appendix" / "limits.md").read_text(encoding="utf-8")
 ROWS = re.findall(r"^\| ([^|]+) \| ([^|]+?)(?: \| [^|]+)?<!--([\w.]+)--> \|$", PAGE, re.MULTILINE)
 UNITS = {
     "KiB": 1024,

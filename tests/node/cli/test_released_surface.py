@@ -1,4 +1,4 @@
-"""Released interfaces keep working; docs/reference/upgrade.md says which.
+"""Released interfaces keep working; docs/operators/upgrade.md says which.
 
 tests/released/<commit>/surface/ holds what a release offered to programs. A new release is recorded with
 scripts/surface.py.

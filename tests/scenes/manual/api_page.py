@@ -10,7 +10,7 @@ from scenes.manual.manual_shell import execute, move_ports
 from scenes.nodes.api_scene import ApiDaemon
 from scenes.nodes.running_node import free_ports, until
 
-REFERENCE = Path(__file__).parents[3] / "docs" / "reference" / "api.md"
+REFERENCE = Path(__file__).parents[3] / "docs" / "integrators" / "api.md"
 PAGE = REFERENCE.parent / "conversations" / "api.md"
 BLOCK = re.compile(r"^```(sh|json)\n(.*?)^```\n", re.DOTALL | re.MULTILINE)
 

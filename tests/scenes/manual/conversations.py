@@ -38,7 +38,7 @@ from scenes.peers.fix_peers import fix_text
 from scenes.tooling.waits import StallDetector, until
 
 PAGES = [
-    Path(__file__).parents[3] / "docs" / "reference" / "conversations" / name
+    Path(__file__).parents[3] / "docs" / "appendix" / "conversations" / name
     for name in ("fix.md", "iso20022.md", "files.md", "mqtt.md")
 ]
 LINE_CHARACTERS = 110

@@ -1,4 +1,4 @@
-"""Plays docs/reference/conversations/settlement, whose README says how a conversation is written.
+"""Plays docs/appendix/conversations/settlement, whose README says how a conversation is written.
 
     PYTHONPATH=tests .venv/bin/python -m scenes.manual.custodian_conversations [FILE …]   prints them
 
@@ -23,7 +23,7 @@ from scenes.nodes.running_node import Daemon, yakujo
 from scenes.page.page_browser import Browser
 from scenes.tooling.waits import StallDetector, until
 
-FOLDER = Path(__file__).resolve().parents[3] / "docs" / "reference" / "conversations" / "settlement"
+FOLDER = Path(__file__).resolve().parents[3] / "docs" / "appendix" / "conversations" / "settlement"
 PATIENCE_SECONDS = 20.0
 SHORT = {
     "<I>": "55=7203|48=JP3633400001|22=4",

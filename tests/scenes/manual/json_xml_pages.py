@@ -1,4 +1,4 @@
-"""Plays the conversations of docs/reference/conversations/json.md and xml.md in memory, as `mt_page` does.
+"""Plays the conversations of docs/appendix/conversations/json.md and xml.md in memory, as `mt_page` does.
 
 PYTHONPATH=tests .venv/bin/python -m scenes.manual.json_xml_pages   writes into the pages what is received now
 """

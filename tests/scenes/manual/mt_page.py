@@ -1,4 +1,4 @@
-"""Plays the conversation of docs/reference/conversations/swift-mt.md in memory: two clients on SWIFT MT.
+"""Plays the conversation of docs/appendix/conversations/swift-mt.md in memory: two clients on SWIFT MT.
 
     PYTHONPATH=tests .venv/bin/python -m scenes.manual.mt_page     writes into the page what is received now
 
@@ -16,7 +16,7 @@ from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import OPEN_FIGURES, SERVED, founded
 from scenes.nodes.scene import Scene, in_folder, running
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "conversations" / "swift-mt.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "appendix" / "conversations" / "swift-mt.md"
 Clients = Mapping[str, tuple[str, str]]
 CLIENTS = {"broker-mt": ("sp1", "mt-broker"), "manager-mt": ("sp2", "mt")}  # SP, and the client there
 BICS = {"EXSCJPJT": "BRKAJPJT", "EXAMJPJT": "ASMGJPJT", "SPAAJPJT": "YKJOJPJT"}

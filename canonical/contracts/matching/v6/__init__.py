@@ -1,4 +1,4 @@
-"""The code of matching/6 and later versions, specified in docs/matching.md. In the order of an entry:
+"""The code of matching/6 and later versions, specified in docs/auditors/matching.md. In the order of an entry:
 
     contract, admission, needless        the entry points; who may send what; messages about ended ones
     processing, effects, lapses          the effect of each message

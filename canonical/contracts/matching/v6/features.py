@@ -1,7 +1,7 @@
 """The decisions in which later matching versions differ from matching/6, whose code they share.
 
 A released version's decisions never change, so every change stands behind one of these flags. The code asks
-`book.has(Feature.X)`, and never for a version's number. docs/matching.md specifies each feature.
+`book.has(Feature.X)`, and never for a version's number. docs/auditors/matching.md specifies each feature.
 """
 
 from enum import Enum, auto

@@ -14,7 +14,7 @@ from node.core.base.version import ROOT, describe_version
 from node.core.store.migrations import SCHEMA_VERSION
 
 PROJECT = '[project]\nname = "yakujo"\nversion = "9.8.7"\n'
-RELEASES = (ROOT / "docs" / "reference" / "upgrade.md").read_text(encoding="utf-8")
+RELEASES = (ROOT / "docs" / "operators" / "upgrade.md").read_text(encoding="utf-8")
 NEWEST, *EARLIER = re.findall(r"^\| (\d+\.\d+\.\d+) \| ([^|]+) \| (\d+) \|", RELEASES, re.MULTILINE)
 
 

@@ -39,7 +39,7 @@ from node.reporting.inspection.store_reader import StoreReader
 
 ROOT = Path(__file__).parents[4]
 RULES = ROOT / "conf" / "prometheus" / "yakujo.rules.yml"
-PAGE = ROOT / "docs" / "reference" / "monitoring.md"
+PAGE = ROOT / "docs" / "operators" / "run.md"
 ALERTS = re.findall(r"- alert: (\w+)", RULES.read_text())
 with_promtool = pytest.mark.skipif(shutil.which("promtool") is None, reason="promtool is not installed")
 
@@ -226,7 +226,7 @@ URGENCIES = {"At once": "critical", "Within the hour": "warning", "Today": "info
 
 def test_each_alarm_has_the_urgency_that_the_manual_gives_it():
     """One alert matches each kind. `unmatched` has a metric of its own."""
-    manual = (RULES.parents[2] / "docs/reference/alarms.md").read_text(encoding="utf-8")
+    manual = (RULES.parents[2] / "docs/appendix/alarms.md").read_text(encoding="utf-8")
     due = {
         kind: [severity]
         for heading, severity in URGENCIES.items()

@@ -316,7 +316,7 @@ async def test_the_manual_sets_up_a_client_with_an_sftp_server(
     node: OpenPgpNode, peer: GpgPeer, tmp_path: Path
 ):
     """The page's commands make our key, and the client knows nothing but its public part."""
-    page = (CONF.parent / "docs" / "reference" / "links.md").read_text()
+    page = (CONF.parent / "docs" / "integrators" / "links.md").read_text()
     commands, table = (page.partition(f"```{kind}\n")[2].partition("```")[0] for kind in ("sh", "toml"))
     shutil.rmtree(node.folder / "openpgp")
     await asyncio.to_thread(subprocess.run, ["sh", "-ec", commands], cwd=node.folder, check=True)

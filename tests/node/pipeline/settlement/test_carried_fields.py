@@ -392,4 +392,4 @@ def test_matching_can_read_a_full_list_of_the_block_together_with_a_funds():
 def test_each_known_field_has_a_label_and_a_place_in_both_standards(name: str):
     assert all(f"ssi_condition_carried_{name}" in TEXTS[one] for one in ("en", "ja"))
     assert set(KNOWN_FIELDS[name].written_at) == {"swift_mt", "iso20022"}
-    assert f"| `{name}` |" in (TESTS.parent / "docs/reference/settlement.md").read_text()
+    assert f"| `{name}` |" in (TESTS.parent / "docs/integrators/custodians.md").read_text()

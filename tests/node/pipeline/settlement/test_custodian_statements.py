@@ -527,7 +527,7 @@ async def test_an_unknown_reference_of_our_own_form_raises_the_alarm(bank: Bank,
 
 
 def test_an_iso_20022_answer_has_the_terms_of_a_line():
-    raw = (Path(__file__).parents[4] / "docs/reference/conversations/settlement/whole.xml").read_bytes()
+    raw = (Path(__file__).parents[4] / "docs/appendix/conversations/settlement/whole.xml").read_bytes()
     client = custodian_of("iso", {"sese.025.002.11": "sese.025"})
     trade, claim = (
         client.format.read_answer_line(*client.decode(one)) for one in (raw, raw.replace(b"TRAD", b"CLAI"))

@@ -382,7 +382,7 @@ def test_an_unknown_reason_refuses_nothing():
 
 
 def test_the_manual_has_the_table_of_the_code():
-    manual = (Path(__file__).parents[4] / "docs/reference/instruction-states.md").read_text()
+    manual = (Path(__file__).parents[4] / "docs/integrators/custodians.md").read_text()
     rows = re.findall(r"^\| `(\w+)` \|[^|]*\|([^|]*)\| `(\w+)` \|$", manual, re.MULTILINE)
     listed = {event: (set(re.findall(r"\w+", sources)), target) for event, sources, target in rows}
     assert listed == {event: (set(sources), target) for event, (sources, target) in TRANSITIONS.items()}

@@ -13,7 +13,7 @@ from node.cli import stats as stats_command
 from node.cli.fitted_console import FittedConsole
 from node.consortium.network.loader import load_network
 
-PAGE = Path(__file__).parents[4] / "docs" / "reference" / "reports.md"
+PAGE = Path(__file__).parents[4] / "docs" / "clerks" / "reports.md"
 pytestmark = pytest.mark.xdist_group("running node")
 
 

@@ -1,4 +1,4 @@
-"""Access to the page, by user, address and method, as docs/reference/users.md promises it."""
+"""Access to the page, by user, address and method, as docs/operators/users.md promises it."""
 
 import os
 import re
