@@ -2,7 +2,7 @@
 
     scripts/type_page.py README.md             # exit code 1 and a diff where it shows something else
     scripts/type_page.py --write README.md     # write what is seen into the page
-    scripts/type_page.py --after docs/operators/network.md docs/operators/recover.md
+    scripts/type_page.py --after docs/operators/network.md#found-a-network docs/operators/recover.md
 
 Each block marked `sh` is typed; the block marked `text` right after it is what it prints. A block that ends
 in `yakujo run` keeps its terminal, and the next one is typed into another. What differs from run to run
@@ -34,6 +34,7 @@ from fcntl import ioctl
 from pathlib import Path
 
 from node.trials.ports import claim_ports
+from scripts.manual_sections import read_section, write_section
 
 ROOT = Path(__file__).parent.parent
 FENCE = re.compile(r"^(?:```|<!-- )(sh|text|befalls)\n(.*?)^(?:```|-->)$", re.DOTALL | re.MULTILINE)
@@ -314,7 +315,7 @@ def move_ports(settings: Path, first: int) -> None:
 
 def check_page(path: Path, before: Path, *, write: bool) -> int:
     """Run each part of a page in a copy of the folder `before`; return how many outputs differ."""
-    parts = path.read_text(encoding="utf-8").split(NEW_NETWORK)
+    parts = read_section(path).split(NEW_NETWORK)
     different = 0
     for number, part in enumerate(parts):
         folder = Path(tempfile.mkdtemp(prefix="", dir=before.parent))
@@ -322,7 +323,7 @@ def check_page(path: Path, before: Path, *, write: bool) -> int:
         parts[number], count = check_part(path.name, part, folder, write=write)
         different += count
     if write and different:
-        path.write_text(NEW_NETWORK.join(parts), encoding="utf-8")
+        write_section(path, NEW_NETWORK.join(parts))
     return 0 if write else different
 
 
@@ -360,7 +361,7 @@ def main() -> int:
         before.mkdir()
         (before / ".venv").symlink_to(sys.prefix)
         if given.after is not None:
-            found_network(given.after.read_text(encoding="utf-8"), before)
+            found_network(read_section(given.after), before)
         for path in given.page:
             try:
                 different += check_page(path, before, write=given.write)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from scenes.manual.shell_relay import relay_commands
 from scenes.nodes.running_node import YAKUJO
+from scripts.manual_sections import read_section
 
 ROOT = Path(__file__).parents[3]
 CONF = ROOT / "conf"
@@ -15,7 +16,7 @@ CONF = ROOT / "conf"
 
 def shell_of(page: Path) -> list[str]:
     """The commands that a page asks its reader to type."""
-    return re.findall(r"^```sh\n(.*?)^```$", page.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+    return re.findall(r"^```sh\n(.*?)^```$", read_section(page), re.DOTALL | re.MULTILINE)
 
 
 def execute(commands: str, folder: Path) -> str:
