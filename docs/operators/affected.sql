@@ -1,4 +1,4 @@
--- List the instructions that release 0.3.0 may have sent wrongly, with one of these reasons (see upgrade.md):
+-- List the instructions that release 0.3.0 may have sent wrongly, with one of these reasons (see CHANGELOG.md):
 --   own details, place  an agent, account or place of settlement that its firm never stated
 --   fees                its fees are not listed; the settlement amount is right
 --   account party       the counterparty's account stands under that party's agent

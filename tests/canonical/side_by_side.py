@@ -453,7 +453,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         )
     ),
 }
-"""How each correction of docs/operators/upgrade.md shows."""
+"""How each correction of CHANGELOG.md shows."""
 
 
 def name_correction(pair: Pair) -> str | None:

@@ -13,7 +13,7 @@ from canonical.agreed.builder import build_agreed
 from canonical.result import Rejection, Result
 
 CONVERSATIONS = int(os.environ.get("YAKUJO_CONVERSATIONS", "100"))
-UPGRADE_PAGE = Path(__file__).parents[2] / "docs" / "operators" / "upgrade.md"
+CHANGELOG = Path(__file__).parents[2] / "CHANGELOG.md"
 EARLIER = [f"matching/{number}" for number in range(1, 6)]
 
 
@@ -29,8 +29,8 @@ def test_each_difference_is_a_listed_correction():
     assert counts["equal"] > CONVERSATIONS * 0.75
 
 
-def test_the_upgrade_page_lists_the_corrections():
-    assert [name for name in CORRECTIONS if f"| {name} |" not in UPGRADE_PAGE.read_text()] == []
+def test_the_changelog_lists_the_corrections():
+    assert [name for name in CORRECTIONS if f"| {name} |" not in CHANGELOG.read_text()] == []
 
 
 @pytest.mark.heavy
