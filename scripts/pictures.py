@@ -78,8 +78,8 @@ def trade() -> str:
     acknowledged = re.findall(r"^35=(\w+)$.*?^87=(\d)$", page, re.DOTALL | re.MULTILINE)
     results = re.findall(r",(受付|一致|ファンド不一致),", page)
     meanings = {"3": "received", "2": "tax of F2 differs", "0": "matched"}
-    assert [code for _, code in acknowledged] == ["3", "2", "0"], "chapter 1 shows another conversation"
-    assert {"受付", "一致", "ファンド不一致"} == set(results), "chapter 1 shows other results"
+    assert [code for _, code in acknowledged] == ["3", "2", "0"], "the page shows another conversation"
+    assert {"受付", "一致", "ファンド不一致"} == set(results), "the page shows other results"
     to_broker = [f"35={kind} 87={code}: {meanings[code]}" for kind, code in acknowledged]
     steps = (
         ("broker", "35=AS: the block and the figures of F1 and F2"),

@@ -2,6 +2,23 @@
 
 Each tree is copied to build/comparison/DIGEST, where its recordings stay for later comparisons. So the
 product may be edited during a run, and a commit that was compared as working tree is not played again.
+
+    # a sample: about a processor minute for each tree
+    scripts/compare HEAD --quick
+    # all cases: about a processor hour
+    scripts/compare 0.7.0 --own-helpers --jobs 4
+
+The script plays the same conversations and simulations on that commit and on
+the working tree, with fixed keys and time. It compares ledger entries,
+delivered bytes, holds, alarms, `--json` output and API responses, but no real
+links or pages. It exits with 1 after a difference, and with 2 if a case could
+not be played.
+
+`--ignore REGEX` accepts intended differences, and `--own-helpers` gives the
+earlier commit its own test helpers. Releases up to 0.7.0 need it, because
+today's helpers use names that those lack. Reordered store transactions can
+shift block numbers and a simulation's faults. Against 0.5.0, nodes announce no
+capabilities, which would shift all ids.
 """
 
 import argparse
@@ -64,7 +81,9 @@ def main(arguments: list[str]) -> int:
 
 
 def _parse(arguments: list[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser("scripts/compare", description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(
+        "scripts/compare", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("earlier", help="a release, such as 0.5.0, or a commit")
     parser.add_argument("--quick", action="store_true", help="a sample: about a minute for each tree")
     parser.add_argument("--only", default="", metavar="REGEX", help="only these cases, such as 'seed 6'")

@@ -2,6 +2,9 @@
 
 The fuzzer records each distinct finding in build/fuzz/NAME/findings, as an input and its traceback, and goes
 on. The next run starts from the corpus of this one, and tries its findings again.
+
+This installs atheris, on Linux x86-64, and mutates the golden files. An input
+of up to 64 KiB must give messages or problems within 5 s and 100 MB.
 """
 
 import argparse
@@ -35,7 +38,9 @@ class LimitExceeded(BaseException):
 
 def main() -> None:
     """Prepare the corpus, and fuzz until the time is over."""
-    parser = argparse.ArgumentParser(prog="scripts/fuzz", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="scripts/fuzz", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("name", choices=HARNESSES)
     parser.add_argument("seconds", type=int)
     name, seconds = (arguments := parser.parse_args()).name, arguments.seconds

@@ -1,4 +1,41 @@
-"""Play cells of the matrix of house styles through real nodes, and report which hold."""
+"""Play cells of the matrix of house styles through real nodes, and report which hold.
+
+    # the uncorrected cells; the set-up is saved for later runs
+    scripts/matrix /none/ --keep build/matrix
+    # one, with its messages
+    scripts/matrix --cell AS/rows/one/realloc/replace/rebook/manager -v --keep build/matrix
+    # a seeded part, under another version
+    scripts/matrix --sample 100 --version matching/7
+    # all cells: about twelve processor minutes
+    scripts/matrix --save build/cells.json --write-known
+
+A cell is one conversation about one security. Its name has the broker's and the
+asset manager's style, the trade's shape, the correction, each firm's way of
+correcting, and who sends first. matrix_cells.py explains each value. Both firms
+state only what is true. The traffic is model-written from FIX 4.4, SWIFT MT and
+ISO 20022, and its mix is no market's. Providers are set up as for a week, but
+without the rehearsals. Custodians reject as in a week, but nothing settles.
+Delete a kept set-up after you change a mapping or a firm.
+
+The verdict describes the custodians and the work queues on the next morning:
+
+- `holds`: The live instructions equal the books, and no queue has an item. If a
+  custodian has denied a cancellation, a queue shows that.
+- `queued`, `missing`: A queue has an item. The instructions are right, or one
+  is missing.
+- `STALE`, `DOUBLED`, `WRONG`: An instruction is outdated, was live twice, or
+  was never true.
+- `UNMATCHED`: The figures are right, but the depository does not match the two
+  sides.
+- any with `-silent`: No queue shows the fault.
+
+The gate plays a seeded part, and `make test-all` every triple of values. The
+last three verdicts always fail the test. A `queued` or `missing` cell must be
+in known_cells.toml, and a listed cell that holds must be removed.
+`--write-known` does both for the played cells, or for saved outcomes with
+`--load`. Add no flag for one failing cell: name the invariant that it breaks,
+or say in its group's `note` why it stays.
+"""
 
 import argparse
 import gc
@@ -71,7 +108,9 @@ def _play(cells: Sequence[Cell], options: argparse.Namespace) -> list[Outcome]:
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/matrix", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="scripts/matrix", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     add = parser.add_argument
     add("cells", nargs="?", default="", metavar="REGEX", help="play the cells in whose name it is found")
     add("--cell", type=parse_cell, action="append", metavar="NAME", help="play any cell instead; repeatable")

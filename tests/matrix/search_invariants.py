@@ -1,4 +1,16 @@
-"""Play random conversations against the matching alone, and check its invariants."""
+"""Play random conversations against the matching alone, and check its invariants.
+
+    # conversations 0 to 1999: each violation, with its shortest conversations
+    scripts/invariants 0 2000
+    # one conversation, with its entries and results
+    scripts/invariants 17
+
+The desks of scripts/matrix talk to the matching alone here, in random order, at
+about 30 conversations a second. In some, a firm first sends a mistaken
+correction, which is refused, withdrawn, corrected or within tolerance. The
+checker of the invariants reads only messages and results. There is no intake,
+position rule or custodian, and only the styles of FIX and files.
+"""
 
 import argparse
 import re
@@ -42,7 +54,9 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/invariants", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="scripts/invariants", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     add = parser.add_argument
     add("first", nargs="?", type=int, default=0, help="the first seed")
     add("count", nargs="?", type=int, default=1, help="how many; a single conversation is printed")

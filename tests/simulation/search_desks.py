@@ -1,4 +1,26 @@
-"""Play conversations of desks against the model of the truth, and count their outcomes."""
+"""Play conversations of desks against the model of the truth, and count their outcomes.
+
+    # conversations 0 to 1999, with a table of outcomes
+    scripts/simulate_desks 0 2000
+    # one conversation, with its messages
+    scripts/simulate_desks 20
+    # the messages of each with that outcome
+    scripts/simulate_desks 0 100 --show doubled
+
+A conversation is a trade and up to four corrections, busts, rebookings, resends
+or second trades. Standard desks replace or cancel a message; sloppy ones send
+the new one first, never cancel, or resend under a new reference. One custodian
+in five denies or ignores cancellations, and nobody answers a hold. Each 250
+conversations share a network, with crashes, restores and takeovers. The mix is
+chosen to find faults, and is no market's.
+
+Each instruction is compared with the desks' books and SSIs. The command fails
+on a wrong detail, or if a position of standard desks is doubled: it has more
+uncancelled instructions than real trades. The day ends with each firm's true
+blotter, once by fund and once by fill. The command also fails if no work queue
+then shows a wrongly instructed trade, if a correctly instructed trade differs
+from a blotter, or if a blotter would release a real duplicate.
+"""
 
 import argparse
 import gc
@@ -97,7 +119,11 @@ def format_report(verdicts: Sequence[Verdict]) -> str:
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/simulate_desks", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="scripts/simulate_desks",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     add = parser.add_argument
     add("first", type=int, help="the number of the first conversation, below 1000000")
     add("count", type=int, nargs="?", default=1, help="by default one, whose messages are printed")

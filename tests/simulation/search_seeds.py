@@ -1,4 +1,24 @@
-"""Simulate seed after seed, print the story of each that fails, and count faults and findings."""
+"""Simulate seed after seed, print the story of each that fails, and count faults and findings.
+
+    # one seed, with all events, logs and folders
+    scripts/simulate 7 --full --keep build/seed-7
+    # seeds from 1000 on, for ten minutes
+    scripts/simulate 1000 600 --faults restore takeover
+
+A seed drives three real nodes, sometimes a standby, clients and custodians
+through overlapping faults, in about 10 processor seconds. Time is virtual, and
+the ledger and links are in memory; drills cover real processes. Messages also
+wait for new funds and, in most odd seeds, for new guests. With `--move`, a firm
+then moves to an added node and back, while either node is killed.
+
+The checks look from outside. Every acknowledged message must be answered, and
+every agreed fund instructed exactly once with the agreed terms, or held with a
+cause. No node may stop, and the stores must agree in the end.
+
+A failing seed prints its story, and repeats with the same options and commit. A
+new fault in `simulation_faults.py` changes every seed, so keep a finding as a
+small test.
+"""
 
 import argparse
 import gc
@@ -48,7 +68,9 @@ def search(arguments: Sequence[str]) -> int:
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/simulate", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="scripts/simulate", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     add, names = parser.add_argument, list(ALL_FAULTS)
     add("seed", type=int, help="the first seed")
     add("seconds", type=float, nargs="?", default=0, help="how long to search; by default, one seed")

@@ -7,8 +7,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+from scripts.manual_sections import read_section
+
 ROOT = Path(__file__).parent.parent.parent
-PAGE = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
+PAGE = read_section(ROOT / "CONTRIBUTING.md#add-a-format")
 CATALOG = "adapters/catalog.py"
 
 

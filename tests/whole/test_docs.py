@@ -24,14 +24,20 @@ from node.core.base.exit_codes import NOT_DONE, STOPPED
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.settings_files import paths_named_in
 
-REFERENCE = ROOT / "docs" / "reference"
+DOCS = ROOT / "docs"
 NO_COMMANDS = {"yakujo canonical 1"}  # what the layout's digests begin with
 SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
 
 
 @pytest.mark.parametrize(
     ("name", "page"),
-    [("command_docs", "commands.md"), ("settings_docs", "settings.md"), ("verdict_docs", "row-verdicts.md")],
+    [
+        ("command_docs", "commands.md"),
+        ("settings_docs", "settings.md"),
+        ("verdict_docs", "row-verdicts.md"),
+        ("limit_docs", "limits.md"),
+        ("alarm_docs", "alarms.md"),
+    ],
 )
 def test_generated_pages_are_current(name: str, page: str):
     """Write a page again with `.venv/bin/python scripts/NAME.py`."""
@@ -39,7 +45,7 @@ def test_generated_pages_are_current(name: str, page: str):
     written = subprocess.run(
         [sys.executable, "-c", script], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    assert (REFERENCE / page).read_text(encoding="utf-8") == written.stdout
+    assert (DOCS / "appendix" / page).read_text(encoding="utf-8") == written.stdout
 
 
 def test_the_first_screen_has_one_line_for_each_command(monkeypatch: pytest.MonkeyPatch):
@@ -67,7 +73,7 @@ def test_lists_of_commands_say_whole_sentences(group: str, monkeypatch: pytest.M
 @pytest.mark.timeout(400)  # many commands, each a process of its own
 def test_founding(tmp_path: Path):
     """Founders and institutions that type what the page shows have one network; `check` finds no error."""
-    *making, checking = shell_of(REFERENCE / "founding.md")
+    *making, checking = shell_of(DOCS / "operators" / "network.md#found-a-network")
     shown = execute("".join(making), tmp_path)
     ids = re.findall(r"network id (\w{64})", shown)
     assert len(ids) >= 3
@@ -84,7 +90,7 @@ def test_founding(tmp_path: Path):
 def test_rules(tmp_path: Path):
     """The example of rules is checked, shown and tried as the page says; its trade comes to what it says."""
     shutil.copytree(CONF, tmp_path / "conf")
-    shown = execute("".join(shell_of(REFERENCE / "rules.md")), tmp_path)
+    shown = execute("".join(shell_of(DOCS / "clerks" / "rules.md")), tmp_path)
     assert "broker YAKUJOTRIALBROKER023" in shown
     assert "50,000,000 x 0.001 + 6,910,000 x 0.0008" in shown
 
@@ -139,7 +145,7 @@ def test_links_lead_somewhere():
 def test_the_index_lists_every_page():
     docs = ROOT / "docs"
     listed = {docs / name for name in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text("utf-8"))}
-    assert {*docs.glob("guide/*.md"), *REFERENCE.glob("*.md")} <= listed
+    assert set(docs.glob("*/*.md")) <= listed
 
 
 def test_every_client_example_is_complete(tmp_path: Path):

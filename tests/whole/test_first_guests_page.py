@@ -13,8 +13,9 @@ from scenes.peers.fix_peers import Inbox, deliver, free_port, running, session
 from scenes.tooling.waits import while_progressing
 
 from node.onboarding.fix_tools.recorded_log import read_fix_log
+from scripts.manual_sections import read_section
 
-PAGE = ROOT / "docs" / "start" / "first-provider.md"
+PAGE = ROOT / "docs" / "start" / "first-provider.md#connect-a-broker-with-guests"
 GUESTS = "/settings/guests"
 
 
@@ -60,7 +61,7 @@ def check_commands(node: Path) -> None:
 
 
 def read_block(language: str) -> str:
-    return PAGE.read_text(encoding="utf-8").partition(f"```{language}\n")[2].partition("```")[0]
+    return read_section(PAGE).partition(f"```{language}\n")[2].partition("```")[0]
 
 
 def read_instructions(node: Path) -> list[str]:

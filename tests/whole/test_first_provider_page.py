@@ -15,8 +15,9 @@ from node.consortium.setup.settings import load_settings
 from node.onboarding.mapping_tools.client_file import read_client_file
 from node.pipeline.settlement.ssi import list_ssi_changes
 from node.reporting.inspection.store_reader import open_reader
+from scripts.manual_sections import read_section
 
-PAGE = ROOT / "docs" / "start" / "first-provider.md"
+PAGE = ROOT / "docs" / "start" / "first-provider.md#connect-a-broker-and-an-asset-manager"
 
 
 def test_the_page_has_ten_commands_and_edits_no_file():
@@ -42,7 +43,7 @@ def test_the_page_leads_to_the_first_mt541(tmp_path: Path):
     restored = yakujo("restore", node)  # the new store does not know the clients' firms yet
     assert restored.returncode == 0, restored.stderr
     first, second = sorted(read_outbox(node, "custodian"), key=lambda text: "SAFE//7654321" in text)
-    [shown] = re.findall(r"^```text\n(.*?)^```$", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+    [shown] = re.findall(r"^```text\n(.*?)^```$", read_section(PAGE), re.DOTALL | re.MULTILINE)
     assert set(shown.splitlines()) <= set(first.splitlines())
     assert "{2:I541CUSTJPJT" in first
     assert ":19A::SETT//JPY28486300," in second

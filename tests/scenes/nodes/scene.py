@@ -3,6 +3,25 @@
 sp1  serves BROKER, whose client uses FIX 4.4
 sp2  serves INVESTOR, whose client drops CP932 files, and RIVAL, another investor
 sp3  is a member and party to nothing
+
+`in_folder` builds three members on a ledger in memory, and `two_nodes` only the two parties' nodes. Start
+them with `async with running(scene)`, or with `two_hosts` in `standby_hosts.py` for a takeover.
+`node.arrives` takes a client's bytes, and `node.link.sent` lists every delivery. `custodians.py` has the
+settings of a custodian.
+
+- The network has the newest matching version and a new network's rules. Only a compatibility test names an
+  older version.
+- If a client takes instructions, the firms start with complete SSIs, which settle every trade at JASDEC.
+  `has_ssis=False` leaves them out.
+- Wait with `await scene.settled()`. It returns once all running nodes and standbys have applied the ledger,
+  and have attested, replicated and delivered all that they can. Use `until` only for a state on the way
+  there.
+- Time is virtual: it stands still while a node works, and then jumps to the next timer. It passes at the
+  real rate only while the test waits for a thread or child process. Mark a test `real_time` if threads are
+  its subject.
+- To give one node another time, set `node.clock` to a function that returns microseconds since 1970.
+- The business day is `node.today`, 2026-11-20, whatever the clock says. Set it to `None` before the start
+  to follow the clocks.
 """
 
 import asyncio

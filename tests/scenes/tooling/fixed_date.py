@@ -3,6 +3,25 @@
 YAKUJO_TESTS_DATE chooses another moment, except for tests marked `starts_at`. A test that is marked
 `process` hands its clock to the processes that it starts: see child_clock/sitecustomize.py. One that is
 marked `real_date` runs on the machine's clock, with the set-up that is described there.
+
+A node and its links read the time from `adapters/clock.py`. Code that measures a file's age in a link's
+folder or names a command's request reads the machine's clock instead. So do the demo, the benchmarks, the
+drills and some tests.
+
+For each test, the node's clock starts on the samples' trade date, 2026-11-20, at 15:30 in Tokyo. Tests that
+share a module's fixture continue on one clock. If a result depends on the date, name the start:
+`@pytest.mark.starts_at("2026-12-01T09:00")`. A test marked `process` hands its clock to the Python
+processes that it starts, and to theirs, forked or not. The hook is
+`tests/scenes/tooling/child_clock/sitecustomize.py`; the product has no such switch. Files' times, log lines
+and the certificates of nats-server keep the machine's time.
+
+A test marked `real_date` runs on the machine's clock, and must pass on any date. So that the hour makes no
+difference, the shipped markets of its new networks have no reminders, and the default scrub is due from
+midnight. `tiers.py` gives the marker to two groups of tests with processes:
+
+- those in its `REAL_DATE`: QuickFIX, TLS, GnuPG, the drills, and stores that an earlier release wrote on a
+  real date. List a new test with a FIX session there;
+- those that only `make test-all` runs.
 """
 
 import os

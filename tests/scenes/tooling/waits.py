@@ -2,6 +2,12 @@
 
 Nodes and inboxes register with `watch_progress` when they start. A wait goes on for as long as any of them
 receives, applies or delivers something. The blocking counterpart of `until` is in running_node.py.
+
+Wait for a state, never for a duration: use `until` or `while_progressing` from `waits.py`, or the blocking
+`until` from `running_node.py`. They fail once no node or inbox has received, applied or delivered anything
+for 60 real or 20 virtual seconds. Register any other sign of progress with `watch_progress`. As a guard
+against endless work, a test ends after five minutes unless it has its own `timeout` marker, and the gate
+after 88.
 """
 
 import asyncio
