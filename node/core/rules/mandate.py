@@ -2,6 +2,18 @@
 
 Nodes decide by `measure_change` which rules are in force, also when they replay the ledger. Its results must
 therefore never change: a wider mandate needs a new field in the bounds.
+
+A tolerance bound covers only `MNMX` limits under `by_currency`, with either firm as `holds`. It covers no
+price, quantity or percentage, no change to or from `NUFM` or `CPOP`, and no new `holds` for an amount that is
+not compared or has other limits. `future_tariffs` covers any change of the commission but its removal, unless
+that changes the currency of tolerances or fees that state none.
+
+New rules are measured against every version that they replace on any trade date. So a tolerance that is
+backdated across a change of tariff needs the identity key, because it would backdate that tariff.
+
+Rules are encrypted, so a signature states in public how much of the mandate it uses. Every node rejects a
+signature whose provider does not act for the firm, or whose stated use exceeds the mandate. The nodes that
+can read the rules check the stated use. If it is too small, the version keeps its number but never applies.
 """
 
 from collections.abc import Iterable, Iterator

@@ -3,6 +3,10 @@
 The ledger takes rules only for a relationship that has begun, and a firm's statements only in the order of
 their numbers. Nobody knows which counterparty will sign first. So a firm signs each relationship's terms
 under every number that they may get, and a late counterparty holds up no other.
+
+Terms are version 2 of the rules, for trade dates from 2020-01-01 on. They lapse if the firm's other signed
+documents use up those numbers first. `client activate` never resubmits withdrawn or declined terms, but until
+then the ledger would accept them from any holder of the signed file.
 """
 
 import datetime

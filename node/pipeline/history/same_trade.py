@@ -3,6 +3,16 @@
 Both mistakes cost money. If another trade counts as the same, a rejection leaves the queue, and its trade is
 never booked. If the same trade counts as another, the old message is read again, and it is booked twice. So
 only SAME ends a queue item, only OTHER lets a rejected message be read again, and a person decides the rest.
+
+Apart from the rejected values, these must be equal for SAME:
+- Under the same reference: counterparty, security, side and trade date. With fewer funds, the quantity too.
+- Under another reference: also settlement date, quantity, price, the funds and their quantities, and the
+  order number if both messages have one. At most `UNKNOWN_MAX` main values may have been unreadable.
+
+Equal lots are common, so some unreadable values need more evidence under another reference. An unreadable
+price needs an equal gross or net amount or, without amounts, the same order. A wrong ISIN needs the same
+order, or must be one typing error away. A single confirmation with an unknown fund needs that same code. Any
+other trade with an unknown fund is ended by one for any fund that is otherwise equal, net amount included.
 """
 
 import re

@@ -5,6 +5,9 @@ It may also be right, as on a holiday that was lifted. So each instructing firm 
 releases both sides. A day counts as closed only if that is certain: nothing is held without a calendar.
 
 For example, both sides count two weekdays from 29 December and state 31 December, when Tokyo is closed.
+
+At Euroclear Bank, Clearstream Luxembourg or a depository in the currency's country, it is enough that the
+currency's market is open. For an XS bond only that market counts. An answer lasts until the date changes.
 """
 
 import sqlite3

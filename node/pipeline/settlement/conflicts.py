@@ -2,6 +2,14 @@
 
 Both parties' nodes find the same conflicts from the ledger, so no question is published. The answer is a
 clearance that covers the firm's messages up to a position. A later message can raise a new conflict.
+
+Figures that no trade has do not contradict a trade of another order, or one with which they share no
+reference, fund or price. A conflict does not end if the broker only confirms the open allocation as a further
+trade. A refused request neither begins nor ends a hold.
+
+No affirmation agrees a new trade at figures that its firm has replaced. Affirming the broker's amendment or
+rebooking is consent, except to another side, an amended security, or a change that the firm has asked for and
+taken back. Under `affirmations = "automatic"`, a consent does not override the firm's own pending request.
 """
 
 import sqlite3

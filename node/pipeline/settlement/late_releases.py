@@ -11,6 +11,14 @@ because release 0.7.0 cannot show the hold.
 
 The review of a cure can answer in advance, by an audit record for each trade that it names. That says what
 was true at the click, so it counts only for an instruction that leaves within `ADVANCE_SECONDS`.
+
+The review of a data cure offers no advance answer if the firm's approval rules cover `not_instructed`, if the
+cure admits a new guest, or if it is too large for a preview (250 allocations).
+
+If new rules move the last deadline, the earlier one counts. Without deadlines, a trade that settles on its
+trade date is late from the start. The question follows any other hold and a trust bank's affirmation, so that
+the instruction leaves on the answer. It outlasts an amendment and the settlement date, and is asked again if
+the counterparty's SSI for a further fund comes after the answer.
 """
 
 import datetime

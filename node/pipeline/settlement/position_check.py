@@ -2,6 +2,12 @@
 
 Each instruction's exposure is stored with it. A result or a new standing clears that, and it is assessed
 again when another instruction enters the position. So a check reads only the instructions that may hold it.
+
+An agreed amendment that keeps position, funds and quantities, such as a new commission, holds no other trade:
+its old and new instruction move the same securities, and only one can settle. From matching/8 on, while such
+an amendment awaits consent, it holds no trade that is proved distinct and has other quantities. A trade with
+an equal block or fund quantity may be the same correction booked as new, and waits. Every trade waits if a
+firm asks to cancel, reduce or reallocate, or with `ask_about_further_trades`.
 """
 
 import sqlite3

@@ -2,6 +2,12 @@
 
 Both sides can agree on a mistake. For example, a manager affirms a fund at 2,485.5 in a block at 2,845.5. The
 trade is agreed, but its instruction is held.
+
+Rules may state amounts without a currency. On a network with Tokyo's time and the calendar JPX, whole numbers
+then mean yen, unless all tariffs give one other currency, and the default consumption tax covers only yen. In
+another currency, a whole `MNMX` limit counts in minor units. A tariff or fee in whole numbers that is limited
+to no currency, security or venue proves only what its first rate gives. Amounts with decimals, `PTOL` and
+`PTMX` count as written.
 """
 
 import sqlite3

@@ -6,6 +6,11 @@ relationship, and concern only the funds of one trade. For example, a broker con
 approves its SSI an hour later. The asset manager's instruction then leaves without a corrected message.
 
 `enrich_instruction` fills the blanks, `check_parties` verifies them, and `late_releases` guards a late one.
+
+A value in a message prevails. An SSI that contradicts it fills nothing, unless the value is a safekeeping
+account that was approved for the trade. The SSI is chosen and disclosed anew if security, currency or
+settlement date are amended. Nothing new is disclosed for a cancelled trade, or once the SSI's firm has sent
+its own instruction with the former SSI.
 """
 
 import sqlite3

@@ -2,6 +2,9 @@
 
 Listings are read only at intake. The message records the chosen place, which selects the same SSI from then
 on, so neither an import nor an upgrade changes a trade's instructions.
+
+A share's listing is the stated one, or else the venue, or else the only one in the imported securities. A
+bond never takes its listing's SSI. The SSI of a foreign market applies only if it has a place.
 """
 
 import json

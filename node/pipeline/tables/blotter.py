@@ -1,4 +1,12 @@
-"""Reads a table as a blotter: the rows that stand in a firm's books. No message is built from them."""
+"""Reads a table as a blotter: the rows that stand in a firm's books. No message is built from them.
+
+A file of one fund or one counterparty, without a column for it, covers only that one. A row of totals is
+checked against the other rows. Where shares and bonds are mixed, a price is read as written if quantity times
+price gives the row's amount. Otherwise an unknown unit is asked once for each security.
+
+An unknown counterparty makes its row unread, unless the firm says that it is not on the network. That answer
+is never preselected, because an unknown name may be a member's.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,10 @@
-"""Finds signs that a blotter is only a part of its export: a missing page, or a truncated last row."""
+"""Finds signs that a blotter is only a part of its export: a missing page, or a truncated last row.
+
+A last row without a line end is truncated if it stops before a cell that all others have, or in a gross or
+net amount that is too short for its figures, such as 938 for 93,815. A cut inside another last cell goes
+unseen. A file is also incomplete with "Page 1 of 2" but no page 2, or with `TRAILER,7` below six trades. A
+trailer must therefore count only trades, not the header or itself.
+"""
 
 import re
 from collections import defaultdict

@@ -2,6 +2,10 @@
 
 Some systems mark the cancelled row itself; others keep it, and add a row that reverses it. The two differ
 only where the file has another row that the cancellation may mean. Then the firm says which it does.
+
+A cancelled row ends the one equal row above that has its number. An amended row replaces the row above that
+has its number and fund. If a minus reverses, 1,400, 1,400 and -1,400 are 1,400. Such a reversal is unread
+unless another row has the same terms and amounts.
 """
 
 from collections import defaultdict, deque

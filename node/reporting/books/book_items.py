@@ -1,4 +1,8 @@
-"""Put the recorded comparison of a firm's books into its work queue. Nothing is compared here."""
+"""Put the recorded comparison of a firm's books into its work queue. Nothing is compared here.
+
+"Instructed, but not in your books" comes first. The difference of a held or outdated instruction is added to
+that trade's settlement item, which then needs the firm even if it waited for the custodian.
+"""
 
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta

@@ -2,6 +2,9 @@
 
 Quantities must be equal. An amount may differ by two minor units for each row, because each fill is rounded
 by itself, plus the tolerance within which the two firms have agreed to match.
+
+Without a net amount, the average price and each stated charge are compared. The price may be rounded to two
+or more decimals, by less than 0.005 %.
 """
 
 from collections import defaultdict

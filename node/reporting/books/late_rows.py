@@ -1,6 +1,18 @@
 """Add a file's rows of earlier trade dates to the blotters of those dates. Pure.
 
 A link declares this with `earlier_dates = "add"`. A known row replaces itself, so a file can be sent twice.
+
+- A row that equals a known one changes nothing, unless their numbers differ.
+- A row with the date, number and fund of known rows replaces them.
+- A cancelled row removes the known row with its number, or else with its figures.
+- An amendment of an unknown number repeats an equal row, or else is added, as any other row is.
+- A row of a date without a blotter is compared, but no trade of that date is reported as unbooked.
+
+A late row under a new number counts as a further trade, but a rebooking can look the same. So in these cases
+a blotter clears no possible duplicate until its whole date is sent again:
+- A row was added, and some row of that date, counterparty, side and security has no number.
+- A later file has cancelled, amended or replaced any row in that security, of whatever date.
+- A later file had an unread row.
 """
 
 from collections import Counter, defaultdict

@@ -1,4 +1,8 @@
-"""Read the funds of a trade that is not agreed yet, as lines that can be compared with a firm's books."""
+"""Read the funds of a trade that is not agreed yet, as lines that can be compared with a firm's books.
+
+The lines have the firm's own figures, or else the counterparty's as far as the firm may see them. An open
+trade that the books lack is a difference only if the firm has sent it.
+"""
 
 import sqlite3
 from collections import defaultdict

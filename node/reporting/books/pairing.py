@@ -1,4 +1,9 @@
-"""Pair off a blotter's rows and the trades that they equal, so that only what differs remains. Pure."""
+"""Pair off a blotter's rows and the trades that they equal, so that only what differs remains. Pure.
+
+Within one trade date, counterparty, side, security and fund, a trade is paired with the rows that have its
+reference, with one row, with the rows of one number or price, or with up to 100 consecutive fills. Without
+references, the later of two equal trades is left as the unbooked one.
+"""
 
 from bisect import bisect_left
 from collections import defaultdict

@@ -1,4 +1,10 @@
-"""Keep each firm's comparison up to date. A trade is read once, and again only when it has changed."""
+"""Keep each firm's comparison up to date. A trade is read once, and again only when it has changed.
+
+A blotter with an unread row never agrees, and clears no possible duplicate. It reports no trade in that row's
+security as unbooked, and none at all if the security is unknown or the row has several errors. If the row may
+be a reversal or cancellation, no other difference is reported in its security either. That extends to every
+security if the row's is unknown, or if the row is an amendment.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Container, Iterator, Mapping, Sequence

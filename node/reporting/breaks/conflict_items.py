@@ -1,4 +1,9 @@
-"""The work queue's items for agreed trades that contradict a firm's own message (canonical.journal)."""
+"""The work queue's items for agreed trades that contradict a firm's own message (canonical.journal).
+
+An item stays while the firm's instruction is unsettled, and at least until the settlement date and for a week
+after the message. Its trade is not archived meanwhile. A refused request is shown up to the settlement date.
+The counterparty does not see the firm's unmatched net amounts.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

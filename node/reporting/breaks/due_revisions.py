@@ -1,4 +1,13 @@
-"""Decide what corrected rules or calendars ask of an agreed trade: an amendment, a payment, or nothing."""
+"""Decide what corrected rules or calendars ask of an agreed trade: an amendment, a payment, or nothing.
+
+If an old instruction settles after the consent, the debt counts from its amount. For example, 30,157,262 yen
+settle after a consent to 30,155,605, so the broker owes 1,657. After a further correction to 30,150,630 it
+owes 6,632 in all. If the custodian confirms other figures than instructed, or cancels the rest of a partial
+settlement, the debt counts from the agreed amount, and the settlement exception's difference comes on top.
+
+A counterparty at another provider may ask to recalculate a trade that has settled here. The firm can then
+only refuse, and the refusal gives that reason. A debt is shown as due at the end of the current month.
+"""
 
 from collections.abc import Iterator
 from datetime import datetime

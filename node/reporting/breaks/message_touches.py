@@ -1,4 +1,9 @@
-"""Find the touches of a firm's own messages: those that were rejected, or waited for an unknown code."""
+"""Find the touches of a firm's own messages: those that were rejected, or waited for an unknown code.
+
+A stopped message counts by itself, on the day of its arrival, unless a single trade has its reference or
+order number. A file that is rejected unread counts once. A wait that has ended keeps no code, and is not
+copied to a standby.
+"""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence

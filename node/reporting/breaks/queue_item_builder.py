@@ -1,4 +1,15 @@
-"""Build work queue items: their deadline, market and amount."""
+"""Build work queue items: their deadline, market and amount.
+
+An item is due as follows. At equal deadlines the queue has the largest value first, within each currency.
+- An open trade: by the next deadline of its rules or market, then their last, or else the trade date's end.
+- A held or rejected instruction, an unconfirmed or denied cancellation, a conflict, the firm's rejected
+  request, a consent or approval for an instructed trade, and any settlement item of a firm that instructs
+  elsewhere: by the earliest cut-off of the firm's custodians.
+- Any other item of an agreed trade: by the end of its settlement date.
+- An unknown code: when its first message will be rejected.
+- A rule change: by the end of the day before it starts.
+- Anything else: by the end of the day on which it arose.
+"""
 
 from calendar import SATURDAY
 from dataclasses import replace

@@ -1,4 +1,14 @@
-"""Recalculate agreed trades by the rules and calendars in force now, or by a draft of new rules."""
+"""Recalculate agreed trades by the rules and calendars in force now, or by a draft of new rules.
+
+A trade that no corrected tariff covers keeps its amounts. An amount in a settlement currency follows at the
+agreed rate. Without a rate, or if a bond's new accrued interest cannot be calculated, the firm must send a
+replacement itself. Amounts that the firms have left to the calculation stay with it. Otherwise the request
+replaces the firm's messages, or adopts the calculation if these cannot hold the new figures.
+
+A trade that was open at the correction and is agreed afterwards is listed too, unless its amounts are less
+than half of the correction away from the new ones, as with another rounding. A commission that follows
+neither tariff, such as a waived one, is listed, but the bulk review does not tick it in advance.
+"""
 
 from functools import partial
 from typing import Final

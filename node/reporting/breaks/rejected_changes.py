@@ -3,6 +3,8 @@
 The trade that it meant is still live, so a new trade never resolves it. For example, a broker's cancellation
 has a typo in its reference, and the rebooking follows under the same order. Both trades would settle, and the
 rejection is the only sign of that.
+
+If the rejected message's reference fits no trade, a change of its order's only older trade resolves it.
 """
 
 import json

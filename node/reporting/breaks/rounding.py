@@ -1,4 +1,16 @@
-"""Decide whether a break is only rounding, and which tolerances would end it. A real difference gets none."""
+"""Decide whether a break is only rounding, and which tolerances would end it. A real difference gets none.
+
+Each difference must be in the gross amount, commission, consumption tax, fees, accrued interest or net
+amount, and be at most `UNITS_MAX` minor units. It is then rounding in these cases:
+- The rules can calculate the amount, the diagnosis reproduces both figures, and they differ only in rounding,
+  decimals or the spread of the block's amount.
+- The rules cannot calculate it, or explain neither figure of a fee, and the figures are one unit apart. One
+  fund may differ by a unit for each other fund, as when it gets all remainders.
+- It is a single fee whose kind only one side gives, and the figures are one unit apart.
+- It is the net amount, and differs by at most one unit more than its parts do together.
+
+Each kind of fee is judged by itself, and a fee that one side lacks is never rounding.
+"""
 
 from collections.abc import Iterator, Sequence
 from decimal import Decimal

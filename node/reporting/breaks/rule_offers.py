@@ -1,4 +1,15 @@
-"""Find the changes of the rules that would end a firm's recurring causes, and draft their documents."""
+"""Find the changes of the rules that would end a firm's recurring causes, and draft their documents.
+
+An automatic step is offered once a trade has been touched for it, or at once if the firms have agreed no
+trade in seven days. It is never offered under `own_figures_first`. An offer stays for seven days after its
+trades were mended by hand. The new rules start with the oldest open trade of the cause, but never before the
+current tariff.
+
+The rounding term covers each currency that the firms have traded in the last 30 days, or for which the firm
+has an SSI. It is widened if a fund has received the other funds' remainders. A wider signed tolerance stays,
+and so does one of another kind, such as a percentage. If a mandate covers the differences seen but not the
+whole term, the offer is cut down to the mandate. A later, larger difference then gets the whole term.
+"""
 
 from calendar import SATURDAY
 from collections import defaultdict

@@ -1,6 +1,9 @@
 """Check an open trade's stated amounts against the tariff that is signed now.
 
 A result's diagnosis cannot tell: it rests on the rules of its time, and looks only at figures that differ.
+
+A charge on the whole block is compared only once all funds are known. If tariffs depend on an order format or
+venue that the asset manager does not state, its amounts are compared only once the broker has sent the trade.
 """
 
 import sqlite3

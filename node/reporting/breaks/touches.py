@@ -3,6 +3,24 @@
 They are derived from the store's history, so a touch stays counted once it is resolved. Only the trades with
 an exception are read. docs/clerks/reports.md has the definition. The caller must check access: only those
 who may read all of the firm's trades.
+
+These are no touches:
+- Messages: an exact resend, an order, and a wait behind another message.
+- Breaks: differing quantities, prices or funds, a rounding difference, or several possible counterparts, if
+  messages end the break within 15 minutes without any of the firm's users. The action that resolves a break,
+  and the delay that the break causes, are no further touches.
+- Missing steps: a wait of up to 15 minutes, a wait before the last deadline (or else the end of the trade
+  date), and a step that a system still sends on the trade date. A requested change counts as a missing step
+  if it is unanswered at the end of its day.
+- Instructions: a wait for another instruction's cancellation, and an SSI that the counterparty's node
+  supplies within a minute. Nor is it a touch if, within 15 minutes, a message brings the missing details or
+  the custodian's unmatched or pending status ends.
+- Questions that an advance answer, a message or the counterparty ends within 15 minutes.
+- Actions that a guest's own user takes in time. The sponsor's action for a guest is a touch.
+
+A trade also counts as touched for as long as Today lists it as not instructed, or its settlement needs the
+firm. An instruction that is on its way does not count, and a missing confirmation of settlement is only a
+fail.
 """
 
 import json

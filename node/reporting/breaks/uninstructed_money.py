@@ -1,4 +1,10 @@
-"""Agreed money that a firm's custodians have no instruction to settle."""
+"""Agreed money that a firm's custodians have no instruction to settle.
+
+The total, `uninstructed` in the API, has the net amounts of the funds whose instruction is held, undelivered
+or refused, or waits for an earlier one's cancellation. Purchases and sales are added, not netted. Dismissed
+items and trades that are instructed by hand do not count. An instruction that the provider has left to the
+firm is an item until it is dismissed, or until the day after settlement.
+"""
 
 import sqlite3
 from collections.abc import Iterable, Iterator, Mapping

@@ -3,6 +3,9 @@
 A rejection is resolved once each of its trades has been sent again (`resubmissions`). A cancellation or
 replacement needs an accepted change (`rejected_changes`). A checkpoint in the trade index lists the
 unresolved ones, so each submission is examined only once.
+
+If a file's columns could not be read, only its rows' references identify the resend. A user must dismiss an
+unreadable file that has no references, or that is JSON or XML.
 """
 
 import json

@@ -2,6 +2,9 @@
 
 It follows from the trade's items in the work queue, and from nothing else. Today, the search, the trade's
 page, Reports, the API and the commands all read it, so a trade without an item needs nobody in any of them.
+
+The firm's own task goes before a wait for others. A trade whose items are all dismissed needs nobody,
+although its page still shows the problem.
 """
 
 from collections import defaultdict

@@ -1,6 +1,11 @@
 """Add up a firm's touches: its straight-through rate, and the ranking of causes.
 
 Unlike the other statistics these are local: only this node knows its clients' rejected messages.
+
+The default period is the 30 days up to the firm's last trade date. Reports ends it with the last rejected
+message instead, if that came up to six days later. The trend compares the touches a day in the earlier and
+the later half of the days that have trades. `yakujo trade stats` leaves the touches out with `--at`, with
+`--verify`, and from its sheets.
 """
 
 from collections import Counter, defaultdict

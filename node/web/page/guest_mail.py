@@ -1,6 +1,9 @@
 """Mail to guests' users: sign-in links, receipts, and notices of waiting trades or changed addresses.
 
 A requested link works in any browser, a notice's link only in a known one. Each mail is in both languages.
+
+A failed notice is tried again every minute, and may repeat after a restore or takeover. Browsers stay known
+after a restart, but not on the other host after a takeover.
 """
 
 import asyncio

@@ -1,4 +1,18 @@
-"""Today's columns Yours, Theirs and Difference for every cause, and the totals of corrected rules."""
+"""Today's columns Yours, Theirs and Difference for every cause, and the totals of corrected rules.
+
+    item                            Yours                           Theirs
+    break, or settlement details    the firm's value                the counterparty's
+    one-sided trade, cancellation   its quantity, or none           theirs, or none
+    request to amend                agreed, or what it requests     what they request, or agreed
+    recalculation                   agreed net amounts, or date     corrected
+    amount owed                     settled net amounts             corrected
+    difference from the books       the first fund in the books     in the trades
+    custodian's differing figure    instructed                      confirmed
+
+If several funds differ, the row shows the first. A request shows a changed term, such as the price, or else
+the total of the net amounts. The totals keep currencies apart, and also what funds pay and what they receive.
+The Value of an amount owed is the debt, whereas the API's `amount` is quantity times price.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date

@@ -1,6 +1,12 @@
 """The columns of a tariff table, and the text of its cells as clerks read and type them.
 
 A rate always carries its unit: 0.1 could be a fraction, a percentage or basis points, a hundredfold apart.
+
+A unit in the heading, such as `Rate (bp)`, applies to bare numbers. An Excel cell that shows 0.85%
+is 0.85%. `100万円`, `1.5億円` and `3 cents` are read, but `1億5000万円`, a decimal comma, and 1.000
+between semicolons are rejected. An amount such as `USD 1.00` limits its tariff to that currency, if
+neither the tariff nor the rules have one. Fund codes that contain a comma are written as a JSON
+list: `["A,1", "B"]`.
 """
 
 import json

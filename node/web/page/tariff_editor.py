@@ -1,4 +1,8 @@
-"""Lay out the tariff editor: its fields, their choices, and the problems of a draft or an imported file."""
+"""Lay out the tariff editor: its fields, their choices, and the problems of a draft or an imported file.
+
+The rules that the editor lacks are carried over from the version of the first trade date, or from today's
+version if that date is past.
+"""
 
 import hashlib
 from collections.abc import Mapping, Sequence

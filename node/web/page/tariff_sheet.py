@@ -1,4 +1,12 @@
-"""Export tariffs as a spreadsheet, and import them from a CSV file or workbook."""
+"""Export tariffs as a spreadsheet, and import them from a CSV file or workbook.
+
+An export has every field, so importing it gives the same tariffs. Headings may be English, Japanese or the
+keys of a rules document, in any order. An import lists all bad cells at once, and then imports nothing.
+
+The numbers in the optional column Tariff must rise, because sorting the sheet would change which tariff
+applies. Unknown columns, hidden rows, struck cells and formulas without a value are rejected. Titles, remarks
+and further sheets are listed as not read.
+"""
 
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence

@@ -1,4 +1,8 @@
-"""Build the correction that puts the signed tariff's amounts into a firm's side of an open trade. Pure."""
+"""Build the correction that puts the signed tariff's amounts into a firm's side of an open trade. Pure.
+
+The correction replaces the commission, the tax, and the fees that the rules state. It is not offered while
+quantities or prices differ, or if an amount in a settlement currency has no rate.
+"""
 
 from collections.abc import Iterable, Iterator
 from itertools import chain

@@ -2,6 +2,11 @@
 
 Their sender was told of the rejection, and may have dealt with it since. So none goes on unless two users
 choose it. `stopped_files` does the same for the rows that a question about a table has stopped.
+
+A message is never read again if the firm has dismissed it, or has reused, corrected or cancelled its
+reference. Nor is it if the firm has since stated the same counterparty, security, side and trade date with
+the same quantity, in all or for one fund. Of a trade that was rejected under two references, only the later
+message is read. All this is checked again after the approval.
 """
 
 from collections import defaultdict

@@ -2,6 +2,10 @@
 
 So each party sees on the trade date what the other will instruct. Details that a client states are kept,
 but take the roles that they have in the SSI, if one SSI has them all.
+
+That may be another SSI than the trade's keys select, if it is the only one for the fund, currency and
+security that has them all. It must have the same place, or the message must state its place or local agent: a
+custodian and an account alone do not move a trade to another market.
 """
 
 import sqlite3
