@@ -1,4 +1,8 @@
-"""The tree in which JSON, XML and fixed-width files reach the table reader, with nothing left out."""
+"""The tree in which JSON, XML and fixed-width files reach the table reader, with nothing left out.
+
+A drafted client's documents become rows, because only the table reader asks about what its sample lacked.
+Field rules ignore what they do not name.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -6,6 +6,11 @@
 
 Only formats whose rows stand by themselves have sections (`SectionedFormat`). Messages of a section say what
 they say in the whole file, and are known by the same names: by the file's digest and their number in it.
+
+Storing a whole file would hold it twice, with a progress marker that every reader must handle. So the node
+splits it between trades, and stores one section at a time. For that a trade's rows must be adjacent, as
+gathering them would need the file in memory or a second copy. If a client replaces the file before it is
+archived, trades of both versions may be accepted.
 """
 
 from array import array

@@ -1,6 +1,25 @@
 """The fast path for reading a valid message; it gives the same document as the traced reader.
 
 It records no origins, and raises FastReadError or ConversionError at the first error.
+
+The traced reader then reads the message again, and reports every problem with its place.
+tests/adapters/mapping/test_mapping_sound.py checks that both give the same result. A second reader stays only
+if it saves more than a few percent. Without each, a node takes this much more processor time:
+
+    without                                       format      1 fund   10 funds
+    compiled rules and plans (`steps`, `plan`)    FIX            3 %        8 %
+                                                  ISO 20022     24 %       40 %
+                                                  SWIFT MT      22 %       54 %
+    plans alone                                   FIX           none       none
+                                                  ISO 20022     14 %       25 %
+                                                  SWIFT MT      11 %       37 %
+    adapters.formats.iso20022.fast_read           ISO 20022      5 %       12 %
+
+Each reader was switched on and off in turns within one process, on one side's messages of a trade; the
+figures are medians of 9 to 40 rounds. A node's total is that of `yakujo bench` (4 ms with 1 fund, 8 ms with
+10, on a busy machine), with the format's reading in place of FIX's.
+
+Writing has no compiled rules: they saved 1 % with FIX, and up to 5 % where a client gets copies in ISO 20022.
 """
 
 from collections.abc import Iterable, Mapping

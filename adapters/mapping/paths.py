@@ -9,6 +9,10 @@
     links[kind=common]/value    the same on the canonical side
 
 A place is what a path turned out to mean in one tree, entries counted from 1: "453[2]/448".
+
+In field rules, one path syntax reads and writes every format; XPath and JSONPath cannot write. In the
+dictionaries of XML libraries, an attribute changes an element's shape, and a list of one looks like a field.
+Only lists of plain text still have to be declared.
 """
 
 import re

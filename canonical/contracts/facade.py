@@ -5,6 +5,25 @@ A later version builds on the records of earlier ones, so the names hold for eve
 use the tables in canonical.contracts. A released name stays, even if the node no longer uses it.
 
 No matching version may import this module: its identity is a digest of all that it imports.
+
+The code of versions 1 to 5 never changes, so it keeps these words:
+
+- `Half`: all messages in force of one side of a trade. The trade has the id of its earlier half.
+- `Side`: a half with its figures added up for the comparison.
+- `Statement`: one message in force about the block or its funds.
+- `Line`: one fund's figures in a statement. `Share`: one side's total for a fund, from all its lines.
+- `Word`: the counterparty's response to a statement, which accepts it or rejects it with a reason.
+- `Book`: the halves of one relationship, while an entry is applied.
+- `Card`, `Index`: the summary of a half that pairing checks first, and a list of those.
+- `candidates`: counterparts that fit equally well, so that none is chosen.
+- `stirred`: the half has lost its counterpart, and nobody has been told yet.
+- `waits`: a change of the agreed trade waits for the counterparty's consent.
+- `mentions`: the messages about a half. When the half is forgotten, their references are too.
+- `Teller`, `Trade`: "told" means reported to both sides. Only changes are reported again.
+- `Singles`: the asset manager's messages about one fund each, before they are joined to a block.
+- `giving_way`: a half adopts the broker's figures, because it has affirmed them.
+- `TakenOut`: one fund is cancelled, and the rest of the trade continues.
+- `contract`: a matching version.
 """
 
 from canonical.contracts.matching.partner import Alone, corrected, likely_partner, list_references

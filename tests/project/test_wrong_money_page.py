@@ -1,22 +1,25 @@
-"""Each case of docs/auditors/wrong-money.md names a test that exists, or says that it has none."""
+"""Each case of docs/auditors/wrong-money.md has a test in wrong_money_cases.toml, or is listed without."""
 
 import re
+import tomllib
 from pathlib import Path
 
-PAGE = Path(__file__).parents[2] / "docs" / "auditors" / "wrong-money.md"
-NAMED_TEST = re.compile(r"(?:Both|Case only|Detection only): \[(?P<words>[\w ]+)\]\((?P<file>\S+\.py)\)")
+ROOT = Path(__file__).parents[2]
+PAGE = ROOT / "docs" / "auditors" / "wrong-money.md"
+CASES = tomllib.loads(Path(__file__).with_name("wrong_money_cases.toml").read_text(encoding="utf-8"))
 
 
-def test_each_case_names_an_existing_test_or_none():
-    sections = PAGE.read_text(encoding="utf-8").partition("\n## ")[2]
-    rows = re.findall(r"^\| (?!case \|)(.+) \|$", sections, re.MULTILINE)
-    assert rows
-    for row in rows:
-        case, _detection, cell = row.split(" | ")
-        if cell == "None":
-            continue
-        named = NAMED_TEST.fullmatch(cell)
-        assert named, case
-        source = (PAGE.parent / named["file"]).read_text(encoding="utf-8")
-        defined = re.findall(r"^(?:async )?def test_(\w+)\(", source, re.MULTILINE)
-        assert named["words"].replace(" ", "_") in defined, case
+def test_the_page_and_the_list_have_the_same_cases():
+    text = PAGE.read_text(encoding="utf-8")
+    sections = text[text.index("\n## What no matching service can know") : text.index("\n## Limits")]
+    titles = re.findall(r"^- \*\*(.+?)\.\*\*", sections, re.MULTILINE)
+    assert len(set(titles)) == sections.count("\n- "), "each case begins with a bold title of its own"
+    assert sorted(titles) == sorted([*CASES["untested"], *CASES["tested"]])
+
+
+def test_each_listed_test_exists():
+    for title, case in CASES["tested"].items():
+        assert case["covers"] in {"both", "case", "detection"}, title
+        path, name = case["test"].split("::")
+        source = (ROOT / path).read_text(encoding="utf-8")
+        assert name in re.findall(r"^(?:async )?def (test_\w+)\(", source, re.MULTILINE), title

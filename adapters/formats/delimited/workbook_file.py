@@ -1,6 +1,23 @@
 """Open an Excel workbook and read its shared parts: the sheet list, shared strings and cell styles.
 
 A workbook is a zip file of XML parts. Large parts are streamed, so that none is in memory whole.
+
+We maintain this parser ourselves, and `scripts/fuzz workbook` fuzzes it. A struck-through or hidden row may
+be a trade that its sender has withdrawn, and a number format can turn `1` into the fund code `F1`. The reader
+must see these, and reject an oversized file before it has parsed it. Neither common library does both:
+
+                                          ours            openpyxl 3.1.5, read-only   python-calamine 0.11.0
+    number formats, struck-through cells  yes             yes                         no
+    hidden rows                           yes             no                          no
+    merged cells                          yes             no                          yes
+    24 irregular workbooks                all read        10 fail, 1 misread          8 fail, 2 misread
+    6 ambiguous or unbounded ones         all rejected    4 accepted                  4 accepted
+    processor time for 600,000 cells      0.06 s          7.6 s                       0.5 s
+
+The workbooks are those of tests/adapters/formats/test_workbook_writers.py, and a misread one silently loses a
+quantity. 600,000 cells are over the limit, so ours rejects the file while the others read it. In its normal
+mode openpyxl has hidden rows and merged cells, but loads the whole workbook first: 10 s and about 250 MB for
+the same file. We use it only to interpret number formats and dates.
 """
 
 import lzma

@@ -2,6 +2,10 @@
 
 It is separate from the ledger's nats-server, whose store is replicated to other members. Each client has its
 own account and password, and no access to other accounts.
+
+A broker in Python would need crash-proof sessions. The price of nats-server is that it has no response
+topics, and repeats messages after a kill, which the node recognises by content. After a reconnect it sends
+new messages before unacknowledged ones, so only one may be in flight.
 """
 
 import asyncio

@@ -7,6 +7,11 @@ kind, its text and its key of 32 random bytes. Without the key nobody can guess 
 two readers different texts under one id. The text is padded to a size class and encrypted with AES-256-GCM.
 The key is encrypted for each reader (node.consortium.encryption.cipher) to a delegation's long-lived key,
 because a document outlives the days traded under it.
+
+The document precedes its act in an entry of its own. The provider encrypts it, because the firm's offline
+tool does not know who acts for the counterparty. Other nodes cannot tell a document from garbage, so an act
+is valid without one. A party's node that cannot read it suspends that relationship's matching until another
+provider grants it. Rules in the network file are in clear, since all founders sign them.
 """
 
 import base64

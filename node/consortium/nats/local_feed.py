@@ -2,7 +2,8 @@
 
 JetStream places a consumer on any server that holds the stream. If that server stops, the reader notices only
 after three seconds of silence. So a remote consumer is recreated until it lands on the local server. A node
-whose server has no copy of the stream accepts a remote one.
+whose server has no copy of the stream accepts a remote one. Shorter heartbeats would drop healthy readers
+under load.
 """
 
 import asyncio

@@ -7,6 +7,11 @@ route.pem     the server's private key, its certificate, and the chain to keys t
 members.pem   the trusted members' certificates
 
 If both files are in a server's folder, all its routes are encrypted (node.consortium.nats.config).
+
+A certificate authority would need an operator. A certificate on the member's card would make each renewal an
+act, which an absent member could not connect to read. A former member keeps the cluster's secret, so a node
+relies on that alone only until it has caught up. Connections are checked only when they are made: a removed
+member's server stays connected until the nodes restart.
 """
 
 import datetime

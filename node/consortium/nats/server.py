@@ -2,6 +2,10 @@
 
 The server is restarted whenever it exits, unless it is fenced. Before each start the watchdog
 (node.consortium.watchdog.own_server) may inspect its store, repair it, or prevent the start.
+
+Stopping the server must not delay other members' clients. So it gets SIGUSR2 (lame duck mode) 3 s before
+SIGTERM, which alone hands over too late on a slow network. `STREAM.LEADER.STEPDOWN` would not move the
+cluster's leadership, and the server could be elected again.
 """
 
 import asyncio

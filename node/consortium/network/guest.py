@@ -1,6 +1,10 @@
 """A guest: a counterparty that has not joined, and confirms only with its sponsor.
 
 The ledger knows a guest by a pseudonym (canonical.guest_ids). Only the sponsor's provider has its record.
+
+Admissions and relationships are public, so real names would publish the sponsor's list of clients. The
+provider puts the real firm into answers and instructions. The matching never reads the record, so results do
+not depend on who has it.
 """
 
 import secrets

@@ -2,7 +2,18 @@
 
 It is the latest instant that more than half of the current members have reached, each by the timestamp of its
 last valid block, and it never goes back. So it follows the members' clocks while fewer than half are wrong or
-absent (docs/why/ledger.md). All times here are microseconds since 1970, UTC.
+absent. All times here are microseconds since 1970, UTC.
+
+A deadline must pass at the same position on every node, and in an audit years later. JetStream's timestamps
+are one leader's, and are lost in a rebuild. The author's time, or a mean, would let one clock decide.
+
+Three members tolerate one wrong or absent clock, and five tolerate two. With two, a slow or absent clock
+holds all deadlines back; a third member solves that, even without clients. With one, a clock that was far
+ahead freezes ledger time until that hour comes.
+
+On an idle ledger, a node publishes an empty entry when something is due, and the others answer with
+checkpoints. The business day follows the same majority, for which a node waits up to five seconds. While half
+of the members are down, messages are therefore encrypted, and destroyed, with the last shared day.
 """
 
 import datetime

@@ -5,4 +5,6 @@ block, block_header        the entries that one service provider publishes at on
 tree                       the Merkle tree and its storage
 checkpoint                 a member's signed statement of the tree's root, and its text format
 ledger                     the interface of the ordering service
+
+Blocks are deterministic CBOR and not JSON, because base64 would add a third to their ciphertext.
 """

@@ -8,6 +8,11 @@ A checkpoint is carried in a signed note (C2SP signed-note): a text followed by 
 a key's name and a four-byte id, which only locates the key and proves nothing. A signature is Ed25519, either
 over the text or over the time and the text (cosignature/v1). Each note has exactly one valid encoding; any
 other is rejected.
+
+Entries form a Merkle tree (RFC 9162), since a chain's digest proves nothing to an outsider who lacks them.
+Nodes sign the same sizes, so that a proof needs one path for all signatures. Strict C2SP parsers may reject
+the extra line with the public state's digest. Nodes whose checkpoints differ stop releasing results, and find
+the first differing entry by binary search.
 """
 
 import base64

@@ -3,6 +3,15 @@
 A block's number carries its epoch: number // EPOCH_SPAN. A member that never had a standby stays in epoch 0.
 A takeover is the first block of the next epoch, and holds one entry that names the new host. Every number of
 an earlier epoch is then in the past, so no block of the old host can count again.
+
+A lock service or an election would be a second consensus, which can disagree with the ledger. An epoch spans
+10¹² numbers: if a takeover used the next number, a busy old host would always win. Members must vote for
+takeovers first, because all nodes have to judge such a block alike.
+
+- The first host starts epoch 1 itself, to show that it keeps a lease. No standby takes over from epoch 0.
+- A host may die after any block, so a block ends with a transaction, unless that is too large.
+- The standby's nats-server holds no replica: a frozen host would return as a second server with the same
+  vote. The dead host's vote is therefore missing, and the network needs three members.
 """
 
 from contextlib import suppress

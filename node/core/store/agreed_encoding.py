@@ -1,4 +1,8 @@
-"""The stored form of an `AgreedTrade`: JSON in which parts share their terms and sources."""
+"""The stored form of an `AgreedTrade`: JSON in which parts share their terms and sources.
+
+The record has its own column in the result's row, because results are read far more often. It is archived and
+destroyed with that row. Where a result lacks it, the node builds it from the compared lines.
+"""
 
 from functools import lru_cache
 from itertools import groupby

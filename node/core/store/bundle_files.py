@@ -3,6 +3,11 @@
 Bundles are numbered across all files. A few form a pack, which is compressed and encrypted. The packs of one
 relationship and set of day secrets form a group, whose key is in the store: deleting it destroys every copy.
 A bundle is current from when its rows left the live store until they are recalled into it.
+
+Rows leave the store only after they are compared with the finished file. They keep their column names, so no
+migration rewrites a file, and destroying a day needs no change on write-once storage. About 32 messages are
+compressed together, because a trained dictionary would keep pieces of destroyed days. The store is never
+shrunk, as the node would wait for the rewrite.
 """
 
 import json

@@ -3,6 +3,19 @@
 A compressed value is a BLOB: a mark, twice, and a zlib stream with a fixed dictionary. The stream holds the
 value's type and bytes, with a checksum. Any other value is plain, as short ones and those of earlier releases
 are. Values leave the live store plain: for a day's file, the ledger, a standby or an earlier release.
+
+Decrypted submissions, agreed records, instructions and deliveries shrink to a fifth, for about 3 ms of
+processor time in a trade with ten funds. The `sqlite3` program shows them as binary, so read them with
+`yakujo trade history`. The dictionary holds only the formats' tags, keys and codes, so deleting a row deletes
+all of its content. Digests and audits cover the plain values. A wrong checksum is store damage: the node
+stops, a scrub names the row, and a restore leaves it out.
+
+Three things are not compressed:
+
+- Submissions on the ledger. All members see an entry's size class, which would then also show how alike the
+  funds' figures are.
+- The nats-server's stream. Entries are padded before they are encrypted, and ciphertext does not compress.
+- Results and the matching state. Indexes, triggers and most lists look into their JSON.
 """
 
 import sqlite3

@@ -4,6 +4,11 @@ A connection looks up the declared keys of each statement (see `statements`) in 
 one of them, the writer recalls the bundle into the live store first, and a reader runs the query on the live
 rows and the bundle's together. A statement without keys sees live rows only: use `fetch_range` or
 `iter_range` for a range of numbers, and `include_archived` for whole tables.
+
+A match worker leaves a batch that needs a bundle to the writer. A message that needs a missing file waits, or
+its result would differ from the counterparty's. Grants of old secrets need the files too, as does a node that
+lacks some secrets. Statistics and audits copy all history into temporary tables. The Merkle tree and a short
+row for each block and key stay in the store.
 """
 
 import sqlite3

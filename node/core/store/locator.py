@@ -2,6 +2,9 @@
 
 It is derived from the days' files; a backup's copy only saves time. A file's names are added before any of
 its rows leave the live store, so a name that the locator lacks is in no current bundle.
+
+Searching each file instead would cost more with every day. The index changes everywhere each night, so
+backups share one copy until that lacks a sixteenth of the trades. A restore indexes the rest.
 """
 
 import sqlite3

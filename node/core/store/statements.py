@@ -4,6 +4,9 @@
 
 A statement sees the live rows, and the archived trades that have one of its keys. Without keys it sees live
 rows only. A store's connection rejects an undeclared statement that uses a table of `bundles.TABLES`.
+
+Some 300 queries need archived rows, and one that forgot them would answer "no such trade". Parsing the SQL
+for keys would fail as silently. A join from another table finds no archived rows, so select the keys first.
 """
 
 import sqlite3

@@ -3,6 +3,18 @@
 Jobs that wait together share a transaction and an fsync (group commit). A job that raises is rolled back
 without affecting the others. Readers in other processes see the last commit (WAL). Only the writing thread
 checkpoints the log, between transactions. For opening, closing and errors, see node.core.store.file.
+
+A database server would be one more thing to run, secure and back up, and separate files would need repair
+code for a crash between them. So there is one file, with `synchronous=FULL`. Commands read it directly,
+because they are needed most when the daemon is down. The price is that every reader depends on the schema.
+
+A savepoint copies each changed page, so the first job and single statements have none. Pages of 8 KiB keep
+related records together, and a log of 4,000 pages copies busy ones only once.
+
+A full store is slower, because a message has random keys in seven indexes. With 300,000 stored, one more
+writes 15 pages instead of 5. With a million, a node confirms about two thirds as many
+(`yakujo bench --funds 1 --older 1000000`). Smaller pages, a larger cache, a longer log, idle checkpoints and
+memory mapping barely change that.
 """
 
 import asyncio

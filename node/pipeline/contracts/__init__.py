@@ -16,4 +16,13 @@ deferral, matching_status         entries that wait for a missing matching versi
 colliding_ids                     keeps apart two relationships' halves that have the same id
 records                           the state of all trades
 determinism                       checks that a matching version gives the same results at every node
+
+A FIX allocation report is both a notice and a confirmation, and its sender takes "accepted" to cover both. So
+one raw message is one entry. With smaller entries a crash could leave half of it; with larger ones a bad row
+would reject its neighbours.
+
+An entry gives one result for each trade that it changes, with an id that every node derives from version,
+position and trade. Results by fund would make 42 deliveries for 20 funds, none about the whole trade. A
+result compares two sides' messages and belongs to neither, so a client gets an answer: the result as seen
+from its own message.
 """

@@ -3,6 +3,9 @@
 An attestation lists ledger positions, each with a digest of all outcomes and state changes there. Nodes that
 reached the same result have the same digest. Agreed records enter it by digests of their own, so that one
 can be shown to an outsider without the rest (node.operations.proofs.terms).
+
+Without attestations, two releases could give the two firms different results. In clear, they would show who
+trades with whom. Under load they are batched, to save two entries for each message.
 """
 
 import base64

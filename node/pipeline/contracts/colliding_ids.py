@@ -2,6 +2,9 @@
 
 The store keeps the later half under its qualified id (canonical.trade_ids), so every query by id finds one
 relationship's rows only. The matching sees plain ids, and so decides as on a node that has no collision.
+
+Putting the relationship into every key would have rewritten all stores. Commands, the web interface and API
+queries show the qualified id, `ID_BROKER_INVESTOR`. Answers and UTIs keep the plain one.
 """
 
 import sqlite3

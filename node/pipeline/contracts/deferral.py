@@ -8,6 +8,8 @@ earlier ones.
 A relationship whose matching raised an exception is held likewise, while others continue. A day that one of
 its institutions destroys meanwhile waits behind it, as does everything later from that institution. Holds are
 only in memory: a restart retries all deferred entries in order.
+
+The node defers and does not halt, because halting would cost the network an archive.
 """
 
 import datetime

@@ -2,7 +2,8 @@
 
 A node that replays the ledger cannot read that day, so it would match later entries that refer to it
 differently. When a day is destroyed, nodes that could read it therefore publish how those entries were
-judged, encrypted with the later days' secrets. Every node compares that with its own results.
+judged, encrypted with the later days' secrets. Every node compares that with its own results. Without that
+record, a restored node shows `UNKN`, and attests no later result of the trade.
 """
 
 import sqlite3

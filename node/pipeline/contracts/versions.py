@@ -1,4 +1,11 @@
-"""The matching versions that this node has, and which one applies at a ledger position."""
+"""The matching versions that this node has, and which one applies at a ledger position.
+
+The position decides, because a change by clock time, or an overlap, could let two versions answer one trade.
+A stop of matching voids any version that was scheduled for later.
+
+A version's id covers its rejection texts. Explanations of differences are rendered later, so rewording them
+needs no new version.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -3,6 +3,10 @@
 Both derive from ledger positions, which a rebuilt ledger may use again. So each new generation begins with a
 SaltEntry. Its random salt enters the UTI of each later trade, and the reference of each instruction that
 follows from a later result. Earlier ones stay as they are.
+
+The salt has 16 bytes. The generation's number would not do, as two restores of one backup share it. The salt
+waits until all members support it, or the two sides' UTIs would differ. Ids of trades and answers may still
+repeat.
 """
 
 import sqlite3

@@ -14,4 +14,14 @@ third_party        drop copies for third parties
 answer_files       combines all answers to one file into one file
 client_rejects     records a client's reject as a failed delivery
 sender             sends the queue over the link
+
+A delivery's id is derived from its content. No transport here delivers exactly once, and a rebuilt node would
+count differently. So an id combines result, answer, native message and client, and links make a repetition
+harmless. A rejection's id has the arrival number, since the same bytes may arrive twice.
+
+A firm is answered at the provider that it sends through. Delivering everywhere would let an unused session's
+queue grow for years. Recording deliveries on the ledger would cost an entry each, to save duplicates that
+clients must recognise anyway. So a second provider starts with that day's answers once the firm sends through
+it. A firm that has never sent gets copies through all. The second provider lacks the raw messages, so echoed
+fields outside the canonical layout stay empty.
 """

@@ -3,6 +3,9 @@
 A feature that other members must understand gets its own record and a Capability. Write that record only
 once `list_lacking` names none of its readers. Governance acts cannot depend on capabilities: releases before
 0.6.0 skip the announcements, and all members must judge an act alike.
+
+Nodes repeat their announcements when a member's release changes. A downgrade that keeps the same matching
+versions goes unnoticed.
 """
 
 import sqlite3

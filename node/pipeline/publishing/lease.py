@@ -3,6 +3,9 @@
 A lease runs from a moment before the host built a block that it then read back as valid. Any takeover lies
 after that block on the ledger, and the new host waits longer than a lease after reading that block. So the
 hosts' clocks need the same rate, but not the same time.
+
+Deliveries need the lease because they cannot be recalled. It lasts 15 seconds, and a new host waits 17. Only
+a block that is read back renews it, since a deposed leader still answers queries.
 """
 
 import asyncio

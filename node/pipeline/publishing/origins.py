@@ -1,4 +1,10 @@
-"""Record in each block which clients sent its messages, so that this node can recover a lost store."""
+"""Record in each block which clients sent its messages, so that this node can recover a lost store.
+
+Results must reach the right client after a store is lost, but the counterparty must not learn which that is.
+So a private part of each block holds client, mapping and echoed fields. Its key derives from the firm's
+private key of the day, and is destroyed with it. That costs 60 to 200 bytes a message, where a public key
+would add 1,120 to each block. If the keys are lost too, all the firm's clients get the results.
+"""
 
 import datetime
 import json

@@ -6,6 +6,9 @@ sides use the first. Other senders carry on meanwhile, and a wait that lasts rai
 released until all earlier messages were on the ledger.
 
 OwnSubmissionCache saves parsing this node's own submissions again when they come back from the ledger.
+
+Messages wait in clear, because a change of readers may retire a secret meanwhile. A message that refers to a
+queued one finds it by an index in memory, so a long queue does not slow it down.
 """
 
 import datetime

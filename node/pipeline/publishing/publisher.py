@@ -9,6 +9,14 @@ A block with this node's signature that this store did not build stops the node:
 key, or the store is an old copy. A restored store is an old copy on purpose, and adopts its predecessor's
 blocks up to where the ledger stood when the restored node started. A standby adopts them for as long as it
 is one.
+
+A node with an outdated store could sign a block number twice. So it exits at startup unless it has applied
+the last message on its own subject, and publishes its first block on condition that the subject is unchanged.
+The leader's word alone has no majority behind it, and a condition on the whole stream would fail under load.
+Only the leader is asked for the ledger's length, as a new server would report none.
+
+A leader that steps down forgets unordered blocks, so a node republishes after 0.5 s, and JetStream
+deduplicates.
 """
 
 import asyncio

@@ -5,7 +5,8 @@ that it has queued. Changed files follow within a second. A client is acknowledg
 records of its institution are on the ledger, where they survive the loss of this host.
 
 A record is encrypted for the day on which it is written. A message of an earlier day in it is encrypted for
-that day as well, so that no copy outlasts the destruction of its day.
+that day as well, so that no copy outlasts the destruction of its day. Moving the whole record to the earlier
+day would leave a gap among the later day's records once that day is destroyed.
 """
 
 import asyncio

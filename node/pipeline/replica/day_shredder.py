@@ -5,6 +5,9 @@ that day (node.pipeline.replica.destroyed_arrivals). Its files follow (node.daem
 private key that could open the secrets again (node.daemon.periodic_tasks). The contract forgets the day's
 trades at the nodes of both sides alike. The other party still reads its own trades, until it gives the same
 order.
+
+A rejected message has no relationship's secret, and may name no counterparty. So it goes with the day of its
+arrival, on its sender's order alone.
 """
 
 import datetime

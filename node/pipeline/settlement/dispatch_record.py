@@ -2,6 +2,14 @@
 
 Only the institution's providers can read it, and it is destroyed with its instruction's day. A message is
 queued for its custodian when the record comes back from the ledger (`dispatch_reader`), never before.
+
+Recipient, quantity type and hold depend on a provider's files and release, which the ledger lacks. So the
+sender decides once, and the first record counts: a standby or second provider never sends the message too.
+This costs one more ledger block.
+
+A firm's records in a block share a compressed entry of up to 256 KiB. They use the secret of the
+instruction's day, or today's once that day's keys are no longer announced, after about a month. A missing
+record proves that nothing has left only after the provider has announced that it records.
 """
 
 import sqlite3

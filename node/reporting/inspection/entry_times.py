@@ -1,6 +1,6 @@
 """The display time of a ledger entry: its author's clock, as far as ledger time confirms it.
 
-Ledger time stands still while nobody publishes (docs/why/ledger.md), so the next entry gets a stale time.
+Ledger time stands still while nobody publishes, so the next entry gets a stale time.
 Deadlines must not rely on one author's clock, but users want to see when a message was sent.
 While the file of an entry's archived day is unreadable, ledger time stands in: open trades stay visible.
 """

@@ -1,4 +1,6 @@
-"""The code of matching/6 and later versions, specified in docs/auditors/matching.md. In the order of an entry:
+"""The code of matching/6 and later versions, whose guarantees are in docs/auditors/matching.md.
+
+The modules, in the order of an entry:
 
     contract, admission, needless        the entry points; who may send what; messages about ended ones
     processing, effects, lapses          the effect of each message
@@ -18,4 +20,16 @@
 All of them use `lifecycle` (the transition table) and the state: `book`, `side`, `statement`, `draft`,
 `links` and `figures`. Only `storage` imports versions 1 to 5. `features` lists where the versions differ,
 and the folder `earlier` has what only 6 and 7 run.
-"""  # noqa: D400 - the summary introduces a table
+
+Each module's docstring specifies its decisions under matching/8, in these words:
+
+    party, investor   one of the two firms; the asset manager
+    statement         a message with figures, or a consent (`statement`)
+    side              one party's statements in force about one trade
+    line, part        a fund's quantity and price in one statement; the same in the whole trade
+    deal              the direction, ISIN and trade date
+    link              a reference to an order, execution, block or trade
+    notice            the broker's statement of the block
+    report            an execution report (FIX 8, AE), or an allocation report with all funds (FIX AS)
+    draft             a party's pending requests about an agreed trade
+"""

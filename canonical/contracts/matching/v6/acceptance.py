@@ -5,6 +5,16 @@ acceptance binds a broker to the investor's amounts only under the signed rule `
 
 The broker's parts are derived, and never stored. They end with the acceptance, which lapses when the
 allocation is replaced. The broker's own block is still needed and compared, so a bust stops the trade.
+
+The broker must accept each allocation, and the amounts must be in the accepted message itself. Its settlement
+details and conditions are never taken from the allocation. An allocation that names none of the reported
+orders is not confirmed.
+
+The broker's consent to an amended allocation with amounts is such an acceptance, unless it has confirmations
+and no execution report. Its messages then stay in force, and its notices take only the new settlement date.
+
+Once the calculation or an acceptance has confirmed a trade, the broker can add matching confirmations fund by
+fund. Before the match, a broker that confirms one fund must confirm all.
 """
 
 from collections.abc import Sequence

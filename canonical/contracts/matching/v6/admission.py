@@ -1,4 +1,13 @@
-"""Admits messages: who may send each kind, and that a reference is used only once."""
+"""Admits messages: who may send each kind, and that a reference is used only once.
+
+An entry is accepted whole, with a receipt, or rejected whole under one of these rules:
+
+    not_allowed         the sender is not one of the parties, or may not send that kind
+    duplicate           it repeats an accepted entry, or a fund that another message of its kind has
+    reused_reference    it uses a reference again for other content
+    unknown_reference   it replaces, cancels or answers a message that is not in force (but see `needless`)
+    unsupported         it is no purchase or sale
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass

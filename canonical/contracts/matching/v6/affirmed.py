@@ -3,6 +3,12 @@
 Their total is the block. Nothing says whether more funds or an allocation will follow, so such a trade can
 grow: by a revision that only adds what both parties have stated or affirmed. Its funds keep their figures,
 and so their instructions.
+
+The trade arises once all of a side's single confirmations at one price and settlement date are affirmed. Each
+price is a trade of its own, so that the node's position rule sees a correction that was sent as new. The
+trade grows when a further fund at that price is affirmed, or when a later allocation has its lines and the
+rest matches. Allocations or a notice that only repeat it join without a revision. Allocations of single funds
+join an affirmed block once together they have exactly its lines.
 """
 
 from collections.abc import Iterator

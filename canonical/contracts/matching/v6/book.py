@@ -1,4 +1,13 @@
-"""The sides of one relationship while an entry is applied, and the indexes by which they are found."""
+"""The sides of one relationship while an entry is applied, and the indexes by which they are found.
+
+A match reads and writes a few small records, however much is open (tests/canonical/test_bounded_work.py). A
+statement's funds are one record, and unmatched sides are listed in buckets by entry number. Ordering them by
+id would scatter the writes, for twice the processor time. A side is compared with some 100 others at most:
+those with a common reference, its quantity or its price. That limits equal slices at one price.
+
+The lists are not attested, because a restored node lacks the sides of a destroyed day. Its reminder may then
+report less, and be disputed.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime

@@ -2,6 +2,23 @@
 
 The report has the exact average and the last fill's venue. Neither says that the two firms disagree: the
 confirmations are still compared with the allocation, figure by figure.
+
+A rounded average is no difference. The booked price is that of the broker's allocation report, else that of
+the allocation. It stands for the reported average if the two differ by less than one unit of its last
+decimal. It has the decimals that a message states (FIX 74), else `average_price.decimals` of the rules (4 by
+default, of the percentage for a bond), and never fewer than are written. The report may be the rounded one
+instead, if it shows at least the rules' decimals.
+
+The report's gross amount may differ as much as that rounding explains. An allocation report at the rounded
+price joins the report's side. The venue is the confirmation's, else the allocation's.
+
+Neither rule applies while the calculation confirms for the broker. The report is then the broker's only
+statement, and the asset manager alone would choose the price, or the venue that selects the tariff.
+
+Several reports in one block state no common average. From `matching/8` on (`COMBINED_AVERAGE`), the
+calculation therefore takes the allocated price if it is their average rounded up or down. The decimals are
+those of the rules, or of a report or the allocation if that has more; FIX 74 does not count. So 700 at
+10.1234 and 300 at 11 agree with 10.3863 or 10.3864, and not with 10.39.
 """
 
 from decimal import Decimal

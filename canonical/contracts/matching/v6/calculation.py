@@ -1,4 +1,12 @@
-"""Runs the shared calculation on a trade: the broker's block, the investor's funds, the signed rules."""
+"""Runs the shared calculation on a trade: the broker's block, the investor's funds, the signed rules.
+
+A security's kind and coupon come from the voted master data. Without those, each side's latest
+`security_terms` count, except where the two differ. The calculation neither confirms nor affirms for a party
+if the amounts depend on terms that only the counterparty's provider has.
+
+With `auto_affirm`, the calculation affirms figures that it reproduces. With `confirm_by_calculation` it
+confirms for the broker, but never a factor, interest or second currency that only the investor states.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace

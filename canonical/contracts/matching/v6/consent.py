@@ -1,4 +1,26 @@
-"""Makes the amended figures the statement of the party that consents to them."""
+"""Makes the amended figures the statement of the party that consents to them.
+
+- A fund keeps its amounts, also tolerated ones, unless the requester changes the figures that it last stated
+  or consented to.
+- Consent covers a lower quantity if the request replaces all of the investor's messages. If it reduces only
+  one of several, the trade reopens, since another fund may take the rest. Consent to cancel a fund reduces
+  the block, and the other funds stay agreed.
+- An amendment without amounts, or a fund's cancellation by a party that states none, reopens the trade,
+  unless the rest still matches. With `confirm_by_calculation`, consent to a new price or new terms has the
+  amounts calculated again, if neither party has stated any and the quantity stays.
+- Each party keeps its own conditions and chains. A condition ends once no party states it any more.
+- An amended single confirmation changes the block's quantity and average price with it. It moves only its own
+  settlement date, the one exception to the block's dates. A notice or report of the whole block moves all,
+  unless interest accrues, or an execution report's confirmations have several prices. The trade is then open
+  until each has its new date.
+- A consent outdates the single confirmations of the funds that it changes. An equal new confirmation then
+  stands for the fund.
+- Cancelling a single confirmation is a request, unless its fund is removed or has a newer confirmation.
+  Consent to cancel all of them reopens the trade if a notice or report still states the block. It also does
+  if the broker has accepted an allocation in its own format (P, MT509) that outdates one of them: its new
+  ones then agree the trade again, or the asset manager cancels it. That excludes `confirm_by_calculation`,
+  and MT515s that came before the allocation.
+"""
 
 from collections.abc import Iterator
 from dataclasses import fields

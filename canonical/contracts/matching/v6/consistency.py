@@ -1,6 +1,21 @@
 """Checks that a record is one consistent trade. Two sides can be equal, or one can affirm, and both be wrong.
 
 The release check has arithmetic of its own for the same bounds, so that it is a second opinion.
+
+A break of consistency names the field, the stated value, and the value that the rest of the trade gives
+(`expected`). Each figure may be off by this much:
+
+- gross or net amount: one price step for each unit, plus two minor units; never by a whole charge of 100
+  minor units or more.
+- average price: less than one price step, or the price's tolerance; 0.05 % if the broker states several
+  prices.
+- amount in a second currency: the rate's last digit (the sixth, as a rule), plus five minor units and one
+  converted.
+
+A price step is one unit of the price's last decimal. A price counts as having at least two decimals, three
+below 10, and four below 1 or in percent, unless the message or the rules state fewer. Amounts in another
+currency than their price cannot be checked, and the release check holds them. A party that sends each fund as
+a block at its own price states no average. The average may include the stepped-out funds or leave them out.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,7 @@
-"""The facts under which an entry is decided: its market, clock and rules."""
+"""The facts under which an entry is decided: its market, clock and rules.
+
+A trade's market is that of `terms.market_country`, which the sender's node sets, or else that of its ISIN.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

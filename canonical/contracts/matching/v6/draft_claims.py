@@ -2,6 +2,24 @@
 
 A wrong choice moves no money: the statement takes effect only if the counterparty states or accepts the same,
 and it becomes an open trade if the agreed one is cancelled instead.
+
+A statement joins a draft if it:
+
+- is new, in the same deal, names no other order, and fills a gap that the draft has left. It needs a link or
+  a fund of the trade, or its old or new price and, with several funds, its quantity, and no other trade may
+  be waiting for it. While other funds stay, only an asset manager's message with the block's name may restate
+  several cancelled ones.
+- is new, and has a fund that the counterparty's draft adds, or the lines of its pending replacement: as a
+  single confirmation, or as a whole block with a link of the trade.
+- is a new block that restates the funds which the draft has cancelled, and repeats those which its author has
+  consented to.
+- states a fund again that a consent has removed, or whose change was refused, with the trade's order or block
+  (`attribution`). After the broker's consent, a new report that cites the allocation replaces the earlier
+  one.
+
+A message about one fund that fits different trades equally well is rejected. New statements leave a draft
+again, as an open trade, once the counterparty states a further trade with their lines, unless their author
+has an open side with those too.
 """
 
 from collections import Counter

@@ -1,4 +1,27 @@
-"""Decides what becomes of a trade's drafts after an entry, and carries that out (`DRAFTS`)."""
+"""Decides what becomes of a trade's drafts after an entry, and carries that out (`DRAFTS`).
+
+Both drafts and their acceptances are applied to a copy. The first case that fits decides:
+
+1. Only one firm has a draft, and the other has accepted all of it. That is a `consent`.
+2. The drafts leave nothing of either side's funds. The trade is cancelled (`CANA`).
+3. They give the same record and settlement details, ask for no other amounts, and do not end with a
+   cancellation. They take effect without a revision or a consent.
+4. They give `MAGR`, and both firms have stated or accepted each changed fund. That is one revision, under the
+   same trade id.
+5. They do so together with one firm's unpaired single funds, which the other's draft has. Those join the
+   revision.
+6. A cancellation of the trade is accepted, and no later statement evidently rebooks it. The trade is
+   cancelled, and both firms' new statements become an open trade.
+7. One side is withdrawn, and the other draft equals an open trade of the withdrawing firm. The result is as
+   in case 6.
+8. A firm accepts the other's draft after sending its own, by a person or by affirming all its funds. That
+   consent overrules its own draft.
+9. Otherwise the trade is `CREQ`. With two drafts, the result lists their differences.
+
+A statement "evidently rebooks" a trade if it has one of its links, its quantity, or a fund with its quantity.
+Affirming it also accepts the cancellation before it. A broker's acceptance of a new allocation never does,
+because most brokers accept before they check the amounts.
+"""
 
 from collections.abc import Sequence
 from contextlib import suppress

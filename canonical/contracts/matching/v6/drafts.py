@@ -2,6 +2,17 @@
 
 The sides stay as they were agreed. Each firm's requests are its `draft`. After an entry that touches one,
 `_decide` applies the first rule that fits. No request is rejected for what the counterparty has pending.
+
+A draft has up to 400 requests. A message joins it if it replaces or cancels a message of the trade or of the
+draft. Citing a message that the draft has replaced means the latest replacement. For new messages, see
+`draft_claims`.
+
+- A refusal ends the request, the earlier ones that it replaces, and the later ones that rebook its funds. A
+  new statement that has other funds, or does not evidently rebook, becomes an open trade.
+- Cancelling a pending request withdraws it. With `cancels_earlier`, it also cancels what that request
+  replaces. A node sets this for FIX, ISO 20022, SWIFT MT and files, where cancelling a correction cancels the
+  trade.
+- An asset manager that allocates anew without amounts keeps its affirmations of the broker's unchanged lines.
 """
 
 from collections.abc import Iterator, Sequence

@@ -2,6 +2,9 @@
 
 A report (FIX 8 or AE) says how much of an order was executed, and at what average. The allocation and the
 confirmations say how that is booked.
+
+Single confirmations that name only the broker's own block (MT515 `MAST`, setr.027 `BlckId`) join an allocated
+report once they have its figures and the allocation's lines.
 """
 
 from collections.abc import Sequence

@@ -1,7 +1,10 @@
 """The decisions in which later matching versions differ from matching/6, whose code they share.
 
 A released version's decisions never change, so every change stands behind one of these flags. The code asks
-`book.has(Feature.X)`, and never for a version's number. docs/auditors/matching.md specifies each feature.
+`book.has(Feature.X)`, and never for a version's number. The modules' docstrings specify the features.
+
+Versions 1 to 6 each have their own code. A copy for every further version would have to be mended in several
+places, so later versions freeze their decisions and not their bytes.
 """
 
 from enum import Enum, auto

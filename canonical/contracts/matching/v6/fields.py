@@ -1,4 +1,25 @@
-"""Compares two sides' values field by field, each by its tolerance."""
+"""Compares two sides' values field by field, each by its tolerance.
+
+docs/auditors/matching.md has the general rules. These are the special ones:
+
+- A price that is derived from the amount of a trade at a yield or discount equals any price that changes that
+  amount by less than one minor unit. A bond against a share is the break `quantity_type`.
+- Under `NUFM` or `CPOP`, the net amount may differ by the tolerated differences, plus 2 % of them.
+- Disclosed charges are not compared. Where fees are compared by kind, the kinds that both parties name are
+  compared one by one, and the rest as one total.
+- `CHARGE_KINDS`: if the totals are equal, a charge of unknown kind first takes the kinds that only the
+  counterparty names. Fees then agree by their total, unless the rules have `fees_by_kind`. A tax that both
+  name must be equal. It is a break if each names a tax that the other lacks (consumption, stamp, transaction,
+  transfer, withholding), but this reopens no agreed trade. The record keeps each party's kinds.
+- `FEE_TOLERANCE`: the limit bounds the fees' total, each tax that both name, and under `fees_by_kind` each
+  kind. Differently named taxes and different currencies still break. Calculated figures apply only if their
+  charges match both sides'.
+- A venue is compared only with a venue, and a listing market only with a listing market.
+- `LINKED_PLACES`: two connected depositories, or two BICs of one, are equal. A participant number then equals
+  the same number with the scheme of its depository.
+- Carried fields are never compared, and are not in the record. A fund's prevail over its block's, and a party
+  keeps its own when it affirms or consents. Changing one is an amendment.
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal

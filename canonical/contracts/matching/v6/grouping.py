@@ -1,4 +1,21 @@
-"""Finds the side of its author that a new statement belongs to."""
+"""Finds the side of its author that a new statement belongs to.
+
+The statement joins the first of these sides, or else opens one. If several fit by reference, it is rejected.
+
+1. The side of the message that it replaces, or of its own entry.
+2. The side whose block it names, directly or through the counterparty's block.
+3. A side that lacks it, with the same deal (side, ISIN, trade date) and a common order or other link. A
+   single confirmation does not join a fully confirmed, agreed side in this way if its price is new, or the
+   asset manager has an open block. Nor does a notice or report that equals only an open block.
+4. The only side that lacks it, with the same deal, quantity and price.
+5. For a notice: the only side with an equal notice for the same order. So an execution report and a later
+   allocation report are one trade. They stay two if they name different executions or blocks, if both are
+   reports, or if their funds differ. A notice with neither funds nor an execution joins only an execution or
+   an open report, since an order can have equal blocks.
+
+Cancelling a side's only execution cancels all of it, if it has a report or confirmations, or is agreed. After
+a new execution, confirm the funds anew.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,6 +1,9 @@
 """Lets the consent to a broker's confirmations cover the execution report that only totals them.
 
 An investor that sends nothing but affirmations never hears of a corrected report, and so never answers it.
+
+A correction or bust of an agreed trade's report joins the broker's draft. Reports are cumulative, so only the
+last one counts. A bust and a new fill of one of a block's orders are a correction.
 """
 
 from collections.abc import Callable, Sequence

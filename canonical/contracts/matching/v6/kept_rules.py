@@ -2,6 +2,19 @@
 
 A party that has left its amounts to the calculation keeps doing so. Amounts in its name would not follow a
 later correction of the price, and its system, which never sent them, could not replace them.
+
+So if the trade matches at exactly the calculated net amounts without that party's, its adoption or consent
+only moves the trade to the later rules. A trade that a trust bank must affirm is the exception. A consent
+that does take the amounts keeps the party's own settlement details, unless the request states them.
+
+Rules may start on the day of their signing or earlier. A trade that is agreed, or open only because of an
+amendment, keeps the versions that were signed before its agreement, also after a vote back to version 6. If
+an amended record keeps earlier rules, it has that position as `rules_position`. The trade moves to later
+rules in two ways:
+
+- An adoption uses the rules that were signed before its request.
+- An amendment moves it if the broker has stated or accepted every fund's amounts, and they have each figure
+  that the present rules change.
 """
 
 from canonical.calculation.calculation import Calculation

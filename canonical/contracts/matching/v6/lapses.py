@@ -1,4 +1,8 @@
-"""Ends the effect of responses that later messages have overtaken."""
+"""Ends the effect of responses that later messages have overtaken.
+
+A party's rejection of a block or allocation ends when its first statement gives that block or confirms those
+funds. The rejection of a confirmation stays until it is cancelled or answered again.
+"""
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace

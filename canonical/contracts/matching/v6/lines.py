@@ -4,6 +4,24 @@ A line is a fund with its quantity and price. `grouping` and `pairing` place eac
 it arrives, which is all that a break has to go by. This step then regroups the open sides wherever equal
 lines show what belongs together, so that neither the packaging nor the order of arrival matters. Among equal
 candidates the oldest is taken, since either choice moves the same money.
+
+Unless the sides name different orders or blocks, an open allocation takes:
+
+- A side with exactly its lines, if neither has a better reference or a better equal. Equal net amounts and
+  settlement dates count before age. They separate a pair with equal lines only to swap it with another.
+- Single confirmations (AK, MT515, setr.027) that name no block, wherever they were grouped. One that fits
+  another allocation too moves only if that completes this allocation, and the other is incomplete.
+- The broker's blocks of one fund each, once they have all its lines.
+- The oldest of several notices that are equal in all terms, unless different allocations compete for too few
+  of them.
+
+Likewise a broker's side takes the investor's messages about single funds, once they have all its lines.
+
+Equal lines hide no break. A confirmation stays with the notice that it has joined, unless that notice is
+another allocation's or covers only one of its orders. What is left pairs by its total: single confirmations
+with the only allocation of that quantity, and an asset manager's single funds with the only block that they
+add up to. If a fund is stepped out, only the other lines need confirmations. A pair stays one while the
+broker cancels and restates single confirmations, as long as one fund and its quantity are equal.
 """
 
 from collections.abc import Sequence

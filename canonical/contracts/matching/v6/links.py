@@ -3,6 +3,8 @@
 An order number of unknown owner is a client order, with a second link that says which party has stated it.
 It pairs with an equal number of either party. It contradicts only another such number from the same party,
 since those come from one system. Messages have such links only with `Feature.UNOWNED_ORDERS`.
+
+Execution reports are combined or shared only for a number that is the client's.
 """
 
 from collections.abc import Iterable

@@ -2,6 +2,14 @@
 
 After a consent, the other firm's system still sends its own correction. A reference that was never accepted
 stays an error, and so does any message whose receipt would hide that a trade is still in force.
+
+- Accepting an ended message gets a receipt. That excludes a refused or withdrawn cancellation of a trade in
+  force, and a statement that ended with such a cancellation.
+- Cancelling an ended message gets a receipt if that message's side is gone, and is rejected otherwise.
+- A replacement of an ended message, or of its cancellation, is a new message. In an agreed trade it asks to
+  replace the agreed message of its funds, or to add them. In an open side it must bring funds that the side
+  lacks.
+- A message that cites the counterparty's message of a cancelled trade is read without that link.
 """
 
 from collections.abc import Sequence

@@ -2,6 +2,15 @@
 
 The report does not say which block it corrects. If the blocks no longer add up to it, it is therefore the
 broker's request in each agreed trade, until the firms have changed the ones that it means.
+
+- A report that the blocks fit is no request, and ends the earlier ones.
+- A report that fits without exactly one block asks to cancel that trade.
+- A bust of the whole order asks to cancel each agreed trade, and cancels the open ones.
+- Any other report is a request in each agreed trade. Blocks that fit only together are revised together. One
+  answer applies to all, and a consent reopens them until they fit.
+
+No other message can replace a shared report. The broker's node rejects a bust or correction of an order that
+was confirmed while it still worked, and so has no report; it names the confirmations to change.
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,21 @@
 """Reads the order format of each part, on which its tariff may depend (Feature.PART_TARIFFS).
 
 Often only one firm's messages state the format, so either party's counts. Two different ones are a break.
+
+A party's format of a part is that of its line, else that of the message with the line, else, for the broker,
+that of its notice. The record keeps it in its terms if each party has one format for the whole block, and
+otherwise in each part's figures.
+
+- Under `CPOP`, a format that only one party states is a break.
+- Under `NUFM`, or once the investor affirms the fund, the broker's format counts where the two differ.
+- If one is `principal`, and only other formats have tariffs, the other counts, since `principal` is then only
+  the broker's capacity.
+- If a party consents to an amendment with amounts, or adopts the calculation, the format is kept, unless the
+  amendment states another.
+- If a block combines execution reports in different formats, and tariffs name a format, nothing is calculated
+  until each fund states its own, since no message says which fund has which order.
+- If a late message states a format that changes an agreed calculation, it is rejected: that needs an
+  amendment.
 """
 
 from collections.abc import Iterator

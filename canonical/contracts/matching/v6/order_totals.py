@@ -4,6 +4,14 @@ The report of an order that is booked in several blocks is the block of none of 
 in quantity and value, each block's trade gets a share: the report with that block's figures. The trade then
 goes on as if it had a report of its own. While they do not add up, agreed trades keep their shares, and open
 ones are compared with the whole report, which is a break.
+
+Allocations at different prices, or with the same fund, are separate blocks. Up to 14 of them "fit" the report
+if they have its quantity, and its average within one unit of the last decimal. A share has the report's
+settlement date, unless the broker confirms another. The record names the report and the other blocks in
+`order_sources`, so that the release check can add them up again.
+
+A further block is a break, whatever both firms state, if with the agreed ones it would exceed the report, or
+equal its quantity at another value.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -3,6 +3,39 @@
 An allocation may combine several orders, and an order may be allocated in several messages. Each report and
 each allocation opens a side of its own at first. Unmerged, they would stay open beside the confirmed trade,
 and a bust or an over-allocation would stop nothing.
+
+One order in several allocations:
+
+The open allocations of an order are merged if it has exactly one open report at their price, their terms are
+equal, their funds differ, and each is smaller than the report. A confirmation may cite any of them. They are
+merged even if together they exceed the report: with 900 executed, allocations of 600 and 400 are one break,
+and neither fund is agreed.
+
+Several orders in one block:
+
+If an allocation or a confirmation names several orders, and each has an open report with one deal, settlement
+date and currency, the block can be the reports' total and weighted average.
+
+- Reports that give the booked quantity and price are combined, even if the trade is agreed already, or an
+  order has a report for each fill.
+- Reports that give less, or as much at another price, are combined so that the difference is a break.
+- Reports that give more are combined if the booked price is the average of their different prices. The trade
+  then waits for further allocations.
+- Other reports that give more stay open beside the trade, since an order may be booked in part. Their bust is
+  then no request.
+
+The last three cases need an open trade, and exactly one report for each order. The same rules join a single
+order's report to confirmations that came before their allocation, and to a trade that names a replaced order
+by an earlier number and the broker's (37). A correction of one report changes the total and the average.
+Unconfirmed reports separate again once the allocation no longer names their orders. After a confirmation, the
+bust of one order cancels the whole block, whose average no longer holds; an agreed block needs the asset
+manager's consent for that. The other orders' reports are kept.
+
+An allocation that names no order, as in most files, is compared with the total of all unpaired reports of its
+deal. Up to 14 are combined if they give the quantity and price of exactly one such allocation, and they
+separate again if the quantity no longer fits before the trade is confirmed. No selection of reports is tried,
+since several could add up by chance. So two such blocks in one deal need order numbers, or the broker's
+confirmations.
 """
 
 from collections.abc import Iterable, Sequence

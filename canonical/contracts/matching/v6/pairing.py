@@ -2,6 +2,22 @@
 
 A better rank separates an open pair of a worse one, so the order of arrival does not matter.
 A trade that was once agreed keeps its id and its pair until it is cancelled.
+
+Two sides that name different orders or blocks are never paired. Otherwise the best evidence decides:
+
+1. a common block, execution or trade reference;
+2. a common order, with the same deal and quantity;
+3. a common order;
+4. the same deal and quantity;
+5. a common order number of unknown owner, with different deals.
+
+Deal, quantity, price and the funds' quantities break a tie, in this order. Below the first rank, a side with
+the same evidence and the same price also separates an open pair, unless a party has accepted or affirmed the
+other's side. An agreed pair stays even if an amendment reopens it, so a trade that was agreed by affirmation
+alone is never paired with an older allocation.
+
+Equal ISINs are the same security, with or without master data. A Japanese code counts only for a statement
+without an ISIN.
 """
 
 from collections import deque

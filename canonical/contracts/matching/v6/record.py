@@ -1,4 +1,13 @@
-"""Builds the record of a trade whose sides match. Each part takes all its figures from one line."""
+"""Builds the record of a trade whose sides match. Each part takes all its figures from one line.
+
+That line is the broker's, or within a tolerance the one that the rules name. A calculated line applies only
+if it is within tolerance of both parties, and otherwise the investor's does. The record names each part's
+basis and messages. Every amount has its currency, and `derived` lists the figures that the sender's node
+calculated.
+
+All readers use this record, because affirmation, adoption and consent override the original messages, and the
+matching's state can change after the agreement.
+"""
 
 from collections.abc import Iterable
 from datetime import date

@@ -2,6 +2,12 @@
 
 Any reference of a side's messages names its block. A statement therefore also gets the link by which
 the two sides know that block already.
+
+An agreed amendment that changes a link, such as the order number, does not separate the sides. A confirmation
+that cites an agreed allocation, or an amendment of it, opens no second trade. Unless it joins a draft, it is
+rejected, except if a cancellation is pending, the asset manager has more funds open under that name, or it
+allocates fund by fund and this fund is new. Even then, a fund that only a rejected or withdrawn amendment
+adds needs an allocation first.
 """
 
 from collections.abc import Iterator, Sequence

@@ -3,6 +3,12 @@
 They are no open trade, and confirm nothing: the firms have agreed that the trade is off. They return once the
 broker states or accepts something about their order. So a rebooked order needs no new report, and no late
 message of the investor revives it.
+
+A "done for day" does not bring them back. Likewise, a cancelled block of a shared report is not replaced
+until the broker acts.
+
+The broker's consent to an amendment does not replace its reports either. Another quantity or price is a break
+until the reports have it too, and so is a block that amended confirmations raise above them.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -2,6 +2,16 @@
 
 A node submits a reminder with `rematch`. Each covers a limited number of one trade date's sides, and the next
 goes on where it ended. A trade is matched as by its own next message, so only what is new is reported.
+
+The reminder names the position of the signature, and covers up to 250 sides that were opened before it, or
+about 2,000 lines. A second reminder for the same sides, or one for superseded rules, changes nothing. A trade
+is left as it is if it was ever agreed, if matching it would change such a trade or exceed a limit, or if only
+the limits of its differences change.
+
+A result has `agreed_late` if the sides then agree after the last deadline, either of the present rules or of
+those at the trade's opening. Without deadlines, that is the end of the trade date or the start of the
+settlement date. Only here does the sender's clock count too, if it is ahead of the ledger's: it can only
+cause the question whether a firm has instructed by hand.
 """
 
 from collections.abc import Callable, Container, Iterator

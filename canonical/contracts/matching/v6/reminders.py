@@ -1,6 +1,16 @@
 """Reports the trades that are still open at a deadline, market by market.
 
 A node submits the reminder. Each covers a limited number of trades, and the next goes on where it ended.
+
+That limit is the oldest 250 unmatched sides, or 2,000 funds. Pending requests are reported too. An early
+reminder is rejected, and a second one is ignored. Auditors see it in its firm's name, without a raw message.
+
+A deadline needs its own ledger entry. By their own clocks, two nodes would report two states of a trade.
+Attached to the next message, the report would delay that message, or never come on an idle network.
+
+New times apply only to future trade dates, or yesterday's trades would be reported again. Two firms' own
+times replace the network's, to spare them unwanted reminders. They cannot opt out, but can choose a late
+hour.
 """
 
 from dataclasses import replace

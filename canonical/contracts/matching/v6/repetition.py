@@ -1,6 +1,10 @@
 """Counts a fund once that a broker confirms twice: in a report of the block, and by itself.
 
 The single confirmation stands for the fund, so that it can be replaced, cancelled and affirmed by itself.
+
+A single confirmation repeats a line if it equals that line of its order's only allocation report. To confirm
+a second, equal block of the order, it must name that block. Replacing a report outdates the single
+confirmations that differ from it, and cancelling an agreed report cancels them too.
 """
 
 from collections.abc import Collection, Iterable

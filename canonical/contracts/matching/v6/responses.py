@@ -1,4 +1,17 @@
-"""Applies an affirmation, acceptance or rejection to the counterparty's statement that it answers."""
+"""Applies an affirmation, acceptance or rejection to the counterparty's statement that it answers.
+
+A broker's correction may come as a new block. So an affirmation alone does not agree an unpaired block that
+shares a link or the quantity with another trade, and names no other order, in these cases:
+
+- The broker has asked to cancel that trade, and the block has one of its funds. The investor must answer the
+  cancellation first.
+- The block repeats the funds and quantities of that trade's pending amendment, which must be decided first.
+- That trade is reopened, and the block has one of its funds. The broker must cancel its earlier confirmation.
+- That trade was amended and is agreed. The block repeats its funds and quantities, or cites it and has one of
+  its funds. The broker must cancel the block, or the investor must allocate it as another trade.
+
+Any other affirmed block is a further trade, which only the node's position rule can hold.
+"""
 
 from collections import Counter
 from decimal import Decimal

@@ -1,4 +1,9 @@
-"""Decides when a trade gets a new revision of its record. An agreed record changes only by consent."""
+"""Decides when a trade gets a new revision of its record. An agreed record changes only by consent.
+
+With `trust_bank_affirms`, a revision is `PEND` until the trust bank has affirmed each part, and the first
+revision leaves the trade open. An affirmation lapses when the fund's figures change or the broker replaces
+the confirmation. While a further change is requested, the trust bank's responses are rejected.
+"""
 
 from dataclasses import replace
 

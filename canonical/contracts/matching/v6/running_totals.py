@@ -3,6 +3,24 @@
 For single confirmations under a block's name (MT515 `MAST`, setr.027 `BlckId`), the broker's node states
 their running total as the block. Each total looks complete, so an affirmation would agree it as a trade of
 its own, which the allocation's corrections would then miss.
+
+So an affirmation puts them with the oldest open allocation in which their lines are unconfirmed, and with its
+execution report. The trade is then pending until the other funds are confirmed. Without such an allocation
+they are agreed, and the trade grows by further funds under that name (`affirmed`).
+
+Two agreed trades never merge. An allocation therefore stays open beside the affirmed funds if:
+
+- each fund has its own block name, and two are affirmed before the allocation arrives;
+- its amounts differ from those that were affirmed before it;
+- it was still incomplete when a missing fund was affirmed;
+- there is an MT513 whose `MAST` the confirmations lack.
+
+A change of such an allocation does not reach those funds. The node reports a conflict if it contradicts them.
+
+An MT513 without `MAST` joins the confirmations that have one, in any order of arrival. The broker's node
+gives the later message the other's name, if exactly one block with that deal, price and settlement date has
+room for it. If several advices have room, the confirmation goes without its `MAST`, and is paired by its
+line. An advice that follows two equal confirmed blocks, or two unfinished ones, stays open.
 """
 
 from canonical.contracts.matching.v6.book import Book

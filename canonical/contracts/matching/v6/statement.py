@@ -1,4 +1,16 @@
-"""A party's statement, kept as it came. Later messages add adjustments, from which its effect is derived."""
+"""A party's statement, kept as it came. Later messages add adjustments, from which its effect is derived.
+
+A statement is a notice, an allocation, a confirmation, an investor's calculation, an adoption of the shared
+calculation, or a consent. A later message can only withdraw it, or add one of these adjustments:
+
+- cancelled: its author has cancelled one fund, whose line no longer counts.
+- repeated: a single confirmation (AK) with equal figures stands for a line of the block's report (AS).
+- affirmed: the broker's figures apply instead of the asset manager's, until the affirmation is cancelled, the
+  broker withdraws them, or the pair is separated.
+- amended: both parties have agreed on another settlement date or average price.
+- consented: its author has accepted the counterparty's new price or terms, from which the calculation
+  confirms.
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import Final

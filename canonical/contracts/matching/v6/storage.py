@@ -2,6 +2,8 @@
 
 Their records, keys and indexes stay as they are, so a trade of any version goes on without a conversion.
 This is the only module that imports them, and it imports nothing that pairs, compares or agrees.
+
+Lines that an earlier version has edited count as if they had come that way.
 """
 
 from collections.abc import Iterable

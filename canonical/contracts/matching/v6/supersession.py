@@ -1,4 +1,14 @@
-"""Lets a party change its consent through the earlier messages that the consent has superseded."""
+"""Lets a party change its consent through the earlier messages that the consent has superseded.
+
+- Cancelling the consent, or a message about the whole block, asks to cancel the trade.
+- Replacing a message about the whole block by a block with funds asks to amend the whole trade.
+- Replacing or cancelling a message about single funds asks to amend or cancel those funds.
+- Cancelling one fund of a message about the whole block asks to cancel that fund. It gets only a receipt if
+  the consent has removed the fund.
+- The party's first message about a fund that the consent has added, with that quantity, asks to amend that
+  fund, for example by its settlement details.
+- Replacing a notice without funds asks to amend the block.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,6 +1,9 @@
 """Lists a deal's unpaired allocations that name no order, as those in most files do.
 
 Where the broker sends only execution reports, nothing else leads from an order's report to its blocks.
+
+Where the rules confirm for the broker, all of a deal's unpaired allocations that name no order are tried as
+its blocks, and no selection of them.
 """
 
 from canonical.contracts.matching.v6.book import Book
