@@ -1,4 +1,4 @@
-"""Following docs/reference/adding-a-format.md to the letter gives a format that works."""
+"""Following CONTRIBUTING.md to the letter gives a format that works."""
 
 import os
 import re
@@ -7,8 +7,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+from scripts.manual_sections import read_section
+
 ROOT = Path(__file__).parent.parent.parent
-PAGE = (ROOT / "docs" / "reference" / "adding-a-format.md").read_text(encoding="utf-8")
+PAGE = read_section(ROOT / "CONTRIBUTING.md#add-a-format")
 CATALOG = "adapters/catalog.py"
 
 
