@@ -1,4 +1,7 @@
-"""Give the bond terms that a mapping has read their canonical form: one factor, and days with a sign."""
+"""Give the bond terms that a mapping has read their canonical form: one factor, and days with a sign.
+
+Days accrued count as negative if the interest is negative, or if the trade is marked ex coupon.
+"""
 
 from typing import Final
 

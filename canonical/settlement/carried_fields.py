@@ -2,6 +2,14 @@
 
 A carried field is a name and a code for its author's own instruction (`canonical.conditions.CarriedField`).
 Matching passes on any name, so a new field needs a row in KNOWN_FIELDS, but no matching version.
+
+A trade settles in the same way without a field that only informs. Such a field is left out if a fund has two
+different codes for it, and stating it late replaces only a rejected instruction. Any other field then holds
+or replaces the instruction. A code that is invalid in MT or sese.023 always holds it. The hold for an unknown
+name ends with an amendment, or with a release that knows the name.
+
+A fund's code takes precedence over its block's. An execution report is not read for carried fields, because
+its parties are those of its last fill.
 """
 
 import re

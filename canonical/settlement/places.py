@@ -2,6 +2,15 @@
 
 For example, a fund at Clearstream Luxembourg buys from a broker at Euroclear Bank. The fund's instruction
 names Euroclear Bank, and the broker's names Clearstream.
+
+A side's depository is that of its participant number's scheme, as in CEDE/13463, if it states no place or a
+linked one. Otherwise it is the place in its message or SSI, and without one the counterparty's.
+
+A place can also select the SSI. The counterparty's place selects a firm's SSI for that place's country, as
+for a share with two listings, unless `keeps_usual_ssi`. A place on T2S does not, if both the ISIN and the
+venue or listing are another country's. A firm that states the place of its usual SSI keeps that SSI: an
+Italian share that it holds at DAKVDEFF takes its Italian SSI. Only an SSI for that very depository, or for
+that security in its country, takes precedence. At an unlinked depository, the SSI for its country does too.
 """
 
 from collections.abc import Iterable, Sequence

@@ -9,7 +9,7 @@ from canonical.answer import AnswerStatus, Finality, answers
 from canonical.message import CLASSES, Message, Role
 from canonical.result import Status, TradeStatus
 
-PAGE = (Path(__file__).parent.parent.parent / "docs" / "integrators" / "sequence.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs" / "integrators" / "sequence.md").read_text(encoding="utf-8")
 
 
 def rows(heading: str) -> list[list[str]]:
@@ -53,7 +53,7 @@ def test_statuses():
     ]
     parts = [code for row in rows("Statuses of block and fund") for code in codes(row[0])]
     assert parts == [status.value for status in Status]
-    assert [code for row in rows("What a side receives") for code in codes(row[0])] == [
+    assert [code for row in rows("Answers that a client receives") for code in codes(row[0])] == [
         s.value for s in AnswerStatus
     ]
     assert [code for row in rows("Final, provisional, withdrawn") for code in codes(row[0])] == [

@@ -20,6 +20,7 @@ from scenes.tooling.waits import until
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import load_settings
 from node.trials.ports import claim_ports
+from scripts.manual_sections import read_section
 
 ROOT = Path(__file__).parents[2]
 SAMPLE = (shared_folder("conf") / "samples" / "allocations.csv").read_bytes()
@@ -95,6 +96,6 @@ async def test_a_node_that_is_killed_while_files_pass_has_each_trade_once(tmp_pa
 def test_an_operator_connects_a_client_with_openpgp_by_the_manual(tmp_path: Path):
     if missing := [program for program in ("gpg", "sftp", "ssh-keygen") if shutil.which(program) is None]:
         pytest.skip(f"not installed: {', '.join(missing)}")
-    page = (ROOT / "docs" / "integrators" / "links.md").read_text(encoding="utf-8")
+    page = read_section(ROOT / "docs" / "integrators" / "links.md#example-sftp-with-openpgp")
     (tmp_path / "page.md").write_text(page.replace("2222", str(claim_ports(1)[0])), encoding="utf-8")
     check_pages(tmp_path / "page.md")

@@ -1,4 +1,9 @@
-"""Draft the settings that wrap a client's answers as its sample is wrapped."""
+"""Draft the settings that wrap a client's answers as its sample is wrapped.
+
+Answers get the sample's business file (head.002), its element around the Document, or no wrapper. They have
+an AppHdr only if the sample does: version 3 or 4 as there, else 2. Each file has one message if every sample
+has only one.
+"""
 
 import re
 from collections.abc import Collection, Sequence

@@ -2,6 +2,14 @@
 
 A pending transaction becomes an MT548, and a posting an MT544 to MT547. So a custodian's mappings for those
 messages read its statements too. A fault in a line is a problem of that line alone.
+
+An MT537 may be by status or by transaction, and complete or delta. It needs a date in :98a::STAT. If that has
+no time, :98a::PREP of the same day supplies one, and :13a::STAT breaks ties.
+
+A posting has its quantity and amount in PSTA, and its day in ESET. The amount's sign is ignored, because
+:22H::REDE says who pays. :20C::ASRF and MITI tell equal postings apart. A line with a :22F::TRAN other than
+SETT, or with :22F::SETR//CLAI, settles no trade. With `statements_only`, an MT536 is rejected if it has no
+basis, or has :23G:CANC.
 """
 
 import datetime

@@ -1,4 +1,10 @@
-"""Adapt the shipped mappings of answers and copies to the language and encoding of a client's sample."""
+"""Adapt the shipped mappings of answers and copies to the language and encoding of a client's sample.
+
+CSV answers keep the sample's delimiter, line ends, decimal mark and encoding, but UTF-16 becomes UTF-8. A
+code is written as ="0012" only if the sample does so. A workbook is answered by CSV for Excel: CP932 if it is
+Japanese, else UTF-8 with a byte order mark. Japanese headings get Japanese answers, and others English ones.
+Their dates are 2026-12-31, or 31.12.2026 if a CSV sample has such a date after the 12th of a month.
+"""
 
 import codecs
 import re

@@ -1,4 +1,10 @@
-"""Assume what a provider cannot know yet: unadmitted counterparties, their funds, and a firm's custodian."""
+"""Assume what a provider cannot know yet: unadmitted counterparties, their funds, and a firm's custodian.
+
+A firm at another provider gets the sample's fund codes, and details that meet the depository's needs, with
+the agent MADEUS00. Each unknown counterparty code is taken for a firm that is not admitted yet, or for a
+sponsor's new guest. With several, `--counterparty CODE=LEI` is needed to propose terms for each. Without a
+custodian's client, the banks in an asset manager's or sponsor's SSIs are instructed in MT.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,6 +1,16 @@
 """Play the go-live cases, and each style of counterparty, with made-up trades.
 
 The run has no real counterparty, so none of its texts and specimens can reveal anything of another firm.
+
+The cases run under the default rules, with the firm's SSIs, custodians and answer formats. They are a
+purchase in each market of the SSIs (else of the samples), a sale, an alleged trade, a commission that is one
+cent or yen off and its replacement, a resend, an amendment, and cancellations before and after agreement. If
+the firm's files have no key, changes are marked "Not by file". That is no obstacle, because the firm can use
+the web interface.
+
+Against each style, the firm takes only the steps that its samples show. An asset manager meets a broker that
+confirms each fund, and one that only accepts. A broker meets an asset manager that states amounts, one that
+only accepts and allocates, and one that only affirms.
 """
 
 from collections.abc import Collection, Sequence

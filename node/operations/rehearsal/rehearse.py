@@ -1,4 +1,11 @@
-"""Rehearse a firm: its samples under today's rules and under the proposed terms, and the go-live cases."""
+"""Rehearse a firm: its samples under today's rules and under the proposed terms, and the go-live cases.
+
+For a broker that never confirms, the proposal is `confirm_by_calculation` under a tariff, and otherwise
+`confirm_by_acceptance` if the asset manager states amounts. For an asset manager that neither states nor
+affirms amounts, it is `auto_affirm`, only under a tariff. If both firms state amounts or have a tariff, the
+rounding term is proposed, in the currencies of their samples and SSIs. A larger diagnosed rounding gets a
+tolerance of its size. Nothing is proposed for a guest.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final

@@ -1,4 +1,9 @@
-"""Run the samples, make up what their trades lack, and judge each trade of the firm."""
+"""Run the samples, make up what their trades lack, and judge each trade of the firm.
+
+A message that answers or changes one outside the samples is listed as unknown, and is not counted. Such an
+affirmation still shows that the firm affirms, for all its counterparties. A trade whose set of messages is
+incomplete is an obstacle, and is not counted either.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,7 @@
-"""Make up the messages that a sample trade lacks, so that a rehearsal can follow it to an instruction."""
+"""Make up the messages that a sample trade lacks, so that a rehearsal can follow it to an instruction.
+
+A made-up message mirrors the stated figures, without charges if nobody states any.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

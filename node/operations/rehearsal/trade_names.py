@@ -1,4 +1,8 @@
-"""Find the trade that a sample's rejected message belongs to, so that the rate counts each trade once."""
+"""Find the trade that a sample's rejected message belongs to, so that the rate counts each trade once.
+
+That is the trade with its reference, or with its order number, security and trade date. Otherwise the message
+counts as a trade of its own.
+"""
 
 from collections import defaultdict
 from collections.abc import Sequence

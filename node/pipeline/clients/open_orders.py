@@ -1,4 +1,8 @@
-"""Read the order format from a FIX report that is not yet a block trade, as the last report may omit it."""
+"""Read the order format from a FIX report that is not yet a block trade, as the last report may omit it.
+
+The format is remembered by client, OrderID (37), side and security, and is not on the ledger. A correction of
+the report keeps the format unless it states one.
+"""
 
 from collections.abc import Iterator, Mapping
 from hashlib import sha256

@@ -3,6 +3,9 @@
 A client books what it reads. So a copy that has been replaced or cancelled since stays unsent, and its
 successor cites only what the client holds. For example, a client rejects a confirmation and its correction.
 It then gets one new confirmation, with the corrected figures.
+
+Of several answers, only the last status is resent. A rejection is not resent once its reference is accepted.
+A rejection at intake, and a copy whose amounts were withheld, are not mapped again.
 """
 
 import sqlite3

@@ -3,6 +3,10 @@
 Each message is stored as an arrival of one firm's client, and the file itself for nobody. So access rights,
 the standby's records and the destruction of a day work as if each firm had a link of its own. A message whose
 firm is not certain goes back to the link, which keeps it for the provider.
+
+A message that is only about this node's instructions goes to their firm, unless its account is listed only
+for another. Any other goes to the one firm that lists all its accounts, unless it cites another firm's
+instruction.
 """
 
 import asyncio

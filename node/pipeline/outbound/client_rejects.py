@@ -1,4 +1,8 @@
-"""Record a client's reject of a message from the node as a failed delivery. A reject is never answered."""
+"""Record a client's reject of a message from the node as a failed delivery. A reject is never answered.
+
+This node then asks nobody to answer the message. A reject that identifies no single message only raises the
+alarm.
+"""
 
 import sqlite3
 from functools import partial

@@ -2,6 +2,9 @@
 
 The stamp status is not checked here but in the written message (`InstructionWriter`), as several sources may
 supply it. A custodian's own layout is not checked at all: that custodian composes the market's instruction.
+
+With the participant form `account`, the agent's `agent_account` also serves as its number. So does the
+safekeeping account of a firm that is its own agent.
 """
 
 from collections.abc import Iterator, Sequence

@@ -3,6 +3,12 @@
 Either the custodian still lists an instruction that is cancelled here, whose replacement may have left. Or a
 line of other origin equals one of our instructions, as when a desk has also sent it by fax. Only the
 custodian can tell, so the firm's work queue asks a person, and nothing is cancelled or held.
+
+A line equals an instruction that has settled or still can if account, security, direction, quantity and trade
+date are the same. Without a trade date, the settlement date is compared. Its item ends when a statement
+reports the line as cancelled, rejected or reversed, or when our instruction is cancelled. The item of a
+cancelled instruction ends with the custodian's cancellation, reversal or confirmation. A user can dismiss
+either.
 """
 
 import datetime

@@ -1,4 +1,10 @@
-"""Turn a pending line about one of our instructions into an answer, if it is new and not outdated."""
+"""Turn a pending line about one of our instructions into an answer, if it is new and not outdated.
+
+A line is outdated if its statement is older than an answer, or than another statement that lists the
+instruction. A line without a time is also outdated by any answer of its date but a receipt. An answer's time
+is its :98a::PREP, else its arrival in the network's zone. Of several statuses, the trade shows the most
+urgent one.
+"""
 
 import datetime
 import json

@@ -1,4 +1,7 @@
-"""Read a table's order formats, for the block or for each fund's row, where a tariff depends on them."""
+"""Read a table's order formats, for the block or for each fund's row, where a tariff depends on them.
+
+A format in only the first of a trade's rows is rejected, because it may be the block's or that fund's.
+"""
 
 from collections.abc import Iterator, Sequence
 

@@ -2,6 +2,11 @@
 
 A price without a stated unit is taken as a percentage only on evidence: the message or master data names a
 bond, and the stated amounts, or else the kind of bond, leave no other reading.
+
+If the message states amounts, each must be face amount x factor x price / 100: within 1 % for a gross amount,
+and 10 % for a net amount. Master data, a bond's FIX tags, accrued interest, days accrued or a factor then
+suffice as evidence. Without amounts, the price must be from 20 to 200, and the evidence must be master data
+or a government bond's SecurityType (167).
 """
 
 from collections.abc import Iterator

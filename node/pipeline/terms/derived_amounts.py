@@ -1,6 +1,11 @@
 """Turn a fund's charges per unit or as a rate into amounts, and derive its tax and net amount.
 
 A net amount is derived only if the message's figures and the rules that cover the trade determine it.
+
+A zero under MiscFeeType (139) 2 means that there is no consumption tax, but a zero under 7 does not. With the
+tax's `level = "account"`, a fund's parts in one message are taxed together. Otherwise each part is taxed by
+itself, even with `level = "block"`. If the net amount is stated, a charge per unit or as a rate is rounded up
+or down to fit it.
 """
 
 from collections.abc import Sequence

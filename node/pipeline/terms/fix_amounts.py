@@ -1,4 +1,8 @@
-"""Interpret the amounts of a FIX message: what tag 381 covers, and whether they confirm the price."""
+"""Interpret the amounts of a FIX message: what tag 381 covers, and whether they confirm the price.
+
+A message that may be about a bond, as with a maturity date, needs PriceType (423) unless its amounts confirm
+the price: within 1 % for a gross amount, 10 % for a net amount, and 0.01 % if the price is at most 2.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

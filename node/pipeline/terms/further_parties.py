@@ -1,4 +1,9 @@
-"""Decide which fund and asset manager an MT or ISO 20022 message names, by all its fields for them."""
+"""Decide which fund and asset manager an MT or ISO 20022 message names, by all its fields for them.
+
+A buyer or seller whose BIC or code is neither a firm's nor a fund's rejects the message. Without
+`all_parties`, a setr.027 with a BlckId is a fund's message only if it has Invstr. A mapping with its own
+rules for funds or parties reads only those. `yakujo map try` does not look up the further fields.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

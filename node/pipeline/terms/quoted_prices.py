@@ -1,6 +1,10 @@
 """Find the price of a bill or bond that was dealt at a discount rate, a yield or a spread.
 
 No price is calculated from such a rate. It is the stated percentage of par, or else what the amounts give.
+
+The percentage beside the rate comes first, unless the amounts contradict it. Next is the price field itself,
+if the amounts show that it is a percentage of par. Last is the price that the amounts give, if it is from 20
+to 200 percent. Beside a yield or spread, that needs the gross amount or the accrued interest.
 """
 
 from collections import defaultdict

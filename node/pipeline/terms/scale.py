@@ -2,6 +2,9 @@
 
 Both parties can make the same error and then agree, so the matching would not find it. The same goes for
 an amount with the wrong sign or a digit too many or too few. Smaller differences become breaks.
+
+A gross amount must be within 1 % of the unit's factor, or of an ignored multiplier. A net amount or a fund's
+price may be from half to double of it.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

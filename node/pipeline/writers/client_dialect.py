@@ -2,6 +2,12 @@
 
 A client books what it reads. So a code is written only if the node would read it back as the same fund or
 security, and if the format can carry it. Otherwise the network's code stays.
+
+FIX 4.2 has a counterparty's code instead of its BIC. Later versions add a party with PartyIDSource (447) D,
+which has the LEI of a firm with neither code nor BIC. A security's code is used if the imported list has
+exactly one for the trade's date and country. FIX has the ticker in Symbol (55) and the first other code in
+SecurityID (48), and CSV has the first code beside the ISIN. A Japanese security keeps its ISIN and local
+code. MT and ISO 20022 keep BIC, LEI and ISIN, and free texts keep the network's codes.
 """
 
 import re

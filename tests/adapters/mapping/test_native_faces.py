@@ -1,4 +1,4 @@
-"""docs/integrators/sequence.md and the integrators' pages say by which messages and codes a format says what."""
+"""The integrators' pages say by which messages and codes a format says what."""
 
 import re
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from adapters.mapping.rules import RuleLevel
 from canonical.answer import AnswerStatus, Finality
 from canonical.message import CLASSES, Kind
 
-DOCS = Path(__file__).parents[3] / "docs"
+DOCS = Path(__file__).parents[3] / "docs" / "integrators"
 FOLDERS = ("fix44", "iso20022", "delimited", "mt")
 
 
@@ -37,7 +37,7 @@ def saying(folder: str, kind: Kind) -> set[str]:
 
 def test_the_sequence_names_the_messages_of_each_format():
     """A mapping that says another kind, or no longer does, changes the page too."""
-    told = {row[0].strip("`"): row[1:] for row in table("sequence.md", "## How each format says it")}
+    told = {row[0].strip("`"): row[1:] for row in table("sequence.md", "## Message types in each format")}
     assert list(told) == [kind.value for kind in CLASSES]
     for kind in CLASSES:
         for folder, cell in zip(FOLDERS, told[kind.value], strict=True):
@@ -57,7 +57,7 @@ def codes_of(level: MappingFile | RuleLevel) -> set[tuple[str, str]]:
 def test_each_request_is_one_that_the_mapping_reads():
     """Each code of a calculation request that the manual shows has a rule in the mapping."""
     for folder, page in (("fix44", "fix.md"), ("iso20022", "iso20022.md")):
-        rows = table(f"reference/{page}", "## The shared calculation")
+        rows = table(page, "## The shared calculation")
         cells = [codes(cell) for row in rows for cell in row[1:3] if cell != "–"]
         assert len(cells) >= 4
         for message, *given in cells:
@@ -68,7 +68,7 @@ def test_each_request_is_one_that_the_mapping_reads():
 
 def test_each_row_is_one_that_the_mapping_reads():
     """The page of CSV files names every code of the column that says what a row asks for."""
-    rows = table("reference/files.md", "## Rows that a client sends")
+    rows = table("tables.md", "## Rows that a client sends")
     known = {code for name, code in codes_of(mapping("delimited/allocations")) if name == "処理区分"}
     assert {code for row in rows for code in row[0].split(", ")} == known
 
@@ -83,7 +83,7 @@ def written(name: str, at: str, finality: Finality) -> dict[str, str]:
 
 def test_the_codes_of_fix_answers():
     """An engine that acts on the codes of the page acts on what the node sends."""
-    rows = table("reference/fix.md", "## Answers")
+    rows = table("fix.md", "## Answers")
     assert [codes(row[0]) for row in rows] == [[status.value] for status in AnswerStatus]
     for status, *cells in rows:
         for name, tag, cell in (("P", "87", cells[0]), ("AT", "87", cells[0]), ("AU", "940", cells[1])):
@@ -95,7 +95,7 @@ def test_the_codes_of_fix_answers():
 
 
 def test_the_codes_of_fix_answers_that_are_not_final():
-    for finality, *cells in table("reference/fix.md", "### Provisional and withdrawn answers"):
+    for finality, *cells in table("fix.md", "### Provisional and withdrawn answers"):
         for name, cell in (("P", cells[0]), ("AT", cells[0]), ("AU", cells[1])):
             constants = mapping(f"fix44/{name}").constant
             known = [c for c in constants if codes(finality)[0] in c.where.get("finality", ())]
@@ -103,7 +103,7 @@ def test_the_codes_of_fix_answers_that_are_not_final():
 
 
 def test_the_words_of_csv_answers():
-    rows = table("reference/files.md", "## Answers")
+    rows = table("tables.md", "## Answers")
     for column, finality in ((1, Finality.FINAL), (2, Finality.PROVISIONAL)):
         told = {codes(row[0])[0]: row[column] for row in rows}
         assert told == written("delimited/result", "結果", finality)
@@ -120,7 +120,7 @@ def iso_statuses(status: str) -> Iterator[tuple[str, str]]:
 
 
 def test_the_elements_of_iso_20022_answers():
-    rows = table("reference/iso20022.md", "## Answers")
+    rows = table("iso20022.md", "## Answers")
     assert [status for row in rows for status in codes(row[0])] == [status.value for status in AnswerStatus]
     for statuses, cell in rows:
         for status in codes(statuses):

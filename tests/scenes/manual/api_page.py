@@ -11,7 +11,7 @@ from scenes.nodes.api_scene import ApiDaemon
 from scenes.nodes.running_node import free_ports, until
 
 REFERENCE = Path(__file__).parents[3] / "docs" / "integrators" / "api.md"
-PAGE = REFERENCE.parent / "conversations" / "api.md"
+PAGE = REFERENCE.parents[1] / "appendix" / "conversations" / "api.md"
 BLOCK = re.compile(r"^```(sh|json)\n(.*?)^```\n", re.DOTALL | re.MULTILINE)
 
 

@@ -3,6 +3,10 @@
 For example, A1 waits for the fund code GROWTH, and its sender then sends A2 with F2. Once GROWTH is an
 alias of F2, A1 would be a second trade. Nobody chooses the waiting messages that go on, so this test is
 narrower than that for rejected ones: equal slices and the funds of one block must all pass.
+
+The new message must have the same deal, funds and quantities, known codes, and no other order number. With
+the same order number, it waits behind the old one instead. Prices and block names are not compared. The
+rejection cites the new message, even if that has since been amended or cancelled.
 """
 
 import sqlite3

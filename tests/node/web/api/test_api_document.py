@@ -56,7 +56,7 @@ def test_every_reference_leads_somewhere():
 
 def test_the_page_names_every_path():
     """A practitioner finds each in docs/integrators/api.md."""
-    page = (DOCS / "reference" / "api.md").read_text(encoding="utf-8")
+    page = (DOCS / "integrators" / "api.md").read_text(encoding="utf-8")
     for path in build_openapi()["paths"]:
         assert path.partition("{")[0] in page, path
 
