@@ -61,18 +61,18 @@ class DocumentFormat(Protocol):
 
 
 class DocumentLayout(BaseModel):
-    """The location of the messages in one kind of JSON or XML document.
-
-    name: what a message is called in NativeMessage.message. messages: the place of the one message or of the
-    list of them; or a table of several, each with the name of its messages.
-    encoding: of what goes out. What comes in may be in any.
-    """
+    """The location of the messages in one kind of JSON or XML document."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: Name
+    """The native message type. The default is the mapping's `message`."""
     messages: str | dict[Name, str] = ""
+    """The place of the messages, from the root on. XML requires it, and JSON defaults to the whole document.
+    For several kinds, give a table such as `{ orders = "Batch/Order" }`, with the names of the client's
+    `[reads]`."""
     encoding: Literal["utf-8", "cp932", "euc_jp"] = "utf-8"
+    """The encoding of files that the node writes. XML declares `cp932` as Shift_JIS."""
 
     @cached_property
     def places(self) -> Mapping[Place, str]:

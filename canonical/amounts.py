@@ -166,14 +166,15 @@ Currency = Annotated[str, _KnownCurrency()]
 
 
 class Price(Canonical):
-    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74).
-
-    value: has at most ten decimals before matching/6. A 512th of a percent needs eleven.
-    """
+    """A price per unit."""
 
     value: UnitPrice
+    """More than 0, with up to 18 digits. Of these, 12 may be decimals, and 10 before matching/6. A 512th of a
+    percent needs 11."""
     currency: Currency
+    """An ISO 4217 code."""
     decimals: Annotated[int, Field(ge=0, le=10)] | None = None
+    """To how many decimals the price was rounded, if the sender says so: AvgPxPrecision (74) in FIX."""
 
 
 class Money(Canonical):
@@ -181,6 +182,7 @@ class Money(Canonical):
 
     amount: Amount
     currency: Currency
+    """An ISO 4217 code."""
 
     @model_validator(mode="after")
     def _whole_minor_units(self) -> "Money":
@@ -237,13 +239,11 @@ LATER_FEE_KINDS = frozenset(
 
 
 class Fee(Canonical):
-    """One fee or tax besides commission and consumption tax (VAT, GST).
-
-    charge: from matching/6 on, negative if it is credited to the investor.
-    """
+    """One fee or tax besides commission and consumption tax (VAT, GST)."""
 
     kind: FeeKind
     charge: SignedCharge
+    """From matching/6 on, the amount is negative if it is credited to the fund."""
 
 
 Fees = Annotated[tuple[Fee, ...], Field(max_length=FEES_MAX)]

@@ -93,85 +93,93 @@ class _Told(Canonical):
 
 
 class FundAnswer(_Told):
-    """The status of one fund in an answer. reason: the first field that differs; empty if none.
-
-    unaffirmed: the differences that prevent automatic affirmation by the agreed rules; empty if none.
-    awaits: the third party whose affirmation is still missing, once both sides agree.
-    theirs: the references of the counterparty's messages that the status is based on.
-    uti: the fund's unique trade identifier; None until the trade has both sides.
-    text_ja: the differences and their causes in Japanese; empty if there are none.
-    """
+    """The status of one fund in an answer."""
 
     account: FundAccount
     reference: Reference | None = None
+    """The receiver's own reference for this fund."""
     uti: Uti | None = None
+    """The unique trade identifier of the fund's trade, once it has both sides."""
     status: ComponentStatus
     reason: str = ""
+    """The first field that differs."""
     differences: tuple[Difference, ...] = ()
     unaffirmed: tuple[Difference, ...] = ()
+    """The differences from the agreed rules that prevent automatic affirmation."""
     awaits: Awaited | None = None
+    """Whose affirmation is missing although both sides agree on the fund."""
     theirs: tuple[Reference, ...] = ()
+    """The references of the counterparty's messages that the status is based on."""
     text: str = ""
+    """The fund's status in words."""
     text_ja: str = ""
+    """The differences and their causes in Japanese. Empty if there are none."""
 
 
 class FundCalculation(_Told):
-    """One fund's figures as calculated by the agreed rules. working: the steps, as text.
-
-    id: unique, like an answer's. reference: the recipient's own reference for the fund.
-    """
+    """One fund's figures as calculated by the agreed rules."""
 
     id: Annotated[str, Field(max_length=ID_CHARACTERS_MAX)]
+    """Unique, like the id of an answer."""
     figures: FundFigures
     text: str
+    """The figures in words."""
     working: str
+    """How the figures were computed, in words."""
     reference: Reference | None = None
+    """The receiver's own reference for this fund."""
 
 
 class Answer(_Told):
-    """The status reported to a client for one raw message, which may hold several canonical messages.
-
-    id: unique per answer to one side, safe as a file name. outcome: the id of the outcome that it reports.
-    to: the canonical messages that are answered; in an allegement, the counterparty's messages.
-    awaits: the third party whose affirmation is still missing, once both sides agree.
-    cancels: the earlier message that `to` has cancelled; None if that gets its own answer.
-    theirs: the references of the counterparty's messages that the status is based on; while the counterparty
-    requests a change, those of the requests to respond to.
-    trade_date: of the trade, if known. terms: of the alleged or calculated trade; otherwise None.
-    block, links: of the alleged trade; otherwise None or empty.
-    partner: the probable counterpart of an unmatched trade; None if there is none.
-    reason: the canonical name of the first differing field, or the first problem's rule; empty if none.
-    text_ja: the differences and their causes in Japanese; empty if there are none.
-    summary, summary_ja: the texts without those of the funds, for formats that report each fund separately.
-    calculation: the trade as calculated by the agreed rules, if reported; omitted for a message that covers
-    only funds which the calculation lacks. calculated: the same for each fund.
-    finality: final unless changed by `with_finality`, which also prefixes every text.
-    """
+    """The status reported to a client for one raw message, which may hold several canonical messages."""
 
     id: Annotated[str, Field(max_length=ID_CHARACTERS_MAX)]
+    """Unique for each answer to one side, and safe as a file name. A provisional answer has the id of the
+    final one with `-p` at its end, and a withdrawn one with `-w`."""
     outcome: str
+    """The `id` of the receipt, rejection or result."""
     to: Annotated[tuple[Source, ...], Field(min_length=1)]
+    """The messages that are answered. With status `alleged`, those of the counterparty."""
     status: AnswerStatus
     awaits: Awaited | None = None
+    """Whose affirmation is missing although both sides agree on the trade."""
     cancels: Reference | None = None
+    """The receiver's earlier message that was cancelled, unless that message gets an answer of its own."""
     theirs: tuple[Reference, ...] = ()
+    """The references of the counterparty's messages that the status is based on. While the counterparty
+    requests a change, they are those of the requests to respond to."""
     trade: str = ""
+    """The trade's id, empty before there is one."""
     trade_date: date | None = None
     reason: str = ""
+    """The first field that differs, or the `rule` of the first problem."""
     differences: tuple[Difference, ...] = ()
+    """The differences in the block trade."""
     funds: tuple[FundAnswer, ...] = ()
     problems: tuple[Problem, ...] = ()
+    """The reasons for a rejection."""
     text: str = ""
+    """The whole answer in words."""
     text_ja: str = ""
+    """The differences and their causes in Japanese. Empty if there are none."""
     summary: str = ""
+    """`text` without the texts of the funds, for formats that report each fund separately."""
     summary_ja: str = ""
+    """`text_ja` without the texts of the funds."""
     calculation: Calculation | None = None
+    """The figures under the agreed rules, if they are reported and cover a fund of the message."""
     calculated: tuple[FundCalculation, ...] = ()
+    """The calculation for each fund of the message."""
     finality: Finality = Finality.FINAL
+    """Whether both sides' nodes have confirmed the result. If not, every text begins by saying so."""
     terms: Terms | None = None
+    """The terms of a calculated or alleged trade."""
     block: BlockFigures | None = None
+    """With status `alleged`: the counterparty's block trade."""
     links: Links = ()
+    """With status `alleged`: references to find the trade by."""
     partner: Partner | None = None
+    """The probable counterpart of an unmatched trade."""
 
 
 def answers(

@@ -22,15 +22,15 @@ class ChainRole(Term):
 
 
 class ChainParty(Canonical):
-    """One party of a chain, with its account at the party before it. The agent's is at the depository.
-
-    party: a BIC, a code as "SCHEME/number", or a name. None for an owner that is the trading firm or its
-    fund, and for an agent that has only a participant number.
-    """
+    """One party in the chain from the settlement agent to the owner of the securities."""
 
     role: ChainRole
+    """The parties of a chain are in the order of these roles."""
     party: Reference | None = None
+    """A BIC, a code as `SCHEME/number`, or a name. Absent for an owner that is the trading firm or its fund,
+    and for an agent that has only a participant number."""
     account: Reference | None = None
+    """The party's account at the party before it. The agent's account is at the depository."""
 
 
 Chain = Annotated[tuple[ChainParty, ...], Field(min_length=1, max_length=INTERMEDIARIES_MAX + 3)]

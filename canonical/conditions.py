@@ -44,7 +44,9 @@ class CarriedField(Canonical):
     """
 
     name: Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]{0,34}$")]
+    """Up to 35 of `a` to `z`, digits and `_`, beginning with a letter. An example is `clearing_place`."""
     code: Annotated[str, Field(pattern=r"^[!-~]([ -~]{0,62}[!-~])?$")]
+    """Up to 64 printable ASCII characters without a space at either end, such as a BIC."""
 
 
 def sort_carried(fields: Iterable[CarriedField]) -> tuple[CarriedField, ...]:
@@ -58,34 +60,59 @@ CarriedFields = Annotated[
 
 
 class Conditions(Canonical):
-    """The conditions that one side states for a fund. The comments name the MT fields."""
+    """The settlement conditions that one side states for a fund.
+
+    A field with an MT qualifier holds ISO 15022 indicators: four characters, or `SCHEME/CODE`. The fields up
+    to `carried` are for the author's own instruction. Those from `trade` on are for both instructions.
+    """
 
     # For the author's own instruction.
     do_not_instruct: bool | None = None  # SETG//NOGE
+    """The author's instruction is not sent."""
     hold: bool | None = None  # 23G PREA: the instruction matches, and settles only after its release
+    """The author's instruction is sent on hold, so that it matches but does not settle yet."""
     safekeeping_place: SafekeepingPlace | None = None  # 94F SAFE
-    borrowing: Indicator | None = None  # BORR
-    standing_fx: Indicator | None = None  # FXCX
-    carried: CarriedFields | None = None  # always None before matching/8
+    """The place of safekeeping as `TYPE/BIC`. The type is `CUST`, `ICSD`, `NCSD` or `SHHE`."""
+    borrowing: Indicator | None = None
+    """Securities borrowing (BORR)."""
+    standing_fx: Indicator | None = None
+    """The standing instruction for foreign exchange (FXCX)."""
+    carried: CarriedFields | None = None
+    """Further values for the author's instruction, sorted by name and code, each once. From matching/8 on."""
 
     # One side's statement is enough, and a difference is no break.
-    partial_settlement: Literal["PART", "NPAR", "PARC", "PARQ"] | None = None  # STCO
+    partial_settlement: Literal["PART", "NPAR", "PARC", "PARQ"] | None = None
+    """Whether the trade may settle in parts (STCO)."""
     short_sale: Literal["short", "short_exempt"] | None = None
+    """Marks a short sale."""
 
     # Terms of the trade, for both instructions.
-    trade: Indicators | None = None  # TTCO: ex and cum, guaranteed delivery
-    delivery: Indicators | None = None  # STCO: physical delivery, no market claim
-    transaction: Indicator | None = None  # SETR: placement, issue, subscription, redemption
-    stamp_duty: Indicator | None = None  # STAM
-    ownership_change: Indicator | None = None  # BENE
-    registration: Indicator | None = None  # REGT
-    restriction: Indicator | None = None  # REST
-    gross_settlement: Indicator | None = None  # RTGS
-    cash_system: Indicator | None = None  # CASY
-    settlement_system: Indicator | None = None  # SETS
-    netting: Indicator | None = None  # NETT
-    central_counterparty: Indicator | None = None  # CCPT
-    guarantee_letter: Indicator | None = None  # LEOG
+    trade: Indicators | None = None
+    """Trade conditions, such as ex, cum or guaranteed delivery (TTCO)."""
+    delivery: Indicators | None = None
+    """Settlement conditions, such as physical delivery or no market claim (STCO)."""
+    transaction: Indicator | None = None
+    """The type of transaction, such as placement, issue, subscription or redemption (SETR)."""
+    stamp_duty: Indicator | None = None
+    """The stamp duty status (STAM)."""
+    ownership_change: Indicator | None = None
+    """Whether the beneficial owner changes (BENE)."""
+    registration: Indicator | None = None
+    """Whether the securities are to be registered (REGT)."""
+    restriction: Indicator | None = None
+    """Legal restrictions (REST)."""
+    gross_settlement: Indicator | None = None
+    """Real-time gross settlement (RTGS)."""
+    cash_system: Indicator | None = None
+    """The cash settlement system (CASY)."""
+    settlement_system: Indicator | None = None
+    """The settlement system or method (SETS)."""
+    netting: Indicator | None = None
+    """Eligibility for netting (NETT)."""
+    central_counterparty: Indicator | None = None
+    """Eligibility for a central counterparty (CCPT)."""
+    guarantee_letter: Indicator | None = None
+    """Whether a letter of guarantee is accepted (LEOG)."""
 
 
 NO_CONDITIONS: Final = Conditions()

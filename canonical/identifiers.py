@@ -128,17 +128,20 @@ def short_form(identifier: str) -> str:
 
 
 class LocalCode(Canonical):
-    """A code that its issuer gives meaning to. issuer: an institution's or a system's name, "JASDEC"."""
+    """A firm's code in the numbering of an institution or system."""
 
     code: Code
     issuer: Code
+    """Who defines the code, such as TSE."""
 
 
 class Party(Canonical):
     """A firm by one or more of its identifiers."""
 
     lei: Lei | None = None
+    """The legal entity identifier (ISO 17442)."""
     bic: Bic | None = None
+    """A BIC of 8 or 11 characters."""
     local: LocalCode | None = None
 
     @model_validator(mode="after")
@@ -158,24 +161,27 @@ class SecurityScheme(Term):
 
 
 class SecurityCode(Canonical):
-    """A code other than the ISIN. market: the MIC or country in which a local code or ticker is valid."""
+    """A code other than the ISIN."""
 
     scheme: SecurityScheme
     code: Code
     market: Annotated[str, Field(pattern=r"^([A-Z]{2}|[A-Z0-9]{4})$")] | None = None
+    """The MIC or country in which a local code or ticker is valid. The default is the trade's market."""
 
 
 class Instrument(Canonical):
     """A security by ISIN or, where the client has no ISIN, by its Japanese local code or other codes.
 
-    codes: the sender's node resolves them to the ISIN. They never go on the ledger.
+    At least one of the fields is required.
     """
 
     isin: Isin | None = None
     japan_code: Annotated[str, AfterValidator(_japan)] | None = None
+    """The Japanese securities code, such as 7203 or 130A."""
     codes: Annotated[tuple[SecurityCode, ...], Field(min_length=1, max_length=SECURITY_CODES_MAX)] | None = (
         None
     )
+    """The sender's node resolves them to the ISIN. They never go on the ledger."""
 
     @model_validator(mode="after")
     def _identified(self) -> "Instrument":
@@ -199,6 +205,7 @@ class FundAccount(Canonical):
 
     code: Code
     scheme: AccountScheme = AccountScheme.PROPRIETARY
+    """Who has issued the code. A `proprietary` code is agreed between the two sides."""
 
 
 class LinkKind(Term):
@@ -222,6 +229,9 @@ class Link(Canonical):
     """A typed reference, such as an order id, by which a message is paired with the counterparty's."""
 
     kind: LinkKind
+    """`common` is a number that both sides know. From matching/8 on, `unowned_from_broker` or
+    `unowned_from_investor` can accompany an equal `client_order`. It says which side has stated that order
+    number, and that the number may be either firm's."""
     value: Reference
 
 

@@ -1,7 +1,7 @@
 """The canonical messages: one class per kind, joined in a discriminated union.
 
-The table in docs/integrators/sequence.md shows who sends each kind, and when. `author` is the role that may send it; None
-if either may.
+The table in docs/integrators/sequence.md shows who sends each kind, and when. `author` is the role that
+may send it; None if either may.
 """
 
 from datetime import date, time
@@ -68,38 +68,38 @@ class CapacityShare(Canonical):
 
     capacity: Capacity
     quantity: Quantity
+    """How much the broker traded in this capacity."""
 
 
 class Said(Canonical):
-    """The fields common to all canonical messages.
-
-    reference: the author's own, unique per author and kind for ever.
-    replaces: the reference of the author's earlier message that this one replaces, together with all other
-    messages from the same raw message.
-    links: the identifiers by which the two sides' messages are paired.
-    """
+    """The fields common to all canonical messages."""
 
     author: ClassVar[Role | None] = None
 
     reference: Reference
+    """The author's own reference. It is used only once for each kind of message and relationship."""
     broker: Party
+    """The broker. On the ledger it always has its LEI."""
     investor: Party
+    """The asset manager. On the ledger it always has its LEI."""
     replaces: Reference | None = None
+    """The reference of the author's earlier message that this one replaces. All other canonical messages from
+    the same client message are replaced with it."""
     links: Links = ()
+    """References to the order, block or execution, by which the two sides' messages are paired."""
     remarks: Remarks | None = None
+    """Free text, which may have line feeds."""
 
 
 class ExecutionNotice(Said):
-    """Step 1: the broker reports the executed block.
-
-    settlement: the broker's details and conditions for all funds; always None before matching/6.
-    """
+    """Step 1: the broker reports the executed block."""
 
     author = Role.BROKER
     kind: Literal[Kind.EXECUTION_NOTICE] = Kind.EXECUTION_NOTICE
     terms: Terms
     block: BlockFigures
     settlement: Settlement | None = None
+    """The broker's settlement details and conditions for all funds. From matching/6 on."""
     as_stated: AsStated | None = None
 
 
@@ -109,7 +109,9 @@ class BlockResponse(Said):
     author = Role.INVESTOR
     kind: Literal[Kind.BLOCK_RESPONSE] = Kind.BLOCK_RESPONSE
     answers: Reference
+    """The reference of the broker's execution notice."""
     agreed: bool
+    """True accepts the block trade, and false rejects it."""
 
 
 class AllocationInstruction(Said):
@@ -120,6 +122,7 @@ class AllocationInstruction(Said):
     terms: Terms
     block: BlockFigures
     allocations: Allocations
+    """The quantity of each fund."""
     as_stated: AsStated | None = None
 
     @model_validator(mode="after")
@@ -135,8 +138,11 @@ class AllocationResponse(Said):
     author = Role.BROKER
     kind: Literal[Kind.ALLOCATION_RESPONSE] = Kind.ALLOCATION_RESPONSE
     answers: Reference
+    """The reference of the asset manager's allocation."""
     agreed: bool
+    """True accepts the allocation, and false rejects it."""
     refused_accounts: Annotated[tuple[FundAccount, ...], Field(max_length=FUNDS_MAX)] = ()
+    """The funds whose allocation is rejected. A rejection without any is for all funds."""
 
     @model_validator(mode="after")
     def _refuses_or_agrees(self) -> "AllocationResponse":
@@ -149,11 +155,13 @@ class AllocationResponse(Said):
 
 
 class _Figures(Said):
-    """Amounts per fund. block: None if single funds are confirmed (FIX AK); else the funds add up to it."""
+    """Amounts per fund."""
 
     terms: Terms
     block: BlockFigures | None = None
+    """The block trade, to which the funds add up. A message about single funds, such as FIX AK, omits it."""
     funds: Funds
+    """The amounts of each fund."""
     as_stated: AsStated | None = None
 
     @model_validator(mode="after")
@@ -175,17 +183,14 @@ class _Figures(Said):
 
 
 class Confirmation(_Figures):
-    """Step 5: the broker's figures per fund.
-
-    capacities: the quantity traded in each capacity, if there are several. Always None before matching/3:
-    older nodes do not know the field.
-    """
+    """Step 5: the broker's figures per fund."""
 
     author = Role.BROKER
     kind: Literal[Kind.CONFIRMATION] = Kind.CONFIRMATION
     capacities: (
         Annotated[tuple[CapacityShare, ...], Field(min_length=1, max_length=CAPACITIES_MAX)] | None
     ) = None
+    """How much the broker traded in each capacity. Absent for a plain agency trade. From matching/3 on."""
 
 
 class InvestorCalculation(_Figures):
@@ -196,56 +201,52 @@ class InvestorCalculation(_Figures):
 
 
 class Affirmation(Said):
-    """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
-
-    answers: the reference of the confirmation. account: the one fund concerned; None for all.
-    """
+    """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks."""
 
     author = Role.INVESTOR
     kind: Literal[Kind.AFFIRMATION] = Kind.AFFIRMATION
     answers: Reference
+    """The reference of the broker's confirmation."""
     account: FundAccount | None = None
+    """The one fund that is affirmed or rejected. Without it, the message is for all funds."""
     affirmed: bool
+    """True affirms the figures, and false rejects them."""
 
 
 class Cancellation(Said):
-    """Step 8: cancels the author's messages of every kind that have the reference `cancels`.
-
-    account: the one fund to cancel; None for all. Always None before matching/3: older nodes do not know the
-    field.
-    cancels_earlier: from matching/8 on, if `cancels` is a pending amendment, this cancels what that amends
-    too. Otherwise it only withdraws the amendment.
-    """
+    """Step 8: cancels the author's messages of every kind that have the reference `cancels`."""
 
     kind: Literal[Kind.CANCELLATION] = Kind.CANCELLATION
     cancels: Reference
+    """The reference of the author's message that is cancelled."""
     account: FundAccount | None = None
+    """The one fund to cancel. Without it, all funds are cancelled. From matching/3 on."""
     cancels_earlier: bool | None = None
+    """Applies if `cancels` is a pending amendment. If true, the message that it amends is cancelled too.
+    Otherwise only the amendment is withdrawn. From matching/8 on."""
 
 
 class ChangeResponse(Said):
-    """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
-
-    answers: the reference of the counterparty's cancellation or replacement. Accepting a replacement that has
-    all figures adopts them as the author's own.
-    """
+    """Step 9: accepts or rejects a change that the counterparty requested after match agreed."""
 
     kind: Literal[Kind.CHANGE_RESPONSE] = Kind.CHANGE_RESPONSE
     answers: Reference
+    """The reference of the counterparty's cancellation or replacement."""
     agreed: bool
+    """True accepts the change. Accepting a replacement that has all figures makes them the author's own."""
 
 
 class CalculationRequest(Said):
-    """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own.
-
-    about: the reference of either side's message about the trade. net: the total of all funds as the author
-    saw it: a calculation that now gives another total is not adopted.
-    """
+    """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own."""
 
     kind: Literal[Kind.CALCULATION_REQUEST] = Kind.CALCULATION_REQUEST
     about: Reference
+    """The reference of any message about the trade, of either side."""
     adopts: bool = False
+    """Whether the author adopts the calculation as its own figures, or only asks for it."""
     net: Money | None = None
+    """With `adopts`, the net amount of all funds that the author has seen. The request is rejected if the
+    calculation gives another amount."""
 
     @model_validator(mode="after")
     def _seen_before_adopted(self) -> "CalculationRequest":
@@ -256,41 +257,41 @@ class CalculationRequest(Said):
 
 
 class Rematch(Canonical):
-    """The new rules that a reminder applies to open trades, from matching/8 on.
-
-    rules_position: of their last signature on the ledger. sent_at: the sender's clock, in seconds since 1970.
-    """
+    """The new rules that a reminder applies to open trades, from matching/8 on."""
 
     rules_position: Annotated[int, Field(ge=1, lt=2**63)]
+    """The ledger position of the rules' last signature."""
     sent_at: Annotated[int, Field(ge=0, lt=2**37)] = 0
+    """The sending node's clock, in seconds since 1970."""
 
 
 class Reminder(Said):
-    """Step 11: a deadline has passed, so open trades are reported again. Sent by a node, not a client.
-
-    trade_date, deadline: by the market's clock. market: its name; None for trades without a market, which use
-    the network's clock, and always before matching/4. after: where the previous reminder ended, empty at
-    first: each covers a limited number of trades. rematch: set if no deadline has passed, but rules were
-    signed. The open trades of all markets are then compared again, and `deadline` is not read.
-    """
+    """Step 11: a deadline has passed, so open trades are reported again. Sent by a node, not a client."""
 
     kind: Literal[Kind.REMINDER] = Kind.REMINDER
     trade_date: date
+    """The trade date whose open trades are reported."""
     deadline: time
+    """The deadline that has passed, by the market's clock."""
     after: Annotated[str, Field(pattern=r"^([0-7]{16}[0-9a-f]{16})?$")] = ""
+    """Where the previous reminder ended, since each covers a limited number of trades. Empty in the first."""
     market: Code | None = None
+    """The market whose deadline has passed. Without it, the deadline is the network's. From matching/4 on."""
     rematch: Rematch | None = None
+    """Set if no deadline has passed, but rules were signed. The open trades of all markets are then compared
+    again, and `deadline` is not read. From matching/8 on."""
 
 
 class TrustBankAffirmation(Affirmation):
     """Step 12: the investor's trust bank affirms or rejects the broker's figures, giving reasons in remarks.
 
-    It adds to the investor's own affirmation and never replaces it. parts: from matching/6 on, the ids of the
-    agreed parts that it is about, if the broker's figures stand in its consent or adoption.
+    It adds to the investor's own affirmation and never replaces it.
     """
 
     kind: Literal[Kind.TRUST_BANK_AFFIRMATION] = Kind.TRUST_BANK_AFFIRMATION  # type: ignore[assignment] # its own
     parts: Annotated[tuple[Reference, ...], Field(min_length=1, max_length=FUNDS_MAX)] | None = None
+    """The ids of the affirmed AgreedParts, if the broker gave its figures by consenting to a change or by
+    adopting the calculation. Only a node sets it. From matching/6 on."""
 
 
 NODE_KINDS = (Kind.REMINDER,)

@@ -19,48 +19,70 @@ PROBLEMS_PER_MESSAGE_MAX = 100
 class Rule(StrEnum):
     """The rule that was broken. A closed list: every format maps it to its own reason codes."""
 
-    UNDECODABLE = "undecodable"  # the bytes are not what the format or the character set says
-    TOO_LARGE = "too_large"  # bytes, rows, fields, depth: over a limit
+    UNDECODABLE = "undecodable"
+    """The bytes are not of the format or character set."""
+    TOO_LARGE = "too_large"
+    """There are more bytes, rows, fields, levels or funds than allowed."""
     EMPTY = "empty"
-    STRUCTURE = "structure"  # framing, order, counts, well-formedness
+    """The file or message is empty."""
+    STRUCTURE = "structure"
+    """Framing, order or counts are wrong."""
     REQUIRED = "required"
+    """A value is missing."""
     UNKNOWN_FIELD = "unknown_field"
-    UNKNOWN_CODE = "unknown_code"  # not in the code table
-    MALFORMED = "malformed"  # not a number, a date, an identifier …
+    """The layout does not define this field."""
+    UNKNOWN_CODE = "unknown_code"
+    """The code is not in the mapping's table, or is not an ISO 4217 currency."""
+    MALFORMED = "malformed"
+    """The text is not a valid number, date or identifier, or has control characters."""
     CHECK_DIGIT = "check_digit"
-    OUT_OF_RANGE = "out_of_range"  # negative, zero, too many digits
-    DECIMALS = "decimals"  # more decimals than the currency has minor units
-    DATE_ORDER = "date_order"  # settlement before trade date
-    SUM = "sum"  # parts do not add up to the whole
+    """An LEI or ISIN has wrong check digits."""
+    OUT_OF_RANGE = "out_of_range"
+    """The number is zero or negative, or has too many digits."""
+    DECIMALS = "decimals"
+    """The number has more decimals than allowed. Yen have none."""
+    DATE_ORDER = "date_order"
+    """The settlement date is before the trade date."""
+    SUM = "sum"
+    """Parts do not add up."""
     UNKNOWN_SENDER = "unknown_sender"
+    """The network does not know the sender."""
     UNKNOWN_PARTY = "unknown_party"
+    """The network does not know the firm."""
     UNKNOWN_INSTRUMENT = "unknown_instrument"
+    """The network does not know the security."""
     UNKNOWN_ACCOUNT = "unknown_account"
+    """The network does not know the fund."""
     UNKNOWN_REFERENCE = "unknown_reference"
-    DUPLICATE = "duplicate"  # same reference, same content: done once
-    REUSED_REFERENCE = "reused_reference"  # same reference, other content
-    NOT_ALLOWED = "not_allowed"  # wrong author, wrong state, no relationship
-    UNSUPPORTED = "unsupported"  # a message, version or feature that is not handled
-    UNAVAILABLE = "unavailable"  # nothing is wrong with it: the service provider cannot take it now
+    """No earlier message has the cited reference."""
+    DUPLICATE = "duplicate"
+    """The same message was received before, or an account is given twice."""
+    REUSED_REFERENCE = "reused_reference"
+    """The reference was used with other content."""
+    NOT_ALLOWED = "not_allowed"
+    """The sender's role, its relationships or the trade's state do not allow the message."""
+    UNSUPPORTED = "unsupported"
+    """The node does not handle this message, version or feature."""
+    UNAVAILABLE = "unavailable"
+    """Nothing is wrong with the message, but the service provider cannot accept it now. Send it again later,
+    or through another provider."""
 
 
 class Problem(Canonical):
-    """One thing wrong with one field.
-
-    field: the place as the sender knows it: "78[2]/80", "数量", "TradDtls/DealPric/Val/Amt".
-    value: what stood there, shortened; empty where nothing did.
-    rule: the rule broken.
-    text: what is wrong and what to do, in one sentence.
-    path: the canonical place, "funds.1.net"; empty where there is none.
-    line: the line of a file, from 1; None where there are no lines.
-    """
+    """One thing wrong with one field."""
 
     field: str = Field(max_length=256)
+    """The field as the sender knows it, such as `78[2]/80`, `数量` or `TradDtls/DealPric/Val/Amt`."""
     value: str = Field(default="", max_length=VALUE_CHARACTERS_MAX)
+    """The field's content, shortened. Empty if it had none."""
     rule: Rule
+    """The rule that the field breaks."""
     text: str = Field(max_length=512)
+    """What is wrong and what to do."""
     path: str = Field(default="", max_length=256)
+    """The field in the canonical layout, such as `funds.1.net`. Empty if there is none."""
     line: int | None = Field(default=None, ge=1)
+    """The line of the file, counted from 1."""
 
 
 def shortened(value: str) -> str:

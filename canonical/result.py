@@ -64,26 +64,31 @@ class Awaited(Term):
 
 
 class Difference(Canonical):
-    """One field in which the two sides differ. A value is empty if that side has stated none.
-
-    tolerance: the one allowed; None if they had to be equal. within: they match nevertheless; holds: the
-    figure that then applies. calculated_for: the side that stated no figure, for which the shared calculation
-    is used. refused_by: the party that rejects the figures, if not the investor.
-    explanation, explanation_ja: the cause in English and Japanese; set only in answers.
-    expected: from matching/6 on, the sides match on a value, but the rest of the trade gives this one.
-    """
+    """One field in which the two sides differ."""
 
     field: str
+    """The name of the field that differs."""
     broker: str
+    """The broker's value. Empty if it has stated none."""
     investor: str
+    """The asset manager's value. Empty if it has stated none."""
     tolerance: Tolerance | None = None
+    """The deviation that the rules allow. Absent if the values must be equal."""
     within: bool = False
+    """Whether the values match although they differ."""
     holds: str = ""
+    """The figure that settles if `within` is true."""
     calculated_for: Role | None = None
+    """The side that gave no figure, so the calculated one is used."""
     refused_by: Awaited | None = None
+    """Who has rejected the figures, if it was neither side."""
     explanation: str = ""
+    """Why the values differ, in English. Only answers have it."""
     explanation_ja: str = ""
+    """The explanation in Japanese."""
     expected: str | None = None
+    """Set if both sides state a value that contradicts the rest of the trade. It is the value that the other
+    figures give. From matching/6 on."""
 
 
 def parting(differences: tuple[Difference, ...]) -> tuple[Difference, ...]:
@@ -105,183 +110,198 @@ _EXPLANATORY = (*BondCompared.model_fields, *SecondCurrencyCompared.model_fields
 
 
 class Waiting(Canonical):
-    """The missing third-party affirmation of a trade on which both sides agree.
-
-    of: the awaited party. until: the next deadline of the trade date; None if none is left.
-    """
+    """The missing third-party affirmation of a trade on which both sides agree."""
 
     of: Awaited
+    """The party whose affirmation is missing."""
     until: time | None = None
+    """The next deadline of the trade date. Absent if all have passed."""
 
 
 class Allocated(Canonical):
-    """The quantity of a block that the investor has allocated so far. block: the total quantity."""
+    """The quantity of a block that the investor has allocated so far."""
 
     quantity: Quantity
+    """The quantity of the funds that the asset manager has named."""
     block: Quantity
+    """The quantity of the broker's block trade."""
 
 
 class BlockState(Canonical):
     """The matching state of a block: status, differences, and the messages they are based on."""
 
     status: Status
+    """The status of the block trade."""
     differences: tuple[Difference, ...] = ()
     sources: tuple[Source, ...] = ()
+    """The messages that the status is based on."""
 
 
 class FundState(Canonical):
-    """The matching state of one fund: status, differences, and the messages they are based on.
-
-    unaffirmed: the broker's figures that differ from the agreed rules and so prevent automatic affirmation:
-    the investor must affirm the fund.
-    broker_reference, investor_reference: each side's own reference for this allocation, if it gave one.
-    awaits: the third party whose affirmation is still missing.
-    """
+    """The matching state of one fund: status, differences, and the messages they are based on."""
 
     account: FundAccount
     status: Status
     differences: tuple[Difference, ...] = ()
     unaffirmed: tuple[Difference, ...] = ()
+    """The broker's figures that the rules do not reproduce, so that the asset manager must affirm the fund
+    itself. The result's own `unaffirmed` explains why."""
     sources: tuple[Source, ...] = ()
     broker_reference: Reference | None = None
+    """The broker's own reference for this fund."""
     investor_reference: Reference | None = None
+    """The asset manager's own reference for this fund."""
     awaits: Awaited | None = None
+    """Whose affirmation is missing although both sides agree on the fund."""
 
 
 DIFFERENCES_MAX = 20
 
 
 class DraftDifference(Canonical):
-    """A field in which the two firms' pending changes differ. account: its fund; None for the block."""
+    """A field in which the two firms' pending changes differ."""
 
     account: FundAccount | None = None
+    """The fund. Absent for a difference in the block trade."""
     difference: Difference
+    """The two firms' pending values."""
 
 
 class ChangeState(Canonical):
-    """A change that one side requested after match agreed, and its state.
-
-    by: the requesting side. cancels: it cancels all of its messages; otherwise it replaces or cancels a part.
-    refused: the counterparty has rejected the request.
-    differences: from matching/8 on, set if the counterparty has a pending change too: the first 20 between
-    the two. It is empty if one of them cancels the trade, or lacks only a fund or an affirmation.
-    """
+    """A change that one side requested after match agreed, and its state."""
 
     by: Role
+    """The side that asks."""
     cancels: bool
+    """True if the side cancels the whole trade. Otherwise it replaces or cancels a part."""
     refused: bool = False
+    """Whether the counterparty has rejected the request."""
     differences: tuple[DraftDifference, ...] | None = None
+    """If both firms have a pending change, the first 20 differences between the two. Empty if one of them
+    cancels the trade, or lacks only a fund or an affirmation. From matching/8 on."""
 
 
 class Deadline(Canonical):
-    """A deadline on the trade date, by the market's clock, or the network's if market is None.
-
-    number, of: its position from 1, and the number of deadlines.
-    """
+    """A deadline on the trade date."""
 
     at: time
+    """The time by the market's clock, or by the network's if there is no `market`."""
     number: Annotated[int, Field(ge=1)]
+    """Which of the day's deadlines this is, counted from 1."""
     of: Annotated[int, Field(ge=1)]
+    """How many deadlines the day has."""
     market: str | None = None
+    """The market whose deadline this is."""
 
 
 class Allegement(Canonical):
-    """The counterparty's trade as shown to the side that has not submitted yet, so that it can respond.
-
-    block: None if the counterparty has not stated its block.
-    """
+    """The counterparty's trade as shown to the side that has not submitted yet, so that it can respond."""
 
     to: Role
+    """The side that has sent nothing."""
     block: BlockFigures | None = None
+    """The counterparty's block trade, if it has stated one."""
     links: Links = ()
+    """References to find the trade by."""
 
 
 class Partner(Canonical):
-    """A probable counterpart: an open trade of the counterparty that differs in only one respect.
-
-    references: of its messages. apart: that difference; for differing references, one for each kind.
-    """
+    """A probable counterpart: an open trade of the counterparty that differs in only one respect."""
 
     trade: str
+    """The id of that trade."""
     references: tuple[Reference, ...]
+    """The references of its messages."""
     apart: tuple[Difference, ...]
+    """The difference between the two trades. If their references differ, there is one for each kind."""
 
 
 class Outcome(Canonical):
-    """The fields common to receipts, rejections and results.
-
-    position: the ledger position of the entry that caused it. contract: the id of the matching version.
-    """
+    """The fields common to receipts, rejections and results."""
 
     id: ResultId
+    """32 hexadecimal digits, which are the same at every node."""
     position: Annotated[int, Field(ge=0)]
+    """The number of the ledger entry that caused this outcome."""
     contract: str
+    """The id of the matching version that decided it."""
     broker: Lei
+    """The broker's LEI."""
     investor: Lei
+    """The asset manager's LEI."""
 
 
 class Receipt(Outcome):
-    """The entry is ordered and accepted: the first answer to its sender."""
+    """The first answer to a sender: its submission is on the ledger, and is accepted."""
 
     kind: Literal["receipt"] = "receipt"
     to: Role
+    """The side that is answered."""
     sources: tuple[Source, ...]
+    """The messages that are answered."""
     trade_date: date | None = None
 
 
 class Rejection(Outcome):
-    """The rejection of a whole entry, with all its problems. to: None if the sender is neither side."""
+    """The rejection of a whole entry, with all its problems."""
 
     kind: Literal["rejection"] = "rejection"
     to: Role | None = None
+    """The side that is answered. Absent if the sender is neither side."""
     sources: tuple[Source, ...]
+    """The messages that are answered."""
     trade_date: date | None = None
     problems: tuple[Problem, ...]
+    """All problems of the submission."""
 
 
 class Result(Outcome):
-    """A trade's new status. funds: those whose status or differences changed; all once it is agreed.
-
-    candidates: the counterparty's trades that fit equally well, so that none was chosen.
-    cancelled_by: the side that cancelled its messages; None unless the status is cancelled.
-    cancellations: the messages that cancelled all or, with another status, part of a side's messages.
-    change: the change requested after match agreed, or just rejected.
-    calculation: the figures by the agreed rules, if a side requested them or the rules report them.
-    requests: the calculation requests. problems: why a calculation that was due failed.
-    deadline: the one at which the trade is reported again, with its open funds; None for a status change.
-    alleged: the allegement to the side without a message; None if it has one, or none is due yet.
-    diagnosis: the causes of the differences, if any.
-    unaffirmed: why the broker's figures differ from the calculation, if that prevents automatic affirmation.
-    waiting: the missing affirmation of a trade on which both sides agree.
-    allocated: the quantity allocated so far, while the trade waits for the rest.
-    agreed: from matching/6 on, the record of the revision that this result begins.
-    agreed_late: from matching/8 on, new rules and no message have made both sides agree, after the trade's
-    last deadline. A firm may have instructed it by hand meanwhile.
-    """
+    """A trade's new status."""
 
     kind: Literal["result"] = "result"
     trade: str
+    """The trade's id: 16 hexadecimal digits."""
     status: TradeStatus
+    """The status of the trade."""
     terms: Terms
     block: BlockState
     funds: tuple[FundState, ...] = ()
+    """The funds whose status or differences changed, or all funds once the trade is agreed."""
     funds_matched: Annotated[int, Field(ge=0)] = 0
+    """How many funds match."""
     funds_total: Annotated[int, Field(ge=0)] = 0
+    """How many funds the trade has."""
     candidates: tuple[str, ...] = ()
+    """Trades of the counterparty that fit equally well, if none was chosen."""
     cancelled_by: Role | None = None
+    """The side that has cancelled its messages. Set only if the trade is cancelled."""
     cancellations: tuple[Source, ...] = ()
+    """The messages that cancelled all of a side's messages or, with another status, some of them."""
     change: ChangeState | None = None
+    """The change to an agreed trade that one side requests, or that was just rejected."""
     calculation: Calculation | None = None
+    """The figures under the agreed rules, if a side has asked for them or the rules report them."""
     requests: tuple[Source, ...] = ()
+    """The messages that asked for the calculation."""
     problems: tuple[Problem, ...] = ()
+    """Why a calculation that was due has failed."""
     deadline: Deadline | None = None
+    """The deadline at which the trade is reported again, with its open funds. Absent for a new status."""
     alleged: Allegement | None = None
+    """The notice to the side that has sent nothing, once that notice is due."""
     diagnosis: Diagnosis | None = None
+    """Why the two sides differ."""
     unaffirmed: Diagnosis | None = None
+    """Why the broker's figures were not affirmed automatically."""
     waiting: Waiting | None = None
+    """Whose affirmation is missing although both sides agree."""
     allocated: Allocated | None = None
+    """How much of the block trade is split by fund, while the rest is missing."""
     agreed: AgreedTrade | None = None
+    """The agreed figures, if this result begins a revision of the trade. From matching/6 on."""
     agreed_late: bool | None = None
+    """True if new rules, and no message, made the sides agree after the trade's last deadline. A firm may
+    have instructed the trade by hand meanwhile. From matching/8 on."""
 
 
 AnyOutcome = Annotated[Receipt | Rejection | Result, Field(discriminator="kind")]

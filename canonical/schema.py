@@ -35,9 +35,9 @@ class ByteForm(GenerateJsonSchema):
         return not may_have_none
 
 
-def layout_schema() -> dict[str, Any]:
+def layout_schema(generator: type[ByteForm] = ByteForm) -> dict[str, Any]:
     """Build the JSON Schema of submissions, outcomes and answers."""
-    found = _ALL.json_schema(schema_generator=ByteForm)
+    found = _ALL.json_schema(schema_generator=generator)
     head = {
         "$schema": GenerateJsonSchema.schema_dialect,
         "title": "Yakujo canonical layout",

@@ -47,19 +47,24 @@ class AccrualConvention(Term):
 
 
 class Coupon(Canonical):
-    """The terms of a fixed coupon. percent: a year, of the face amount. frequency: payments a year.
+    """The terms of a fixed coupon.
 
-    Coupon dates are counted back from maturity. dated: the day from which interest accrues. first_coupon: the
-    first payment, where the first period is long. A bond that matures on the last day of a month pays on the
-    last days of months, unless its first coupon is on another day.
+    A bond that matures on the last day of a month pays on the last days of months, unless its first coupon is
+    on another day.
     """
 
     percent: Annotated[Decimal, Exact(decimals=6), WRITTEN]
+    """The yearly interest, in percent of the face amount."""
     frequency: Literal[1, 2, 4, 12]
+    """The number of payments a year."""
     convention: AccrualConvention
+    """The day count and rounding of accrued interest."""
     maturity: date
+    """Coupon dates are counted back from this date."""
     dated: date | None = None
+    """The day from which interest accrues."""
     first_coupon: date | None = None
+    """The first payment, if the first period is long."""
 
     @model_validator(mode="after")
     def _plausible(self) -> "Coupon":
@@ -116,11 +121,13 @@ def days_in_month(year: int, month: int) -> int:
 
 
 class SecurityTerms(Canonical):
-    """The master data of one security, as the matching gets it. coupon: None if nothing can be calculated."""
+    """The master data of one security, as the matching gets it."""
 
     isin: Isin
+    """The trade's security."""
     kind: SecurityKind | None = None
     coupon: Coupon | None = None
+    """The terms from which accrued interest is calculated. Absent if it cannot be calculated."""
 
     @model_validator(mode="after")
     def _only_bonds_have_coupons(self) -> "SecurityTerms":

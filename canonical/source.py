@@ -6,9 +6,10 @@ from canonical.message import Kind, Role
 
 
 class Source(Canonical):
-    """A pointer to a message by author, kind and reference. raw: SHA-256 of its raw message."""
+    """A pointer to a message by author, kind and reference."""
 
     author: Role
     kind: Kind
     reference: Reference
     raw: str
+    """The SHA-256 of the client's message that contained it, in hexadecimal."""

@@ -17,14 +17,14 @@ MESSAGES_MAX = 4
 
 
 class Submission(Canonical):
-    """The canonical messages of one raw message.
-
-    sender: the LEI of the submitting institution. source: SHA-256 of the raw bytes, for evidence.
-    """
+    """The content of one client message, as it goes on the ledger."""
 
     sender: Lei
+    """The LEI of the firm that sends it."""
     source: Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
+    """The SHA-256 of the client's message as it arrived, in hexadecimal. It serves as evidence."""
     messages: Annotated[tuple[Message, ...], Field(min_length=1, max_length=MESSAGES_MAX)]
+    """The nodes accept all of these messages, or none."""
 
 
 SUBMISSION: TypeAdapter[Submission] = TypeAdapter(Submission)

@@ -75,39 +75,48 @@ class TransactionType(Term):
 class BondTerms(Canonical):
     """Marks the quantity as a face amount, and holds what a message states of a bond.
 
-    The price stays one per unit of face amount: 99.5 percent is 0.995. factor: the pool factor or index ratio
-    (FIX 228); gross is face amount x factor x price. days_accrued: negative in an ex-dividend period.
+    The price is per unit of face amount, so 99.5 percent is 0.995. An empty object only marks a bond.
     """
 
     factor: Rate | None = None
+    """The pool factor or index ratio: Factor (228) in FIX. Gross is face amount times factor times price."""
     days_accrued: Annotated[int, Field(ge=-DAYS_ACCRUED_MAX, le=DAYS_ACCRUED_MAX)] | None = None
+    """Negative in an ex-dividend period."""
 
 
 class Terms(Canonical):
-    """The terms shared by the block and all of its funds.
-
-    matching_model: always None before matching/3: older nodes do not know the field.
-    transaction_type: always None before matching/4. bond: always None before matching/5.
-    From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
-    listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
-    security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
-    market_country: the country of the trade's market, if that is not the ISIN's. The sender's node sets it
-    from venue, listing and currency; always None before matching/7.
-    """
+    """The terms shared by the block and all of its funds."""
 
     side: Side
+    """Whether the asset manager buys or sells, whoever sends the message."""
     instrument: Instrument
+    """The security."""
     trade_date: date
     settlement_date: date
+    """Never before the trade date."""
     venue: Mic | None = None
+    """The MIC of the market. From matching/6 on, it only means where the trade was executed."""
     order_format: OrderFormat | None = None
+    """How the order was placed. `basic` is a limit or market order. `program` needs matching/7."""
     matching_model: MatchingModel | None = None
+    """Who takes part in matching a trade in Japan. From matching/3 on."""
     transaction_type: TransactionType | None = None
+    """Only purchases and sales (`trade`) can be confirmed. From matching/4 on."""
     bond: BondTerms | None = None
+    """Marks the quantity as a face amount. From matching/5 on."""
     listing_market: Mic | None = None
+    """The MIC of the market where the security is listed: SecurityExchange (207) in FIX. From matching/6
+    on."""
     per_piece: Literal[True] | None = None
+    """The quantity is in units and not a face amount, even for a bond. A node also sets it if a message
+    states units of a security that is of unknown kind and not in the voted master data. Never together with
+    `bond`. From matching/6 on."""
     security_terms: SecurityTerms | None = None
+    """The sender's node sets it from its cross-reference of securities, unless the members have voted on the
+    security's kind. A client's value is replaced."""
     market_country: Annotated[str, Field(pattern=r"^[A-Z]{2}$")] | None = None
+    """The country code of the trade's market, if that is not the ISIN's country. The sender's node sets it
+    from venue, listing and currency. From matching/7 on."""
 
     @property
     def market(self) -> str | None:
@@ -122,36 +131,37 @@ class Terms(Canonical):
 
 
 class BlockFigures(Canonical):
-    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed.
-
-    settlement_currency: of a notice, where it is not the trade's; always None before matching/6.
-    """
+    """The quantity and price of the whole block trade."""
 
     quantity: Quantity
+    """More than 0, up to 18 digits, 6 of them after the point."""
     price: Price
+    """The average price."""
     gross: Charge | None = None
+    """Quantity times price, rounded as agreed."""
     settlement_currency: Currency | None = None
+    """In an execution notice, the settlement currency if it is not the trade's. The instruction of a fund
+    that settles in another currency is held. From matching/6 on."""
 
 
 class SettlementSide(Canonical):
-    """One side's settlement details: its agents and accounts.
-
-    agent: its settlement agent at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
-    ISO 20022 Pty1, FIX 784=30 or 28). participant: the agent's number at the place of settlement, as at DTC.
-    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
-    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
-    20022 CshAcct). These two and account_name are always None before matching/4.
-    chain: all parties from the agent to the owner; None if `agent` and `account` say it all, and always
-    before matching/6. `agent` is then its first party, and `account` that of its last.
-    """
+    """One side's settlement details: its agents and accounts."""
 
     agent: Reference | None = None
+    """The BIC of the firm that settles at the depository for this side: its custodian, or itself."""
     participant: Reference | None = None
+    """The agent's number at the depository."""
     account: Reference | None = None
+    """The safekeeping account. With a `chain`, it is the account of the chain's last party."""
     account_name: Annotated[str, Field(min_length=1, max_length=140), VISIBLE] | None = None
+    """The holder of the safekeeping account. From matching/4 on."""
     cash_agent: Reference | None = None
+    """The BIC of the bank that pays and receives for this side. From matching/4 on."""
     cash_account: Reference | None = None
+    """The account at the cash agent. From matching/4 on."""
     chain: Chain | None = None
+    """All parties from `agent` to the owner. Absent if `agent` and `account` are enough. From matching/6
+    on."""
 
     @model_validator(mode="after")
     def _complete_chain(self) -> "SettlementSide":
@@ -163,59 +173,68 @@ class SettlementSide(Canonical):
 
 
 class Settlement(Canonical):
-    """Both sides' settlement details for one allocation, as stated by one side.
-
-    place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
-    correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
-    database that both sides use (FIX 171). conditions: always None before matching/6.
-    """
+    """Both sides' settlement details for one allocation, as stated by one side."""
 
     place: Reference | None = None
+    """The BIC of the depository (PSET). An invalid BIC is a difference to correct, and rejects no trade."""
     broker: SettlementSide | None = None
+    """The broker's agents and accounts."""
     investor: SettlementSide | None = None
+    """The asset manager's agents and accounts."""
     standing: Reference | None = None
+    """The id of the SSI with these details, in a database that both sides use."""
     conditions: Conditions | None = None
+    """Conditions such as a hold, partial settlement or the stamp status. From matching/6 on."""
 
 
 class ExchangeRate(Canonical):
-    """An exchange rate as it was stated, never inverted: one `unit_currency` is `value` `quoted_currency`."""
+    """An exchange rate as it was stated. It is never inverted."""
 
     unit_currency: Currency
+    """The base currency, such as `USD` in USD/JPY."""
     quoted_currency: Currency
+    """The quoted currency, such as `JPY` in USD/JPY."""
     value: Rate
+    """The price of one `unit_currency` in `quoted_currency`, such as `150.25`."""
 
 
 class SettlementAmount(Canonical):
     """A fund's net amount in the currency in which it settles, where that is not the trade's."""
 
     net: Money
+    """The net amount in the currency of settlement, which is not the trade's."""
     rate: ExchangeRate | None = None
+    """The rate between the two currencies, quoted either way."""
 
 
 class StepOut(Canonical):
-    """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
+    """Marks an allocation that another broker confirms and settles."""
 
     broker: Reference | None = None
+    """The code of the broker that steps in."""
 
 
 class Allocation(Canonical):
     """One fund's allocation of a block, without amounts.
 
-    price: only where executed prices are allocated rather than the average (FIX 366).
-    settlement: always None before matching/3: older nodes do not know the field.
-    settlement_currency: where it is not the trade's; always None before matching/5.
-    step_out: always None before matching/6.
-    order_format: overrides that of the terms; always None before matching/7.
+    An account may occur once, or once for each price. The quantities add up to the block trade.
     """
 
     account: FundAccount
     quantity: Quantity
+    """More than 0, up to 18 digits, 6 of them after the point."""
     price: Price | None = None
+    """Set only if executed prices are allocated, and not the average: AllocPrice (366) in FIX."""
     reference: Reference | None = None
+    """The author's own reference for this fund."""
     settlement: Settlement | None = None
+    """The settlement details. From matching/3 on."""
     settlement_currency: Currency | None = None
+    """The currency in which the fund pays or is paid, if it is not the trade's. From matching/5 on."""
     step_out: StepOut | None = None
+    """Set if another broker settles the fund. From matching/6 on."""
     order_format: OrderFormat | None = None
+    """Overrides the order format of the terms for this fund. From matching/7 on."""
 
 
 class Figure(Term):
@@ -234,32 +253,42 @@ Accrued = SignedCharge
 
 
 class FundFigures(Canonical):
-    """One fund's allocation with its amounts. net: the amount paid (buy) or received (sell).
+    """One fund's allocation with its amounts.
 
-    gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
-    settlement: as in an allocation. From matching/5 on, accrued is negative in an ex-dividend period, and
-    settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
-    From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
-    add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
-    order_format: overrides that of the terms; always None before matching/7.
+    Accounts and quantities follow the rules of Allocation. All amounts but `settlement_amount` are in the
+    trade's currency.
     """
 
     account: FundAccount
     reference: Reference | None = None
+    """The author's own reference for this fund."""
     quantity: Quantity
     price: Price
     gross: Charge | None = None
+    """Quantity times price, rounded as agreed. It is not compared if the format lacks it, as FIX AS does."""
     commission: Charge
     consumption_tax: Charge
     fees: Fees = ()
+    """All other charges that add to the net amount."""
     accrued: Accrued | None = None
+    """Accrued interest. From matching/5 on, it is negative in an ex-dividend period."""
     net: Money
+    """The amount that the fund pays or receives. If `gross` is given, it must be gross plus accrued interest,
+    plus all charges for a purchase or less all charges for a sale."""
     settlement: Settlement | None = None
+    """The settlement details. From matching/3 on."""
     settlement_amount: SettlementAmount | None = None
+    """The amount that is paid, if the fund settles in another currency. From matching/5 on."""
     disclosed: Annotated[tuple[Fee, ...], Field(min_length=1, max_length=FEES_MAX)] | None = None
+    """Charges that the price or another charge includes. They do not add to the net amount. From matching/6
+    on."""
     derived: Annotated[tuple[Figure, ...], Field(min_length=1, max_length=len(Figure))] | None = None
+    """The figures that the sender's node has calculated. The sender has stated the others. From matching/6
+    on."""
     step_out: StepOut | None = None
+    """Set if another broker settles the fund. From matching/6 on."""
     order_format: OrderFormat | None = None
+    """Overrides the order format of the terms for this fund. From matching/7 on."""
 
     @model_validator(mode="after")
     def _one_currency(self) -> "FundFigures":

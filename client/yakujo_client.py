@@ -504,7 +504,16 @@ class AffectedTrade(TypedDict):
 class Affirmation(TypedDict):
     """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
 
-    answers: the reference of the confirmation. account: the one fund concerned; None for all.
+    account: The one fund that is affirmed or rejected. Without it, the message is for all funds.
+    affirmed: True affirms the figures, and false rejects them.
+    answers: The reference of the broker's confirmation.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     account: NotRequired[FundAccount]
@@ -581,7 +590,17 @@ class Agreement(TypedDict):
 
 
 class AllocationInstruction(TypedDict):
-    """Step 3: the investor allocates the block to funds."""
+    """Step 3: the investor allocates the block to funds.
+
+    allocations: The quantity of each fund.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     allocations: list[TradeAllocation]
     as_stated: NotRequired[AsStated]
@@ -597,7 +616,19 @@ class AllocationInstruction(TypedDict):
 
 
 class AllocationResponse(TypedDict):
-    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds."""
+    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds.
+
+    agreed: True accepts the allocation, and false rejects it.
+    answers: The reference of the asset manager's allocation.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    refused_accounts: The funds whose allocation is rejected. A rejection without any is for all funds.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     agreed: bool
     answers: str
@@ -614,21 +645,29 @@ class AllocationResponse(TypedDict):
 class Answer(TypedDict):
     """The status reported to a client for one raw message, which may hold several canonical messages.
 
-    id: unique per answer to one side, safe as a file name. outcome: the id of the outcome that it reports.
-    to: the canonical messages that are answered; in an allegement, the counterparty's messages.
-    awaits: the third party whose affirmation is still missing, once both sides agree.
-    cancels: the earlier message that `to` has cancelled; None if that gets its own answer.
-    theirs: the references of the counterparty's messages that the status is based on; while the counterparty
-    requests a change, those of the requests to respond to.
-    trade_date: of the trade, if known. terms: of the alleged or calculated trade; otherwise None.
-    block, links: of the alleged trade; otherwise None or empty.
-    partner: the probable counterpart of an unmatched trade; None if there is none.
-    reason: the canonical name of the first differing field, or the first problem's rule; empty if none.
-    text_ja: the differences and their causes in Japanese; empty if there are none.
-    summary, summary_ja: the texts without those of the funds, for formats that report each fund separately.
-    calculation: the trade as calculated by the agreed rules, if reported; omitted for a message that covers
-    only funds which the calculation lacks. calculated: the same for each fund.
-    finality: final unless changed by `with_finality`, which also prefixes every text.
+    awaits: Whose affirmation is missing although both sides agree on the trade.
+    block: With status `alleged`: the counterparty's block trade.
+    calculated: The calculation for each fund of the message.
+    calculation: The figures under the agreed rules, if they are reported and cover a fund of the message.
+    cancels: The receiver's earlier message that was cancelled, unless that message gets an answer of its own.
+    differences: The differences in the block trade.
+    finality: Whether both sides' nodes have confirmed the result. If not, every text begins by saying so.
+    id: Unique for each answer to one side, and safe as a file name. A provisional answer has the id of the
+        final one with `-p` at its end, and a withdrawn one with `-w`.
+    links: With status `alleged`: references to find the trade by.
+    outcome: The `id` of the receipt, rejection or result.
+    partner: The probable counterpart of an unmatched trade.
+    problems: The reasons for a rejection.
+    reason: The first field that differs, or the `rule` of the first problem.
+    summary: `text` without the texts of the funds, for formats that report each fund separately.
+    summary_ja: `text_ja` without the texts of the funds.
+    terms: The terms of a calculated or alleged trade.
+    text: The whole answer in words.
+    text_ja: The differences and their causes in Japanese. Empty if there are none.
+    theirs: The references of the counterparty's messages that the status is based on. While the counterparty
+        requests a change, they are those of the requests to respond to.
+    to: The messages that are answered. With status `alleged`, those of the counterparty.
+    trade: The trade's id, empty before there is one.
     """
 
     awaits: NotRequired[Awaited]
@@ -669,8 +708,13 @@ class AnswerHead(TypedDict):
 class AsStated(TypedDict):
     """The sender's names for the security, and the commissions of an allocation without figures.
 
-    The sender's node sets it from matching/7 on, and replaces a client's value.
-    code: a CUSIP or SEDOL that this node has resolved to the message's ISIN.
+    They serve FIX copies, and are never matched. Copies in the canonical layout omit them. The sender's node
+    sets them from matching/7 on, and replaces a client's values.
+
+    code: The sender's CUSIP or SEDOL, which its node has resolved to the ISIN.
+    commissions: The commissions of an allocation that has no other amounts.
+    symbol: The sender's ticker: Symbol (55) in FIX.
+    symbol_suffix: SymbolSfx (65) in FIX.
     """
 
     code: NotRequired[SecurityCode]
@@ -779,9 +823,13 @@ class BlockCompared(TypedDict):
 
 
 class BlockFigures(TypedDict):
-    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed.
+    """The quantity and price of the whole block trade.
 
-    settlement_currency: of a notice, where it is not the trade's; always None before matching/6.
+    gross: Quantity times price, rounded as agreed.
+    price: The average price.
+    quantity: More than 0, up to 18 digits, 6 of them after the point.
+    settlement_currency: In an execution notice, the settlement currency if it is not the trade's. The
+        instruction of a fund that settles in another currency is held. From matching/6 on.
     """
 
     gross: NotRequired[Charge]
@@ -791,7 +839,18 @@ class BlockFigures(TypedDict):
 
 
 class BlockResponse(TypedDict):
-    """Step 2: the investor accepts or rejects the block."""
+    """Step 2: the investor accepts or rejects the block.
+
+    agreed: True accepts the block trade, and false rejects it.
+    answers: The reference of the broker's execution notice.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     agreed: bool
     answers: str
@@ -840,8 +899,11 @@ class BondCompared(TypedDict):
 class BondTerms(TypedDict):
     """Marks the quantity as a face amount, and holds what a message states of a bond.
 
-    The price stays one per unit of face amount: 99.5 percent is 0.995. factor: the pool factor or index ratio
-    (FIX 228); gross is face amount x factor x price. days_accrued: negative in an ex-dividend period.
+    The price is per unit of face amount, so 99.5 percent is 0.995. An empty object only marks a bond.
+
+    days_accrued: Negative in an ex-dividend period.
+    factor: The pool factor or index ratio: Factor (228) in FIX. Gross is face amount times factor times
+        price.
     """
 
     days_accrued: NotRequired[int]
@@ -937,10 +999,13 @@ class BulkTotal(TypedDict):
 
 
 class Calculation(TypedDict):
-    """What a trade comes to. funds: in the order of the deal. working: all steps, the block's among them.
+    """A trade's figures as calculated under the agreed rules.
 
-    settlement_date: by the rules; None where the calendar that they name is not known, or not so far.
-    days_accrued: if accrued interest was calculated; negative in an ex-dividend period.
+    days_accrued: Set if accrued interest was calculated from coupon terms. Negative in an ex-dividend period.
+    funds: The calculated figures of each fund, in the trade's order.
+    settlement_date: The settlement date under the rules, if their calendar is known that far. For a bond, it
+        is the date up to which interest has accrued.
+    working: How each figure was computed, those of the block included.
     """
 
     block: BlockFigures
@@ -955,8 +1020,17 @@ class Calculation(TypedDict):
 class CalculationRequest(TypedDict):
     """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own.
 
-    about: the reference of either side's message about the trade. net: the total of all funds as the author
-    saw it: a calculation that now gives another total is not adopted.
+    about: The reference of any message about the trade, of either side.
+    adopts: Whether the author adopts the calculation as its own figures, or only asks for it.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    net: With `adopts`, the net amount of all funds that the author has seen. The request is rejected if the
+        calculation gives another amount.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     about: str
@@ -974,10 +1048,17 @@ class CalculationRequest(TypedDict):
 class Cancellation(TypedDict):
     """Step 8: cancels the author's messages of every kind that have the reference `cancels`.
 
-    account: the one fund to cancel; None for all. Always None before matching/3: older nodes do not know the
-    field.
-    cancels_earlier: from matching/8 on, if `cancels` is a pending amendment, this cancels what that amends
-    too. Otherwise it only withdraws the amendment.
+    account: The one fund to cancel. Without it, all funds are cancelled. From matching/3 on.
+    broker: The broker. On the ledger it always has its LEI.
+    cancels: The reference of the author's message that is cancelled.
+    cancels_earlier: Applies if `cancels` is a pending amendment. If true, the message that it amends is
+        cancelled too. Otherwise only the amendment is withdrawn. From matching/8 on.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     account: NotRequired[FundAccount]
@@ -993,7 +1074,10 @@ class Cancellation(TypedDict):
 
 
 class CapacityShare(TypedDict):
-    """The part of a confirmed quantity that was traded in one capacity."""
+    """The part of a confirmed quantity that was traded in one capacity.
+
+    quantity: How much the broker traded in this capacity.
+    """
 
     capacity: Capacity
     quantity: str
@@ -1035,6 +1119,9 @@ class CarriedField(TypedDict):
 
     Any name is valid, so that a node can match a field that only a later release can write. For the same
     reason the limits of name, code and list are part of matching/8, and never change.
+
+    code: Up to 64 printable ASCII characters without a space at either end, such as a BIC.
+    name: Up to 35 of `a` to `z`, digits and `_`, beginning with a letter. An example is `clearing_place`.
     """
 
     code: str
@@ -1053,10 +1140,12 @@ class CauseFigures(TypedDict):
 
 
 class ChainParty(TypedDict):
-    """One party of a chain, with its account at the party before it. The agent's is at the depository.
+    """One party in the chain from the settlement agent to the owner of the securities.
 
-    party: a BIC, a code as "SCHEME/number", or a name. None for an owner that is the trading firm or its
-    fund, and for an agent that has only a participant number.
+    account: The party's account at the party before it. The agent's account is at the depository.
+    party: A BIC, a code as `SCHEME/number`, or a name. Absent for an owner that is the trading firm or its
+        fund, and for an agent that has only a participant number.
+    role: The parties of a chain are in the order of these roles.
     """
 
     account: NotRequired[str]
@@ -1067,8 +1156,15 @@ class ChainParty(TypedDict):
 class ChangeResponse(TypedDict):
     """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
-    answers: the reference of the counterparty's cancellation or replacement. Accepting a replacement that has
-    all figures adopts them as the author's own.
+    agreed: True accepts the change. Accepting a replacement that has all figures makes them the author's own.
+    answers: The reference of the counterparty's cancellation or replacement.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     agreed: bool
@@ -1085,10 +1181,11 @@ class ChangeResponse(TypedDict):
 class ChangeState(TypedDict):
     """A change that one side requested after match agreed, and its state.
 
-    by: the requesting side. cancels: it cancels all of its messages; otherwise it replaces or cancels a part.
-    refused: the counterparty has rejected the request.
-    differences: from matching/8 on, set if the counterparty has a pending change too: the first 20 between
-    the two. It is empty if one of them cancels the trade, or lacks only a fund or an affirmation.
+    by: The side that asks.
+    cancels: True if the side cancels the whole trade. Otherwise it replaces or cancels a part.
+    differences: If both firms have a pending change, the first 20 differences between the two. Empty if one
+        of them cancels the trade, or lacks only a fund or an affirmation. From matching/8 on.
+    refused: Whether the counterparty has rejected the request.
     """
 
     by: Role
@@ -1107,7 +1204,10 @@ class ChangedFigure(TypedDict):
 
 
 class Charge(TypedDict):
-    """Money that is never negative: a gross amount, commission or consumption tax."""
+    """Money that is never negative: a gross amount, commission or consumption tax.
+
+    currency: An ISO 4217 code.
+    """
 
     amount: str
     currency: str
@@ -1183,7 +1283,34 @@ class ComparedTrade(TypedDict):
 
 
 class Conditions(TypedDict):
-    """The conditions that one side states for a fund. The comments name the MT fields."""
+    """The settlement conditions that one side states for a fund.
+
+    A field with an MT qualifier holds ISO 15022 indicators: four characters, or `SCHEME/CODE`. The fields up
+    to `carried` are for the author's own instruction. Those from `trade` on are for both instructions.
+
+    borrowing: Securities borrowing (BORR).
+    carried: Further values for the author's instruction, sorted by name and code, each once. From matching/8
+        on.
+    cash_system: The cash settlement system (CASY).
+    central_counterparty: Eligibility for a central counterparty (CCPT).
+    delivery: Settlement conditions, such as physical delivery or no market claim (STCO).
+    do_not_instruct: The author's instruction is not sent.
+    gross_settlement: Real-time gross settlement (RTGS).
+    guarantee_letter: Whether a letter of guarantee is accepted (LEOG).
+    hold: The author's instruction is sent on hold, so that it matches but does not settle yet.
+    netting: Eligibility for netting (NETT).
+    ownership_change: Whether the beneficial owner changes (BENE).
+    partial_settlement: Whether the trade may settle in parts (STCO).
+    registration: Whether the securities are to be registered (REGT).
+    restriction: Legal restrictions (REST).
+    safekeeping_place: The place of safekeeping as `TYPE/BIC`. The type is `CUST`, `ICSD`, `NCSD` or `SHHE`.
+    settlement_system: The settlement system or method (SETS).
+    short_sale: Marks a short sale.
+    stamp_duty: The stamp duty status (STAM).
+    standing_fx: The standing instruction for foreign exchange (FXCX).
+    trade: Trade conditions, such as ex, cum or guaranteed delivery (TTCO).
+    transaction: The type of transaction, such as placement, issue, subscription or redemption (SETR).
+    """
 
     borrowing: NotRequired[str]
     carried: NotRequired[list[CarriedField]]
@@ -1211,8 +1338,17 @@ class Conditions(TypedDict):
 class Confirmation(TypedDict):
     """Step 5: the broker's figures per fund.
 
-    capacities: the quantity traded in each capacity, if there are several. Always None before matching/3:
-    older nodes do not know the field.
+    block: The block trade, to which the funds add up. A message about single funds, such as FIX AK, omits it.
+    broker: The broker. On the ledger it always has its LEI.
+    capacities: How much the broker traded in each capacity. Absent for a plain agency trade. From matching/3
+        on.
+    funds: The amounts of each fund.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     as_stated: NotRequired[AsStated]
@@ -1275,11 +1411,17 @@ class ConsumptionTax(TypedDict):
 
 
 class Coupon(TypedDict):
-    """The terms of a fixed coupon. percent: a year, of the face amount. frequency: payments a year.
+    """The terms of a fixed coupon.
 
-    Coupon dates are counted back from maturity. dated: the day from which interest accrues. first_coupon: the
-    first payment, where the first period is long. A bond that matures on the last day of a month pays on the
-    last days of months, unless its first coupon is on another day.
+    A bond that matures on the last day of a month pays on the last days of months, unless its first coupon is
+    on another day.
+
+    convention: The day count and rounding of accrued interest.
+    dated: The day from which interest accrues.
+    first_coupon: The first payment, if the first period is long.
+    frequency: The number of payments a year.
+    maturity: Coupon dates are counted back from this date.
+    percent: The yearly interest, in percent of the face amount.
     """
 
     convention: AccrualConvention
@@ -1311,7 +1453,7 @@ class CureOffer(TypedDict):
 
 
 class CurrencyLimits(TypedDict):
-    """A tolerance's absolute limits for trades in one currency."""
+    """A tolerance's absolute limits for trades in one currency. They mean the same as in Tolerance."""
 
     above: NotRequired[str]
     below: NotRequired[str]
@@ -1339,13 +1481,20 @@ class Deadlines(TypedDict):
 
 
 class Difference(TypedDict):
-    """One field in which the two sides differ. A value is empty if that side has stated none.
+    """One field in which the two sides differ.
 
-    tolerance: the one allowed; None if they had to be equal. within: they match nevertheless; holds: the
-    figure that then applies. calculated_for: the side that stated no figure, for which the shared calculation
-    is used. refused_by: the party that rejects the figures, if not the investor.
-    explanation, explanation_ja: the cause in English and Japanese; set only in answers.
-    expected: from matching/6 on, the sides match on a value, but the rest of the trade gives this one.
+    broker: The broker's value. Empty if it has stated none.
+    calculated_for: The side that gave no figure, so the calculated one is used.
+    expected: Set if both sides state a value that contradicts the rest of the trade. It is the value that the
+        other figures give. From matching/6 on.
+    explanation: Why the values differ, in English. Only answers have it.
+    explanation_ja: The explanation in Japanese.
+    field: The name of the field that differs.
+    holds: The figure that settles if `within` is true.
+    investor: The asset manager's value. Empty if it has stated none.
+    refused_by: Who has rejected the figures, if it was neither side.
+    tolerance: The deviation that the rules allow. Absent if the values must be equal.
+    within: Whether the values match although they differ.
     """
 
     broker: str
@@ -1372,14 +1521,23 @@ class DifferingFund(TypedDict):
 
 
 class DraftDifference(TypedDict):
-    """A field in which the two firms' pending changes differ. account: its fund; None for the block."""
+    """A field in which the two firms' pending changes differ.
+
+    account: The fund. Absent for a difference in the block trade.
+    difference: The two firms' pending values.
+    """
 
     account: NotRequired[FundAccount]
     difference: Difference
 
 
 class ExchangeRate(TypedDict):
-    """An exchange rate as it was stated, never inverted: one `unit_currency` is `value` `quoted_currency`."""
+    """An exchange rate as it was stated. It is never inverted.
+
+    quoted_currency: The quoted currency, such as `JPY` in USD/JPY.
+    unit_currency: The base currency, such as `USD` in USD/JPY.
+    value: The price of one `unit_currency` in `quoted_currency`, such as `150.25`.
+    """
 
     quoted_currency: str
     unit_currency: str
@@ -1397,7 +1555,14 @@ class ExcludedAct(TypedDict):
 class ExecutionNotice(TypedDict):
     """Step 1: the broker reports the executed block.
 
-    settlement: the broker's details and conditions for all funds; always None before matching/6.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    settlement: The broker's settlement details and conditions for all funds. From matching/6 on.
     """
 
     as_stated: NotRequired[AsStated]
@@ -1416,7 +1581,7 @@ class ExecutionNotice(TypedDict):
 class Fee(TypedDict):
     """One fee or tax besides commission and consumption tax (VAT, GST).
 
-    charge: from matching/6 on, negative if it is credited to the investor.
+    charge: From matching/6 on, the amount is negative if it is credited to the fund.
     """
 
     charge: Money
@@ -1624,20 +1789,26 @@ class Fund(TypedDict):
 
 
 class FundAccount(TypedDict):
-    """The account of a fund that takes part of a block."""
+    """The account of a fund that takes part of a block.
+
+    scheme: Who has issued the code. A `proprietary` code is agreed between the two sides.
+    """
 
     code: str
     scheme: AccountScheme
 
 
 class FundAnswer(TypedDict):
-    """The status of one fund in an answer. reason: the first field that differs; empty if none.
+    """The status of one fund in an answer.
 
-    unaffirmed: the differences that prevent automatic affirmation by the agreed rules; empty if none.
-    awaits: the third party whose affirmation is still missing, once both sides agree.
-    theirs: the references of the counterparty's messages that the status is based on.
-    uti: the fund's unique trade identifier; None until the trade has both sides.
-    text_ja: the differences and their causes in Japanese; empty if there are none.
+    awaits: Whose affirmation is missing although both sides agree on the fund.
+    reason: The first field that differs.
+    reference: The receiver's own reference for this fund.
+    text: The fund's status in words.
+    text_ja: The differences and their causes in Japanese. Empty if there are none.
+    theirs: The references of the counterparty's messages that the status is based on.
+    unaffirmed: The differences from the agreed rules that prevent automatic affirmation.
+    uti: The unique trade identifier of the fund's trade, once it has both sides.
     """
 
     account: FundAccount
@@ -1654,9 +1825,12 @@ class FundAnswer(TypedDict):
 
 
 class FundCalculation(TypedDict):
-    """One fund's figures as calculated by the agreed rules. working: the steps, as text.
+    """One fund's figures as calculated by the agreed rules.
 
-    id: unique, like an answer's. reference: the recipient's own reference for the fund.
+    id: Unique, like the id of an answer.
+    reference: The receiver's own reference for this fund.
+    text: The figures in words.
+    working: How the figures were computed, in words.
     """
 
     figures: TradeFundFigures
@@ -1866,7 +2040,10 @@ class IncludedAct(TypedDict):
 class Instrument(TypedDict):
     """A security by ISIN or, where the client has no ISIN, by its Japanese local code or other codes.
 
-    codes: the sender's node resolves them to the ISIN. They never go on the ledger.
+    At least one of the fields is required.
+
+    codes: The sender's node resolves them to the ISIN. They never go on the ledger.
+    japan_code: The Japanese securities code, such as 7203 or 130A.
     """
 
     codes: NotRequired[list[SecurityCode]]
@@ -1875,7 +2052,18 @@ class Instrument(TypedDict):
 
 
 class InvestorCalculation(TypedDict):
-    """Step 6: the investor's own figures per fund."""
+    """Step 6: the investor's own figures per fund.
+
+    block: The block trade, to which the funds add up. A message about single funds, such as FIX AK, omits it.
+    broker: The broker. On the ledger it always has its LEI.
+    funds: The amounts of each fund.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     as_stated: NotRequired[AsStated]
     block: NotRequired[BlockFigures]
@@ -1898,7 +2086,12 @@ class KindCycle(TypedDict):
 
 
 class Link(TypedDict):
-    """A typed reference, such as an order id, by which a message is paired with the counterparty's."""
+    """A typed reference, such as an order id, by which a message is paired with the counterparty's.
+
+    kind: `common` is a number that both sides know. From matching/8 on, `unowned_from_broker` or
+        `unowned_from_investor` can accompany an equal `client_order`. It says which side has stated that
+        order number, and that the number may be either firm's.
+    """
 
     kind: LinkKind
     value: str
@@ -1984,14 +2177,20 @@ class LiveInstruction(TypedDict):
 
 
 class LocalCode(TypedDict):
-    """A code that its issuer gives meaning to. issuer: an institution's or a system's name, "JASDEC"."""
+    """A firm's code in the numbering of an institution or system.
+
+    issuer: Who defines the code, such as TSE.
+    """
 
     code: str
     issuer: str
 
 
 class Money(TypedDict):
-    """An amount with no more decimals than its currency has minor units: yen have none."""
+    """An amount with no more decimals than its currency has minor units: yen have none.
+
+    currency: An ISO 4217 code.
+    """
 
     amount: str
     currency: str
@@ -2085,7 +2284,9 @@ class PairFigures(TypedDict):
 class Partner(TypedDict):
     """A probable counterpart: an open trade of the counterparty that differs in only one respect.
 
-    references: of its messages. apart: that difference; for differing references, one for each kind.
+    apart: The difference between the two trades. If their references differ, there is one for each kind.
+    references: The references of its messages.
+    trade: The id of that trade.
     """
 
     apart: list[Difference]
@@ -2094,7 +2295,11 @@ class Partner(TypedDict):
 
 
 class Party(TypedDict):
-    """A firm by one or more of its identifiers."""
+    """A firm by one or more of its identifiers.
+
+    bic: A BIC of 8 or 11 characters.
+    lei: The legal entity identifier (ISO 17442).
+    """
 
     bic: NotRequired[str]
     lei: NotRequired[str]
@@ -2141,7 +2346,12 @@ class PersonWanted(TypedDict):
 
 
 class PreliminaryCommission(TypedDict):
-    """The commission of one allocation, which account, quantity and price identify."""
+    """The commission of one allocation, which account, quantity and price identify.
+
+    basis: How `value` is expressed: CommType (13) in FIX.
+    currency: The commission's currency, if the sender has stated one.
+    value: The commission as the sender has stated it.
+    """
 
     account: FundAccount
     basis: NotRequired[CommissionBasis]
@@ -2218,9 +2428,12 @@ class PreviewedMessage(TypedDict):
 
 
 class Price(TypedDict):
-    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74).
+    """A price per unit.
 
-    value: has at most ten decimals before matching/6. A 512th of a percent needs eleven.
+    currency: An ISO 4217 code.
+    decimals: To how many decimals the price was rounded, if the sender says so: AvgPxPrecision (74) in FIX.
+    value: More than 0, with up to 18 digits. Of these, 12 may be decimals, and 10 before matching/6. A 512th
+        of a percent needs 11.
     """
 
     currency: str
@@ -2238,12 +2451,12 @@ class PriceRounding(TypedDict):
 class Problem(TypedDict):
     """One thing wrong with one field.
 
-    field: the place as the sender knows it: "78[2]/80", "数量", "TradDtls/DealPric/Val/Amt".
-    value: what stood there, shortened; empty where nothing did.
-    rule: the rule broken.
-    text: what is wrong and what to do, in one sentence.
-    path: the canonical place, "funds.1.net"; empty where there is none.
-    line: the line of a file, from 1; None where there are no lines.
+    field: The field as the sender knows it, such as `78[2]/80`, `数量` or `TradDtls/DealPric/Val/Amt`.
+    line: The line of the file, counted from 1.
+    path: The field in the canonical layout, such as `funds.1.net`. Empty if there is none.
+    rule: The rule that the field breaks.
+    text: What is wrong and what to do.
+    value: The field's content, shortened. Empty if it had none.
     """
 
     field: str
@@ -2391,7 +2604,8 @@ class RelationshipRules(TypedDict):
 class Rematch(TypedDict):
     """The new rules that a reminder applies to open trades, from matching/8 on.
 
-    rules_position: of their last signature on the ledger. sent_at: the sender's clock, in seconds since 1970.
+    rules_position: The ledger position of the rules' last signature.
+    sent_at: The sending node's clock, in seconds since 1970.
     """
 
     rules_position: int
@@ -2401,10 +2615,21 @@ class Rematch(TypedDict):
 class Reminder(TypedDict):
     """Step 11: a deadline has passed, so open trades are reported again. Sent by a node, not a client.
 
-    trade_date, deadline: by the market's clock. market: its name; None for trades without a market, which use
-    the network's clock, and always before matching/4. after: where the previous reminder ended, empty at
-    first: each covers a limited number of trades. rematch: set if no deadline has passed, but rules were
-    signed. The open trades of all markets are then compared again, and `deadline` is not read.
+    after: Where the previous reminder ended, since each covers a limited number of trades. Empty in the
+        first.
+    broker: The broker. On the ledger it always has its LEI.
+    deadline: The deadline that has passed, by the market's clock.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    market: The market whose deadline has passed. Without it, the deadline is the network's. From matching/4
+        on.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    rematch: Set if no deadline has passed, but rules were signed. The open trades of all markets are then
+        compared again, and `deadline` is not read. From matching/8 on.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    trade_date: The trade date whose open trades are reported.
     """
 
     after: str
@@ -2551,7 +2776,10 @@ class Security(TypedDict):
 
 
 class SecurityCode(TypedDict):
-    """A code other than the ISIN. market: the MIC or country in which a local code or ticker is valid."""
+    """A code other than the ISIN.
+
+    market: The MIC or country in which a local code or ticker is valid. The default is the trade's market.
+    """
 
     code: str
     market: NotRequired[str]
@@ -2559,7 +2787,11 @@ class SecurityCode(TypedDict):
 
 
 class SecurityTerms(TypedDict):
-    """The master data of one security, as the matching gets it. coupon: None if nothing can be calculated."""
+    """The master data of one security, as the matching gets it.
+
+    coupon: The terms from which accrued interest is calculated. Absent if it cannot be calculated.
+    isin: The trade's security.
+    """
 
     coupon: NotRequired[Coupon]
     isin: str
@@ -2569,7 +2801,16 @@ class SecurityTerms(TypedDict):
 class SentAffirmation(TypedDict):
     """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
 
-    answers: the reference of the confirmation. account: the one fund concerned; None for all.
+    account: The one fund that is affirmed or rejected. Without it, the message is for all funds.
+    affirmed: True affirms the figures, and false rejects them.
+    answers: The reference of the broker's confirmation.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     account: NotRequired[SentFundAccount | None]
@@ -2587,11 +2828,16 @@ class SentAffirmation(TypedDict):
 class SentAllocation(TypedDict):
     """One fund's allocation of a block, without amounts.
 
-    price: only where executed prices are allocated rather than the average (FIX 366).
-    settlement: always None before matching/3: older nodes do not know the field.
-    settlement_currency: where it is not the trade's; always None before matching/5.
-    step_out: always None before matching/6.
-    order_format: overrides that of the terms; always None before matching/7.
+    An account may occur once, or once for each price. The quantities add up to the block trade.
+
+    order_format: Overrides the order format of the terms for this fund. From matching/7 on.
+    price: Set only if executed prices are allocated, and not the average: AllocPrice (366) in FIX.
+    quantity: More than 0, up to 18 digits, 6 of them after the point.
+    reference: The author's own reference for this fund.
+    settlement: The settlement details. From matching/3 on.
+    settlement_currency: The currency in which the fund pays or is paid, if it is not the trade's. From
+        matching/5 on.
+    step_out: Set if another broker settles the fund. From matching/6 on.
     """
 
     account: SentFundAccount
@@ -2605,7 +2851,17 @@ class SentAllocation(TypedDict):
 
 
 class SentAllocationInstruction(TypedDict):
-    """Step 3: the investor allocates the block to funds."""
+    """Step 3: the investor allocates the block to funds.
+
+    allocations: The quantity of each fund.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     allocations: list[SentAllocation]
     as_stated: NotRequired[SentAsStated | None]
@@ -2621,7 +2877,19 @@ class SentAllocationInstruction(TypedDict):
 
 
 class SentAllocationResponse(TypedDict):
-    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds."""
+    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds.
+
+    agreed: True accepts the allocation, and false rejects it.
+    answers: The reference of the asset manager's allocation.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    refused_accounts: The funds whose allocation is rejected. A rejection without any is for all funds.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     agreed: bool
     answers: str
@@ -2638,8 +2906,13 @@ class SentAllocationResponse(TypedDict):
 class SentAsStated(TypedDict):
     """The sender's names for the security, and the commissions of an allocation without figures.
 
-    The sender's node sets it from matching/7 on, and replaces a client's value.
-    code: a CUSIP or SEDOL that this node has resolved to the message's ISIN.
+    They serve FIX copies, and are never matched. Copies in the canonical layout omit them. The sender's node
+    sets them from matching/7 on, and replaces a client's values.
+
+    code: The sender's CUSIP or SEDOL, which its node has resolved to the ISIN.
+    commissions: The commissions of an allocation that has no other amounts.
+    symbol: The sender's ticker: Symbol (55) in FIX.
+    symbol_suffix: SymbolSfx (65) in FIX.
     """
 
     code: NotRequired[SentSecurityCode | None]
@@ -2649,9 +2922,13 @@ class SentAsStated(TypedDict):
 
 
 class SentBlockFigures(TypedDict):
-    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed.
+    """The quantity and price of the whole block trade.
 
-    settlement_currency: of a notice, where it is not the trade's; always None before matching/6.
+    gross: Quantity times price, rounded as agreed.
+    price: The average price.
+    quantity: More than 0, up to 18 digits, 6 of them after the point.
+    settlement_currency: In an execution notice, the settlement currency if it is not the trade's. The
+        instruction of a fund that settles in another currency is held. From matching/6 on.
     """
 
     gross: NotRequired[Charge | None]
@@ -2661,7 +2938,18 @@ class SentBlockFigures(TypedDict):
 
 
 class SentBlockResponse(TypedDict):
-    """Step 2: the investor accepts or rejects the block."""
+    """Step 2: the investor accepts or rejects the block.
+
+    agreed: True accepts the block trade, and false rejects it.
+    answers: The reference of the broker's execution notice.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     agreed: bool
     answers: str
@@ -2677,8 +2965,11 @@ class SentBlockResponse(TypedDict):
 class SentBondTerms(TypedDict):
     """Marks the quantity as a face amount, and holds what a message states of a bond.
 
-    The price stays one per unit of face amount: 99.5 percent is 0.995. factor: the pool factor or index ratio
-    (FIX 228); gross is face amount x factor x price. days_accrued: negative in an ex-dividend period.
+    The price is per unit of face amount, so 99.5 percent is 0.995. An empty object only marks a bond.
+
+    days_accrued: Negative in an ex-dividend period.
+    factor: The pool factor or index ratio: Factor (228) in FIX. Gross is face amount times factor times
+        price.
     """
 
     days_accrued: NotRequired[int | None]
@@ -2688,8 +2979,17 @@ class SentBondTerms(TypedDict):
 class SentCalculationRequest(TypedDict):
     """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own.
 
-    about: the reference of either side's message about the trade. net: the total of all funds as the author
-    saw it: a calculation that now gives another total is not adopted.
+    about: The reference of any message about the trade, of either side.
+    adopts: Whether the author adopts the calculation as its own figures, or only asks for it.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    net: With `adopts`, the net amount of all funds that the author has seen. The request is rejected if the
+        calculation gives another amount.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     about: str
@@ -2707,10 +3007,17 @@ class SentCalculationRequest(TypedDict):
 class SentCancellation(TypedDict):
     """Step 8: cancels the author's messages of every kind that have the reference `cancels`.
 
-    account: the one fund to cancel; None for all. Always None before matching/3: older nodes do not know the
-    field.
-    cancels_earlier: from matching/8 on, if `cancels` is a pending amendment, this cancels what that amends
-    too. Otherwise it only withdraws the amendment.
+    account: The one fund to cancel. Without it, all funds are cancelled. From matching/3 on.
+    broker: The broker. On the ledger it always has its LEI.
+    cancels: The reference of the author's message that is cancelled.
+    cancels_earlier: Applies if `cancels` is a pending amendment. If true, the message that it amends is
+        cancelled too. Otherwise only the amendment is withdrawn. From matching/8 on.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     account: NotRequired[SentFundAccount | None]
@@ -2726,10 +3033,12 @@ class SentCancellation(TypedDict):
 
 
 class SentChainParty(TypedDict):
-    """One party of a chain, with its account at the party before it. The agent's is at the depository.
+    """One party in the chain from the settlement agent to the owner of the securities.
 
-    party: a BIC, a code as "SCHEME/number", or a name. None for an owner that is the trading firm or its
-    fund, and for an agent that has only a participant number.
+    account: The party's account at the party before it. The agent's account is at the depository.
+    party: A BIC, a code as `SCHEME/number`, or a name. Absent for an owner that is the trading firm or its
+        fund, and for an agent that has only a participant number.
+    role: The parties of a chain are in the order of these roles.
     """
 
     account: NotRequired[str | None]
@@ -2740,8 +3049,15 @@ class SentChainParty(TypedDict):
 class SentChangeResponse(TypedDict):
     """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
-    answers: the reference of the counterparty's cancellation or replacement. Accepting a replacement that has
-    all figures adopts them as the author's own.
+    agreed: True accepts the change. Accepting a replacement that has all figures makes them the author's own.
+    answers: The reference of the counterparty's cancellation or replacement.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     agreed: bool
@@ -2756,7 +3072,34 @@ class SentChangeResponse(TypedDict):
 
 
 class SentConditions(TypedDict):
-    """The conditions that one side states for a fund. The comments name the MT fields."""
+    """The settlement conditions that one side states for a fund.
+
+    A field with an MT qualifier holds ISO 15022 indicators: four characters, or `SCHEME/CODE`. The fields up
+    to `carried` are for the author's own instruction. Those from `trade` on are for both instructions.
+
+    borrowing: Securities borrowing (BORR).
+    carried: Further values for the author's instruction, sorted by name and code, each once. From matching/8
+        on.
+    cash_system: The cash settlement system (CASY).
+    central_counterparty: Eligibility for a central counterparty (CCPT).
+    delivery: Settlement conditions, such as physical delivery or no market claim (STCO).
+    do_not_instruct: The author's instruction is not sent.
+    gross_settlement: Real-time gross settlement (RTGS).
+    guarantee_letter: Whether a letter of guarantee is accepted (LEOG).
+    hold: The author's instruction is sent on hold, so that it matches but does not settle yet.
+    netting: Eligibility for netting (NETT).
+    ownership_change: Whether the beneficial owner changes (BENE).
+    partial_settlement: Whether the trade may settle in parts (STCO).
+    registration: Whether the securities are to be registered (REGT).
+    restriction: Legal restrictions (REST).
+    safekeeping_place: The place of safekeeping as `TYPE/BIC`. The type is `CUST`, `ICSD`, `NCSD` or `SHHE`.
+    settlement_system: The settlement system or method (SETS).
+    short_sale: Marks a short sale.
+    stamp_duty: The stamp duty status (STAM).
+    standing_fx: The standing instruction for foreign exchange (FXCX).
+    trade: Trade conditions, such as ex, cum or guaranteed delivery (TTCO).
+    transaction: The type of transaction, such as placement, issue, subscription or redemption (SETR).
+    """
 
     borrowing: NotRequired[str | None]
     carried: NotRequired[list[CarriedField] | None]
@@ -2784,8 +3127,17 @@ class SentConditions(TypedDict):
 class SentConfirmation(TypedDict):
     """Step 5: the broker's figures per fund.
 
-    capacities: the quantity traded in each capacity, if there are several. Always None before matching/3:
-    older nodes do not know the field.
+    block: The block trade, to which the funds add up. A message about single funds, such as FIX AK, omits it.
+    broker: The broker. On the ledger it always has its LEI.
+    capacities: How much the broker traded in each capacity. Absent for a plain agency trade. From matching/3
+        on.
+    funds: The amounts of each fund.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     as_stated: NotRequired[SentAsStated | None]
@@ -2803,11 +3155,17 @@ class SentConfirmation(TypedDict):
 
 
 class SentCoupon(TypedDict):
-    """The terms of a fixed coupon. percent: a year, of the face amount. frequency: payments a year.
+    """The terms of a fixed coupon.
 
-    Coupon dates are counted back from maturity. dated: the day from which interest accrues. first_coupon: the
-    first payment, where the first period is long. A bond that matures on the last day of a month pays on the
-    last days of months, unless its first coupon is on another day.
+    A bond that matures on the last day of a month pays on the last days of months, unless its first coupon is
+    on another day.
+
+    convention: The day count and rounding of accrued interest.
+    dated: The day from which interest accrues.
+    first_coupon: The first payment, if the first period is long.
+    frequency: The number of payments a year.
+    maturity: Coupon dates are counted back from this date.
+    percent: The yearly interest, in percent of the face amount.
     """
 
     convention: AccrualConvention
@@ -2821,7 +3179,14 @@ class SentCoupon(TypedDict):
 class SentExecutionNotice(TypedDict):
     """Step 1: the broker reports the executed block.
 
-    settlement: the broker's details and conditions for all funds; always None before matching/6.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    settlement: The broker's settlement details and conditions for all funds. From matching/6 on.
     """
 
     as_stated: NotRequired[SentAsStated | None]
@@ -2838,21 +3203,35 @@ class SentExecutionNotice(TypedDict):
 
 
 class SentFundAccount(TypedDict):
-    """The account of a fund that takes part of a block."""
+    """The account of a fund that takes part of a block.
+
+    scheme: Who has issued the code. A `proprietary` code is agreed between the two sides.
+    """
 
     code: str
     scheme: NotRequired[AccountScheme]
 
 
 class SentFundFigures(TypedDict):
-    """One fund's allocation with its amounts. net: the amount paid (buy) or received (sell).
+    """One fund's allocation with its amounts.
 
-    gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
-    settlement: as in an allocation. From matching/5 on, accrued is negative in an ex-dividend period, and
-    settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
-    From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
-    add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
-    order_format: overrides that of the terms; always None before matching/7.
+    Accounts and quantities follow the rules of Allocation. All amounts but `settlement_amount` are in the
+    trade's currency.
+
+    accrued: Accrued interest. From matching/5 on, it is negative in an ex-dividend period.
+    derived: The figures that the sender's node has calculated. The sender has stated the others. From
+        matching/6 on.
+    disclosed: Charges that the price or another charge includes. They do not add to the net amount. From
+        matching/6 on.
+    fees: All other charges that add to the net amount.
+    gross: Quantity times price, rounded as agreed. It is not compared if the format lacks it, as FIX AS does.
+    net: The amount that the fund pays or receives. If `gross` is given, it must be gross plus accrued
+        interest, plus all charges for a purchase or less all charges for a sale.
+    order_format: Overrides the order format of the terms for this fund. From matching/7 on.
+    reference: The author's own reference for this fund.
+    settlement: The settlement details. From matching/3 on.
+    settlement_amount: The amount that is paid, if the fund settles in another currency. From matching/5 on.
+    step_out: Set if another broker settles the fund. From matching/6 on.
     """
 
     account: SentFundAccount
@@ -2876,7 +3255,10 @@ class SentFundFigures(TypedDict):
 class SentInstrument(TypedDict):
     """A security by ISIN or, where the client has no ISIN, by its Japanese local code or other codes.
 
-    codes: the sender's node resolves them to the ISIN. They never go on the ledger.
+    At least one of the fields is required.
+
+    codes: The sender's node resolves them to the ISIN. They never go on the ledger.
+    japan_code: The Japanese securities code, such as 7203 or 130A.
     """
 
     codes: NotRequired[list[SentSecurityCode] | None]
@@ -2885,7 +3267,18 @@ class SentInstrument(TypedDict):
 
 
 class SentInvestorCalculation(TypedDict):
-    """Step 6: the investor's own figures per fund."""
+    """Step 6: the investor's own figures per fund.
+
+    block: The block trade, to which the funds add up. A message about single funds, such as FIX AK, omits it.
+    broker: The broker. On the ledger it always has its LEI.
+    funds: The amounts of each fund.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
+    """
 
     as_stated: NotRequired[SentAsStated | None]
     block: NotRequired[SentBlockFigures | None]
@@ -2901,7 +3294,11 @@ class SentInvestorCalculation(TypedDict):
 
 
 class SentParty(TypedDict):
-    """A firm by one or more of its identifiers."""
+    """A firm by one or more of its identifiers.
+
+    bic: A BIC of 8 or 11 characters.
+    lei: The legal entity identifier (ISO 17442).
+    """
 
     bic: NotRequired[str | None]
     lei: NotRequired[str | None]
@@ -2909,7 +3306,12 @@ class SentParty(TypedDict):
 
 
 class SentPreliminaryCommission(TypedDict):
-    """The commission of one allocation, which account, quantity and price identify."""
+    """The commission of one allocation, which account, quantity and price identify.
+
+    basis: How `value` is expressed: CommType (13) in FIX.
+    currency: The commission's currency, if the sender has stated one.
+    value: The commission as the sender has stated it.
+    """
 
     account: SentFundAccount
     basis: NotRequired[CommissionBasis | None]
@@ -2920,9 +3322,12 @@ class SentPreliminaryCommission(TypedDict):
 
 
 class SentPrice(TypedDict):
-    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74).
+    """A price per unit.
 
-    value: has at most ten decimals before matching/6. A 512th of a percent needs eleven.
+    currency: An ISO 4217 code.
+    decimals: To how many decimals the price was rounded, if the sender says so: AvgPxPrecision (74) in FIX.
+    value: More than 0, with up to 18 digits. Of these, 12 may be decimals, and 10 before matching/6. A 512th
+        of a percent needs 11.
     """
 
     currency: str
@@ -2933,7 +3338,8 @@ class SentPrice(TypedDict):
 class SentRematch(TypedDict):
     """The new rules that a reminder applies to open trades, from matching/8 on.
 
-    rules_position: of their last signature on the ledger. sent_at: the sender's clock, in seconds since 1970.
+    rules_position: The ledger position of the rules' last signature.
+    sent_at: The sending node's clock, in seconds since 1970.
     """
 
     rules_position: int
@@ -2941,7 +3347,10 @@ class SentRematch(TypedDict):
 
 
 class SentSecurityCode(TypedDict):
-    """A code other than the ISIN. market: the MIC or country in which a local code or ticker is valid."""
+    """A code other than the ISIN.
+
+    market: The MIC or country in which a local code or ticker is valid. The default is the trade's market.
+    """
 
     code: str
     market: NotRequired[str | None]
@@ -2949,7 +3358,11 @@ class SentSecurityCode(TypedDict):
 
 
 class SentSecurityTerms(TypedDict):
-    """The master data of one security, as the matching gets it. coupon: None if nothing can be calculated."""
+    """The master data of one security, as the matching gets it.
+
+    coupon: The terms from which accrued interest is calculated. Absent if it cannot be calculated.
+    isin: The trade's security.
+    """
 
     coupon: NotRequired[SentCoupon | None]
     isin: str
@@ -2959,9 +3372,11 @@ class SentSecurityTerms(TypedDict):
 class SentSettlement(TypedDict):
     """Both sides' settlement details for one allocation, as stated by one side.
 
-    place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
-    correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
-    database that both sides use (FIX 171). conditions: always None before matching/6.
+    broker: The broker's agents and accounts.
+    conditions: Conditions such as a hold, partial settlement or the stamp status. From matching/6 on.
+    investor: The asset manager's agents and accounts.
+    place: The BIC of the depository (PSET). An invalid BIC is a difference to correct, and rejects no trade.
+    standing: The id of the SSI with these details, in a database that both sides use.
     """
 
     broker: NotRequired[SentSettlementSide | None]
@@ -2972,7 +3387,11 @@ class SentSettlement(TypedDict):
 
 
 class SentSettlementAmount(TypedDict):
-    """A fund's net amount in the currency in which it settles, where that is not the trade's."""
+    """A fund's net amount in the currency in which it settles, where that is not the trade's.
+
+    net: The net amount in the currency of settlement, which is not the trade's.
+    rate: The rate between the two currencies, quoted either way.
+    """
 
     net: Money
     rate: NotRequired[ExchangeRate | None]
@@ -2981,13 +3400,14 @@ class SentSettlementAmount(TypedDict):
 class SentSettlementSide(TypedDict):
     """One side's settlement details: its agents and accounts.
 
-    agent: its settlement agent at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
-    ISO 20022 Pty1, FIX 784=30 or 28). participant: the agent's number at the place of settlement, as at DTC.
-    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
-    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
-    20022 CshAcct). These two and account_name are always None before matching/4.
-    chain: all parties from the agent to the owner; None if `agent` and `account` say it all, and always
-    before matching/6. `agent` is then its first party, and `account` that of its last.
+    account: The safekeeping account. With a `chain`, it is the account of the chain's last party.
+    account_name: The holder of the safekeeping account. From matching/4 on.
+    agent: The BIC of the firm that settles at the depository for this side: its custodian, or itself.
+    cash_account: The account at the cash agent. From matching/4 on.
+    cash_agent: The BIC of the bank that pays and receives for this side. From matching/4 on.
+    chain: All parties from `agent` to the owner. Absent if `agent` and `account` are enough. From matching/6
+        on.
+    participant: The agent's number at the depository.
     """
 
     account: NotRequired[str | None]
@@ -3031,7 +3451,10 @@ class SentSsi(TypedDict):
 
 
 class SentStepOut(TypedDict):
-    """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
+    """Marks an allocation that another broker confirms and settles.
+
+    broker: The code of the broker that steps in.
+    """
 
     broker: NotRequired[str | None]
 
@@ -3050,13 +3473,23 @@ class SentSuccessor(TypedDict):
 class SentTerms(TypedDict):
     """The terms shared by the block and all of its funds.
 
-    matching_model: always None before matching/3: older nodes do not know the field.
-    transaction_type: always None before matching/4. bond: always None before matching/5.
-    From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
-    listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
-    security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
-    market_country: the country of the trade's market, if that is not the ISIN's. The sender's node sets it
-    from venue, listing and currency; always None before matching/7.
+    bond: Marks the quantity as a face amount. From matching/5 on.
+    instrument: The security.
+    listing_market: The MIC of the market where the security is listed: SecurityExchange (207) in FIX. From
+        matching/6 on.
+    market_country: The country code of the trade's market, if that is not the ISIN's country. The sender's
+        node sets it from venue, listing and currency. From matching/7 on.
+    matching_model: Who takes part in matching a trade in Japan. From matching/3 on.
+    order_format: How the order was placed. `basic` is a limit or market order. `program` needs matching/7.
+    per_piece: The quantity is in units and not a face amount, even for a bond. A node also sets it if a
+        message states units of a security that is of unknown kind and not in the voted master data. Never
+        together with `bond`. From matching/6 on.
+    security_terms: The sender's node sets it from its cross-reference of securities, unless the members have
+        voted on the security's kind. A client's value is replaced.
+    settlement_date: Never before the trade date.
+    side: Whether the asset manager buys or sells, whoever sends the message.
+    transaction_type: Only purchases and sales (`trade`) can be confirmed. From matching/4 on.
+    venue: The MIC of the market. From matching/6 on, it only means where the trade was executed.
     """
 
     bond: NotRequired[SentBondTerms | None]
@@ -3087,7 +3520,11 @@ class Settlement(TypedDict):
 
 
 class SettlementAmount(TypedDict):
-    """A fund's net amount in the currency in which it settles, where that is not the trade's."""
+    """A fund's net amount in the currency in which it settles, where that is not the trade's.
+
+    net: The net amount in the currency of settlement, which is not the trade's.
+    rate: The rate between the two currencies, quoted either way.
+    """
 
     net: Money
     rate: NotRequired[ExchangeRate]
@@ -3112,13 +3549,14 @@ class SettlementCompared(TypedDict):
 class SettlementSide(TypedDict):
     """One side's settlement details: its agents and accounts.
 
-    agent: its settlement agent at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
-    ISO 20022 Pty1, FIX 784=30 or 28). participant: the agent's number at the place of settlement, as at DTC.
-    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
-    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
-    20022 CshAcct). These two and account_name are always None before matching/4.
-    chain: all parties from the agent to the owner; None if `agent` and `account` say it all, and always
-    before matching/6. `agent` is then its first party, and `account` that of its last.
+    account: The safekeeping account. With a `chain`, it is the account of the chain's last party.
+    account_name: The holder of the safekeeping account. From matching/4 on.
+    agent: The BIC of the firm that settles at the depository for this side: its custodian, or itself.
+    cash_account: The account at the cash agent. From matching/4 on.
+    cash_agent: The BIC of the bank that pays and receives for this side. From matching/4 on.
+    chain: All parties from `agent` to the owner. Absent if `agent` and `account` are enough. From matching/6
+        on.
+    participant: The agent's number at the depository.
     """
 
     account: NotRequired[str]
@@ -3140,7 +3578,10 @@ class SettlementSummary(TypedDict):
 
 
 class Source(TypedDict):
-    """A pointer to a message by author, kind and reference. raw: SHA-256 of its raw message."""
+    """A pointer to a message by author, kind and reference.
+
+    raw: The SHA-256 of the client's message that contained it, in hexadecimal.
+    """
 
     author: Role
     kind: Kind
@@ -3257,11 +3698,16 @@ class StandingDetail(TypedDict):
 
 
 class Step(TypedDict):
-    """One step: `of` gives `exact`, which `rule` makes `rounded`.
+    """One step in the working of a calculation.
 
-    account: None for the block. kind: of a fee; label: its name in the rules. of: the sum or product,
-    written out. exact: with an ellipsis where it has more than 10 decimals. rule: the rounding, or how the
-    block's figure is spread; empty where nothing has to be rounded.
+    account: The fund. Absent for a figure of the block trade.
+    exact: The value before rounding, cut with an ellipsis after 10 decimals.
+    kind: The kind of a fee.
+    label: The fee's name in the rules.
+    name: The figure that is computed.
+    of: The sum or product, written out.
+    rounded: The value after rounding.
+    rule: How the value was rounded, or spread over the funds. Empty if there was nothing to round.
     """
 
     account: NotRequired[FundAccount]
@@ -3275,7 +3721,10 @@ class Step(TypedDict):
 
 
 class StepOut(TypedDict):
-    """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
+    """Marks an allocation that another broker confirms and settles.
+
+    broker: The code of the broker that steps in.
+    """
 
     broker: NotRequired[str]
 
@@ -3353,13 +3802,23 @@ class TaxRate(TypedDict):
 class Terms(TypedDict):
     """The terms shared by the block and all of its funds.
 
-    matching_model: always None before matching/3: older nodes do not know the field.
-    transaction_type: always None before matching/4. bond: always None before matching/5.
-    From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
-    listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
-    security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
-    market_country: the country of the trade's market, if that is not the ISIN's. The sender's node sets it
-    from venue, listing and currency; always None before matching/7.
+    bond: Marks the quantity as a face amount. From matching/5 on.
+    instrument: The security.
+    listing_market: The MIC of the market where the security is listed: SecurityExchange (207) in FIX. From
+        matching/6 on.
+    market_country: The country code of the trade's market, if that is not the ISIN's country. The sender's
+        node sets it from venue, listing and currency. From matching/7 on.
+    matching_model: Who takes part in matching a trade in Japan. From matching/3 on.
+    order_format: How the order was placed. `basic` is a limit or market order. `program` needs matching/7.
+    per_piece: The quantity is in units and not a face amount, even for a bond. A node also sets it if a
+        message states units of a security that is of unknown kind and not in the voted master data. Never
+        together with `bond`. From matching/6 on.
+    security_terms: The sender's node sets it from its cross-reference of securities, unless the members have
+        voted on the security's kind. A client's value is replaced.
+    settlement_date: Never before the trade date.
+    side: Whether the asset manager buys or sells, whoever sends the message.
+    transaction_type: Only purchases and sales (`trade`) can be confirmed. From matching/4 on.
+    venue: The MIC of the market. From matching/6 on, it only means where the trade was executed.
     """
 
     bond: NotRequired[BondTerms]
@@ -3444,9 +3903,13 @@ class ToldAnswers(TypedDict):
 class Tolerance(TypedDict):
     """The tolerance for one field. A document may write the code alone: `quantity = "EXCT"`.
 
-    percent: of the larger magnitude, so that it is symmetric. maximum: an absolute limit in addition to the
-    percentage. below, above: how far the broker's figure may lie on either side of the investor's. holds:
-    whose figure applies if they are unequal. by_currency: the limits in other currencies than the rules'.
+    above: How far the broker's figure may be above the asset manager's.
+    below: How far the broker's figure may be below the asset manager's.
+    by_currency: The limits for trades in other currencies than that of the rules, one entry for each.
+    code: The kind of tolerance.
+    holds: Whose figure settles if the two are unequal.
+    maximum: An absolute limit in addition to the percentage.
+    percent: The allowed difference in percent of the larger magnitude, so that it is symmetric.
     """
 
     above: NotRequired[str]
@@ -3468,7 +3931,10 @@ class TotalCompared(TypedDict):
 
 
 class Totals(TypedDict):
-    """The sums over all funds. fees: by kind, in the order of the rules."""
+    """The sums over all funds.
+
+    fees: The total of each kind of fee, in the order of the rules.
+    """
 
     accrued: NotRequired[Money]
     commission: Charge
@@ -3613,8 +4079,20 @@ class TradeShown(TypedDict):
 class TrustBankAffirmation(TypedDict):
     """Step 12: the investor's trust bank affirms or rejects the broker's figures, giving reasons in remarks.
 
-    It adds to the investor's own affirmation and never replaces it. parts: from matching/6 on, the ids of the
-    agreed parts that it is about, if the broker's figures stand in its consent or adoption.
+    It adds to the investor's own affirmation and never replaces it.
+
+    account: The one fund that is affirmed or rejected. Without it, the message is for all funds.
+    affirmed: True affirms the figures, and false rejects them.
+    answers: The reference of the broker's confirmation.
+    broker: The broker. On the ledger it always has its LEI.
+    investor: The asset manager. On the ledger it always has its LEI.
+    links: References to the order, block or execution, by which the two sides' messages are paired.
+    parts: The ids of the affirmed AgreedParts, if the broker gave its figures by consenting to a change or by
+        adopting the calculation. Only a node sets it. From matching/6 on.
+    reference: The author's own reference. It is used only once for each kind of message and relationship.
+    remarks: Free text, which may have line feeds.
+    replaces: The reference of the author's earlier message that this one replaces. All other canonical
+        messages from the same client message are replaced with it.
     """
 
     account: NotRequired[FundAccount]
@@ -3665,7 +4143,8 @@ class Verification(TypedDict):
 class Waiting(TypedDict):
     """The missing third-party affirmation of a trade on which both sides agree.
 
-    of: the awaited party. until: the next deadline of the trade date; None if none is left.
+    of: The party whose affirmation is missing.
+    until: The next deadline of the trade date. Absent if all have passed.
     """
 
     of: Awaited
@@ -3732,11 +4211,16 @@ class SpreadAllocation(TypedDict):
 class TradeAllocation(TypedDict):
     """One fund's allocation of a block, without amounts.
 
-    price: only where executed prices are allocated rather than the average (FIX 366).
-    settlement: always None before matching/3: older nodes do not know the field.
-    settlement_currency: where it is not the trade's; always None before matching/5.
-    step_out: always None before matching/6.
-    order_format: overrides that of the terms; always None before matching/7.
+    An account may occur once, or once for each price. The quantities add up to the block trade.
+
+    order_format: Overrides the order format of the terms for this fund. From matching/7 on.
+    price: Set only if executed prices are allocated, and not the average: AllocPrice (366) in FIX.
+    quantity: More than 0, up to 18 digits, 6 of them after the point.
+    reference: The author's own reference for this fund.
+    settlement: The settlement details. From matching/3 on.
+    settlement_currency: The currency in which the fund pays or is paid, if it is not the trade's. From
+        matching/5 on.
+    step_out: Set if another broker settles the fund. From matching/6 on.
     """
 
     account: FundAccount
@@ -3750,14 +4234,25 @@ class TradeAllocation(TypedDict):
 
 
 class TradeFundFigures(TypedDict):
-    """One fund's allocation with its amounts. net: the amount paid (buy) or received (sell).
+    """One fund's allocation with its amounts.
 
-    gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
-    settlement: as in an allocation. From matching/5 on, accrued is negative in an ex-dividend period, and
-    settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
-    From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
-    add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
-    order_format: overrides that of the terms; always None before matching/7.
+    Accounts and quantities follow the rules of Allocation. All amounts but `settlement_amount` are in the
+    trade's currency.
+
+    accrued: Accrued interest. From matching/5 on, it is negative in an ex-dividend period.
+    derived: The figures that the sender's node has calculated. The sender has stated the others. From
+        matching/6 on.
+    disclosed: Charges that the price or another charge includes. They do not add to the net amount. From
+        matching/6 on.
+    fees: All other charges that add to the net amount.
+    gross: Quantity times price, rounded as agreed. It is not compared if the format lacks it, as FIX AS does.
+    net: The amount that the fund pays or receives. If `gross` is given, it must be gross plus accrued
+        interest, plus all charges for a purchase or less all charges for a sale.
+    order_format: Overrides the order format of the terms for this fund. From matching/7 on.
+    reference: The author's own reference for this fund.
+    settlement: The settlement details. From matching/3 on.
+    settlement_amount: The amount that is paid, if the fund settles in another currency. From matching/5 on.
+    step_out: Set if another broker settles the fund. From matching/6 on.
     """
 
     account: FundAccount
@@ -3781,9 +4276,11 @@ class TradeFundFigures(TypedDict):
 class TradeSettlement(TypedDict):
     """Both sides' settlement details for one allocation, as stated by one side.
 
-    place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
-    correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
-    database that both sides use (FIX 171). conditions: always None before matching/6.
+    broker: The broker's agents and accounts.
+    conditions: Conditions such as a hold, partial settlement or the stamp status. From matching/6 on.
+    investor: The asset manager's agents and accounts.
+    place: The BIC of the depository (PSET). An invalid BIC is a difference to correct, and rejects no trade.
+    standing: The id of the SSI with these details, in a database that both sides use.
     """
 
     broker: NotRequired[SettlementSide]

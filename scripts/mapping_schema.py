@@ -1,15 +1,15 @@
 """Write mappings/mapping.schema.json, which editors use to complete and check mapping files.
 
-The schema derives from the models, and its descriptions from docs/appendix/mapping-reference.md.
+The schema derives from the models, and its descriptions from the docstrings of their fields.
 """
 
 import json
-import re
 from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from adapters.catalog import FORMATS, LAYOUTS
+from adapters.field_docs import DescribedFields
 from adapters.mapping.check import list_model_paths
 from adapters.mapping.converters import CONVERTERS
 from adapters.mapping.rules import MappingFile
@@ -18,41 +18,29 @@ from canonical.message import CLASSES, NODE_KINDS
 
 ROOT = Path(__file__).parent.parent
 PATH = ROOT / "mappings" / "mapping.schema.json"
-PAGES = ROOT / "docs" / "reference"
-PAGE = PAGES / "mapping-reference.md"
-LAYOUT_PAGES = {
-    "json": "json-xml.md",
-    "xml": "json-xml.md",
-    "delimited": "files.md",
-    "fixed_width": "fixed-width.md",
-}
-HEADINGS = {  # of the page, by the model whose settings stand below
-    "A file": "MappingFile",
-    "A field": "FieldRule",
-    "A group": "GroupRule",
-    "What a message says": "SaysRule",
-    "A constant": "ConstantRule",
-    "Messages in several parts": "PartsRule",
-    "Fills of an order": "FillsRule",
-    "A table": "TableRule",
-    "The currency": "CurrencyRule",
-}
 IN_LISTS = ("FieldRule", "GroupRule", "SaysRule", "ConstantRule", "fixed_width.Record")
 NOTHING = {"not": {"description": "there is no such setting"}}
 OPEN = {"additionalProperties": True}  # the engine Tombi takes a table for closed where nothing is said
-EXTENDING = {"extends": "string", "leaves_out": "array"}
+EXTENDING = {  # no model has these settings, because adapters.mapping.inheritance applies them first
+    "extends": {"type": "string", "description": "The mapping on which this one builds."},
+    "leaves_out": {
+        "type": "array",
+        "items": {"type": "string"},
+        "description": "Native or canonical places whose rules are not inherited from the extended mapping. "
+        "A material field that is listed here is ignored.",
+    },
+}
 
 Schema = dict[str, Any]
 
 
 def build_mapping_schema() -> Schema:
     """Build the JSON Schema of a mapping file."""
-    found = MappingFile.model_json_schema()
+    found = MappingFile.model_json_schema(schema_generator=DescribedFields)
     definitions: Schema = found.pop("$defs")
-    models = {**definitions, "MappingFile": found}
-    for name, schema in models.items():
+    for schema in (found, *definitions.values()):
         if "properties" in schema:
-            _describe(schema, load_descriptions()[name])
+            _simplify(schema)
     field = definitions["FieldRule"]["properties"]
     several = {"type": ["string", "array"], "items": {"type": "string"}}
     for rule, name in ((field, "at"), (field, "to"), (definitions["CurrencyRule"]["properties"], "at")):
@@ -62,13 +50,7 @@ def build_mapping_schema() -> Schema:
     field["convert"]["enum"] = sorted(CONVERTERS)
     definitions["Kind"]["enum"] = [kind.value for kind in CLASSES if kind not in NODE_KINDS]
     found["properties"]["format"]["enum"] = [kind for kind, row in FORMATS.items() if not row.unmapped]
-    for name, kind in EXTENDING.items():
-        items = {"items": {"type": "string"}} if kind == "array" else {}
-        found["properties"][name] = {
-            "type": kind,
-            **items,
-            "description": load_descriptions()["MappingFile"][name],
-        }
+    found["properties"] |= EXTENDING
     definitions["GroupRule"]["properties"]["leaves_out"] = found["properties"]["leaves_out"]
     found |= _layouts(definitions, found["properties"]["layout"])
     for schema in (found, *definitions.values()):
@@ -80,27 +62,17 @@ def build_mapping_schema() -> Schema:
     return {**head, **{name: value for name, value in found.items() if name != "title"}, "$defs": definitions}
 
 
-def load_descriptions() -> dict[str, dict[str, str]]:
-    """Read each setting's description from the mapping reference, by model and name."""
-    found: dict[str, dict[str, str]] = {name: {} for name in HEADINGS.values()}
-    for section in re.split(r"^##+ ", PAGE.read_text(encoding="utf-8"), flags=re.MULTILINE):
-        model = HEADINGS.get(section.partition("\n")[0])
-        for names, text in re.findall(r"^\| (`.*?) \| (.*) \|$", section, re.MULTILINE) if model else ():
-            found[str(model)] |= dict.fromkeys(re.findall(r"`\[*(\w+)\]*`", names), _plain(text))
-    return found
-
-
-def _describe(schema: Schema, texts: dict[str, str]) -> None:
+def _simplify(schema: Schema) -> None:
+    """Remove what editors should not show: titles, empty defaults, null and Markdown."""
     schema.pop("description", None)
     schema.pop("title", None)
-    for name, own in schema["properties"].items():
+    for own in schema["properties"].values():
         own.pop("title", None)
         if own.get("default") in ("", None, 0, [], {}):
             own.pop("default", None)
         if "anyOf" in own:
             own["anyOf"] = [each for each in own["anyOf"] if each != {"type": "null"}]
-        if name in texts:
-            own["description"] = texts[name]
+        own["description"] = own.pop("description").replace("`", "")
 
 
 def _describe_parts(definitions: Schema, schema: Schema) -> None:
@@ -129,11 +101,13 @@ def _layouts(definitions: Schema, shown: Schema) -> Schema:
         **OPEN,
     }
     for kind, row in LAYOUTS.items():
-        schema = row.model.model_json_schema(ref_template=f"#/$defs/{kind}.{{model}}")
+        schema = row.model.model_json_schema(
+            ref_template=f"#/$defs/{kind}.{{model}}", schema_generator=DescribedFields
+        )
         inside = {f"{kind}.{name}": value for name, value in schema.pop("$defs", {}).items()}
         schema["required"] = [name for name in schema["required"] if name != "name"]  # the message's own
         for each in (schema, *inside.values()):
-            _describe(each, {**_meanings_in(LAYOUT_PAGES["delimited"]), **_meanings_in(LAYOUT_PAGES[kind])})
+            _simplify(each)
         definitions |= {**inside, f"{kind}.layout": schema}
         for name, own in schema["properties"].items():
             settings.setdefault(name, []).append(own)
@@ -155,17 +129,6 @@ def _joined(found: list[Schema]) -> Schema:
     values = [each["enum"] for each in found if "enum" in each]
     choice = {"enum": list(dict.fromkeys(chain(*values)))} if len(values) == len(found) else {}
     return {"description": found[0].get("description", ""), **choice}
-
-
-def _meanings_in(page: str) -> dict[str, str]:
-    """Read the descriptions of a layout's settings from a manual page."""
-    rows = re.findall(r"^\| (`.*?) \| (.*?) \|", (PAGES / page).read_text(encoding="utf-8"), re.MULTILINE)
-    return {name: _plain(text) for names, text in reversed(rows) for name in re.findall(r"`(\w+)`", names)}
-
-
-def _plain(text: str) -> str:
-    """A text of a page without its links and marks."""
-    return re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", text).replace("`", "").removesuffix(", see below")
 
 
 def _underline_one_word(name: str, schema: Schema) -> None:

@@ -106,7 +106,7 @@ class TypeRenderer:
                 kinds = {field: self.of(one) for field, one in schema["properties"].items()}
                 required = schema.get("required", ())
                 fields = {n: k if n in required else f"NotRequired[{k}]" for n, k in kinds.items()}
-                yield render_class(self._names[name], schema["description"], fields)
+                yield render_class(self._names[name], describe_object(schema), fields)
 
     def render_unions(self) -> Iterator[str]:
         """Yield a Union alias for each set of messages discriminated by `kind`."""
@@ -142,6 +142,15 @@ def render_literal(words: Any) -> str:
     return (
         f"Literal[{', '.join(json.dumps(word) if isinstance(word, str) else repr(word) for word in words)}]"
     )
+
+
+def describe_object(schema: Mapping[str, Any]) -> str:
+    """Return an object's description, followed by those of its fields."""
+    notes = (
+        f"{name}: {one['description']}" for name, one in schema["properties"].items() if "description" in one
+    )
+    lines = "\n".join(line for note in notes for line in wrap(note, 106, subsequent_indent="    "))
+    return f"{schema['description']}\n\n{lines}".strip()
 
 
 def render_class(name: str, description: str, fields: Mapping[str, str]) -> str:

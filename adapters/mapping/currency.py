@@ -21,10 +21,15 @@ MARKET_CURRENCIES: Final = {"CNH": "CNY"}
 
 
 class CurrencyRule(MappingModel):
-    """The default currency of a message's prices and amounts. at: native paths; the first filled counts."""
+    """The default currency of a message's prices and amounts.
+
+    It may be a minor unit such as GBX, which applies to prices alone.
+    """
 
     at: AnyPlaces = ()
+    """The native place of the currency. Of several places, the first that has a value counts."""
     default: str = ""
+    """The currency if no message of the trade has one at that place."""
 
     @cached_property
     def get(self) -> Getter:

@@ -10,16 +10,20 @@ NOTHING = Decimal(0)
 
 
 class FillsRule(MappingModel):
-    """The native paths of an order's quantities, to detect partial fills. Non-numbers count as zero.
+    """The native places of an order's quantities, by which a partial fill is recognised.
 
-    done: the quantity in this message. ordered, before, left: the order's total, the quantity executed before
-    this message, and the quantity still open.
+    A notice of a single fill is not yet a block trade, so the node only records and acknowledges it. A value
+    that is no number counts as zero.
     """
 
     done: Places
+    """The native place of the quantity that the message reports."""
     ordered: Place
+    """The native place of the order's whole quantity."""
     before: Place
+    """The native place of the quantity that was executed before this message."""
     left: Place
+    """The native place of the quantity that is still open."""
 
     @cached_property
     def _getters(self) -> tuple[Getter, ...]:

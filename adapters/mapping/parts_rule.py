@@ -12,23 +12,27 @@ from adapters.mapping.rule_base import OptionalPlace, Place, ReadConditionRule
 class PartsRule(ReadConditionRule):
     """A mapping rule that combines several native messages into one canonical message.
 
-    when: others are whole by themselves. key: what the parts have in common.
-    joined: the canonical lists that the parts fill together. same: canonical parts that each of them must say
-    as the head does. summed: canonical numbers and amounts of which each part says its own share, where none
-    is about the whole.
-    number, total: "part 2 of 5"; the head, which has none of the paths in `head_lacks`, comes beside them.
-    Without `head_lacks` all parts are alike, and the first one is the head.
-    last: instead of these, where each part says whether it is the last: "Y", or "N".
+    A message that does not meet `when` is complete on its own.
     """
 
     key: Place
+    """The native place with the same value in all parts."""
     number: OptionalPlace = ""
+    """The native place of the part's number: the 2 in "part 2 of 5". A separate head is not counted."""
     total: OptionalPlace = ""
+    """The native place of the number of parts."""
     head_lacks: OptionalPlace = ""
+    """A native place that only the parts about single funds have. The part without it is the head. Without
+    this setting, all parts are alike and the first is the head."""
     last: OptionalPlace = ""
+    """In place of `number` and `total`, the native place that has `Y` in the last part and `N` in the
+    others."""
     joined: tuple[str, ...]
+    """The canonical lists that the parts fill together."""
     summed: tuple[Place, ...] = ()
+    """Canonical numbers and amounts that are added up over the parts, if no part is about the block trade."""
     same: tuple[Place, ...] = ()
+    """Canonical places whose values must be equal in all parts."""
 
     @model_validator(mode="after")
     def _counted(self) -> "PartsRule":

@@ -33,12 +33,11 @@ Conditions = dict[Place, tuple[str, ...]]
 
 
 class ReadConditionRule(MappingModel):
-    """Base class of mapping rules that apply conditionally when reading.
-
-    when: native paths and their allowed values; "" means absent, "*" any value.
-    """
+    """Base class of mapping rules that apply conditionally when reading."""
 
     when: Conditions = {}
+    """Conditions on the native message under which the rule is read, as `{ place = [values] }`. `""` means no
+    value, and `"*"` any value. A field rule also writes the first value."""
 
     @cached_property
     def conditions(self) -> tuple[FieldCondition, ...]:
@@ -47,9 +46,10 @@ class ReadConditionRule(MappingModel):
 
 
 class WriteConditionRule(MappingModel):
-    """Base class of rules that apply conditionally when writing. where: canonical paths and values."""
+    """Base class of rules that apply conditionally when writing."""
 
     where: Conditions = {}
+    """Conditions on the canonical message for writing, as `{ place = [values] }`."""
 
     @cached_property
     def write_conditions(self) -> tuple[FieldCondition, ...]:

@@ -6,30 +6,35 @@ from pydantic import BaseModel, ConfigDict, model_validator
 
 
 class TableRule(BaseModel):
-    """The confirmed reading of a table.
+    """The contract of a client's table, which says how all its files are read.
 
-    key: the field by which a later row names what it changes; mappings of release 0.6.0 have none.
-    files: whether a file holds changes, or the current state of its rows.
-    columns: the field of each heading, as for `--column`.
-    answers: the answer to each question about the files, by the question's name or key.
-    constants: the value of each unread column that was constant or empty in the sample. Mappings up to
-    release 0.7.0 have none, and ask about all short codes and unfamiliar names.
-
-    Only for JSON, XML and fixed width: paths: the sample's headings. funds: the path of a record's funds.
-    envelope: the parts around the records that describe them. lists: the code's name, by a list's path.
+    Of `[layout]`, a CSV file then needs only `columns`, the sample's headings. JSON and XML need `messages`,
+    and fixed width needs its records.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     key: Literal["allocation_id", "reference", "none"] | None = None
+    """The field by which a later row identifies what it changes. Mappings of release 0.6.0 have none."""
     files: Literal["changes", "state"] = "changes"
+    """Whether a file holds marked changes, or the current state of its rows."""
     columns: dict[str, str] = {}
+    """The field of each heading, as for `--column`."""
     answers: dict[str, str] = {}
+    """The answer to each question about the files, by the question's name or key, including declarations."""
     constants: dict[str, str] | None = None
+    """The value of each unread column that was constant or empty in the sample. Mappings up to release 0.7.0
+    lack it. They ask about every unfamiliar name beside a ticker and about codes such as C, X and Ca in any
+    column, and send no receipt for skipped rows."""
     paths: tuple[str, ...] = ()
+    """For JSON, XML and fixed width, the paths that the sample has."""
     funds: str = ""
+    """The path of a record's funds."""
     envelope: tuple[str, ...] = ()
+    """The parts of a document that surround the records and describe them. Any other part counts as a record
+    of another kind."""
     lists: dict[str, str] = {}
+    """For each list whose entries become columns, the name of the field that has an entry's code."""
 
     @model_validator(mode="after")
     def _check_key(self) -> Self:

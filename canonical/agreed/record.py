@@ -26,31 +26,35 @@ class LabelledCharges(Canonical):
     """A part's taxes and fees under the kinds that one firm gives them. Their total is the agreed one."""
 
     role: Role
+    """The side whose custodian gets these charges."""
     consumption_tax: Charge
     fees: Fees
 
 
 class AgreedPart(Canonical):
-    """One fund's allocation at one price, with all its figures from one source.
-
-    id: the account and the part's number within its fund, such as `proprietary:A/1`. figures: without
-    reference and settlement details. terms: those of the line that gave the figures; they can differ from the
-    block's. origin: the message that holds that line; None if the rules calculated it without a request.
-    sources: both sides' messages about the part when it was agreed, affirmations and consents included.
-    conditions: those that bind both sides; always None before matching/6.
-    labelled: for each firm that names other kinds than `figures` has; always None before matching/8.
-    """
+    """One fund's allocation at one price, with all its figures from one source."""
 
     id: str
+    """The account and the part's number, such as `proprietary:A/1`."""
     figures: FundFigures
+    """The agreed figures, without reference and settlement details."""
     basis: Basis
+    """Why these figures apply."""
     terms: Terms
+    """The terms that came with these figures. They can differ from the block's."""
     origin: Source | None = None
+    """The message with these figures. Absent if the rules calculated them without a request."""
     sources: tuple[Source, ...] = ()
+    """Both sides' messages about the part when it was agreed, affirmations and consents included."""
     broker_reference: Reference | None = None
+    """The broker's own reference for the part."""
     investor_reference: Reference | None = None
+    """The asset manager's own reference for the part."""
     conditions: Conditions | None = None
+    """The settlement conditions that bind both sides. From matching/6 on."""
     labelled: tuple[LabelledCharges, ...] | None = None
+    """The charges of each side whose instruction has other kinds of charge than `figures`. From matching/8
+    on."""
 
     def label_for(self, role: Role) -> "AgreedPart":
         """Return the part with the kinds of charge that one firm's custodian gets."""
@@ -62,14 +66,14 @@ class AgreedPart(Canonical):
 
 
 class AgreedFund(Canonical):
-    """One fund's parts, which settle together. The properties are their totals.
-
-    settlement_currency: where a side states another than the trade's.
-    """
+    """One fund's parts, which settle together."""
 
     account: FundAccount
+    """The fund."""
     parts: tuple[AgreedPart, ...]
+    """One part for each price."""
     settlement_currency: str | None = None
+    """Set if a side states another settlement currency than the trade's."""
 
     @property
     def terms(self) -> Terms:
@@ -164,28 +168,31 @@ class AgreedFund(Canonical):
 
 
 class AgreedTrade(Canonical):
-    """One revision of an agreed trade. Only a change that both sides agree on starts another.
-
-    position: of the ledger entry that agreed this revision; a later revision has a higher one.
-    terms, block: the block's, as the broker states it, or as it applies within tolerance.
-    is_reconstructed: a release before 0.5.0 matched the revision, and stored no record.
-    stepped_out: the allocations that another broker settles; they count towards the block.
-    rules_position: set if an amended trade keeps the rules that were signed before this earlier position.
-    order_sources: set for one of an order's several blocks: the order's execution report, followed by the
-    messages with the funds of the other blocks.
-    """
+    """One revision of an agreed trade. Only a change that both sides agree on starts another."""
 
     trade: str
+    """The trade's id."""
     position: int
+    """The number of the ledger entry that agreed this revision. A later revision has a higher one."""
     broker: Lei
+    """The broker's LEI."""
     investor: Lei
+    """The asset manager's LEI."""
     terms: Terms
+    """The block's terms, as the broker states them."""
     block: BlockFigures
+    """The block's figures, as the broker states them or as they apply within tolerance."""
     funds: tuple[AgreedFund, ...]
+    """The funds that the two sides settle."""
     is_reconstructed: bool = False
+    """True if a release before 0.5.0 matched the revision, and stored no record. False in a result."""
     stepped_out: tuple[Allocation, ...] | None = None
+    """The allocations that another broker settles. They count towards the block."""
     rules_position: int | None = None
+    """Set if an amended trade keeps the rules signed before this earlier ledger position."""
     order_sources: tuple[Source, ...] | None = None
+    """Set if the trade is one of several blocks of an order. It lists the order's execution report, and then
+    the messages with the other blocks' funds."""
 
     @property
     def rules_as_of(self) -> int:

@@ -25,30 +25,32 @@ from canonical.trade import Accrued, BlockFigures, FundFigures, Funds, OrderForm
 
 
 class Totals(Canonical):
-    """The sums over all funds. fees: by kind, in the order of the rules."""
+    """The sums over all funds."""
 
     gross: Charge
     commission: Charge
     consumption_tax: Charge
     fees: Fees = ()
+    """The total of each kind of fee, in the order of the rules."""
     accrued: Accrued | None = None
     net: Money
 
 
 class Calculation(Canonical):
-    """What a trade comes to. funds: in the order of the deal. working: all steps, the block's among them.
-
-    settlement_date: by the rules; None where the calendar that they name is not known, or not so far.
-    days_accrued: if accrued interest was calculated; negative in an ex-dividend period.
-    """
+    """A trade's figures as calculated under the agreed rules."""
 
     side: Side
     block: BlockFigures
     funds: Funds
+    """The calculated figures of each fund, in the trade's order."""
     totals: Totals
     working: Working
+    """How each figure was computed, those of the block included."""
     settlement_date: date | None = None
+    """The settlement date under the rules, if their calendar is known that far. For a bond, it is the date up
+    to which interest has accrued."""
     days_accrued: int | None = None
+    """Set if accrued interest was calculated from coupon terms. Negative in an ex-dividend period."""
 
 
 Amounts = Sequence[Decimal]

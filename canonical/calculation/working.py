@@ -30,21 +30,24 @@ class StepName(StrEnum):
 
 
 class Step(Canonical):
-    """One step: `of` gives `exact`, which `rule` makes `rounded`.
-
-    account: None for the block. kind: of a fee; label: its name in the rules. of: the sum or product,
-    written out. exact: with an ellipsis where it has more than 10 decimals. rule: the rounding, or how the
-    block's figure is spread; empty where nothing has to be rounded.
-    """
+    """One step in the working of a calculation."""
 
     account: FundAccount | None = None
+    """The fund. Absent for a figure of the block trade."""
     name: StepName
+    """The figure that is computed."""
     kind: FeeKind | None = None
+    """The kind of a fee."""
     label: str | None = None
+    """The fee's name in the rules."""
     of: str
+    """The sum or product, written out."""
     exact: str
+    """The value before rounding, cut with an ellipsis after 10 decimals."""
     rounded: Amount
+    """The value after rounding."""
     rule: str = ""
+    """How the value was rounded, or spread over the funds. Empty if there was nothing to round."""
 
 
 Working = Annotated[tuple[Step, ...], Field(max_length=STEPS_MAX)]

@@ -35,12 +35,18 @@ CLOSED_NAMED_MAX = 20  # no ten business days have more holidays among them
 class Kind(StrEnum):
     """The kind of a cause."""
 
-    EXPLAINED = "explained"  # a convention reproduces each side's figure, and the two are different ones
-    FOLLOWS = "follows"  # one convention reproduces both, each from figures that differ before
-    EXCHANGED = "exchanged"  # each of two funds has the other's figure
-    STATED = "stated"  # each side says another thing, and nothing is computed: a side, a security, a fund
-    UNEXPLAINED = "unexplained"  # no convention reproduces the figure of at least one side
-    NOT_COMPUTED = "not_computed"  # the rules, or what a side gives, are not enough to compute the figure
+    EXPLAINED = "explained"
+    """A convention reproduces each side's figure, and the two conventions differ."""
+    FOLLOWS = "follows"
+    """Both sides compute alike, from figures that already differ."""
+    EXCHANGED = "exchanged"
+    """Two funds have each other's figure."""
+    STATED = "stated"
+    """The two sides state different things that nobody computes, such as the security."""
+    UNEXPLAINED = "unexplained"
+    """No convention reproduces the figure of at least one side."""
+    NOT_COMPUTED = "not_computed"
+    """The rules or the messages do not have enough to compute the figure."""
 
 
 class Aspect(StrEnum):
@@ -96,70 +102,74 @@ CHAIN = tuple(Aspect)
 
 
 class Choice(Canonical):
-    """A side's value for one aspect of a calculation. agreed: it is the one in the agreed rules."""
+    """A side's value for one aspect of a calculation."""
 
     agreed: bool
+    """Whether this is the value in the agreed rules."""
     aspect: Aspect
     value: str
+    """The side's method, such as `down` for the aspect `rounding`."""
 
 
 class Convention(Canonical):
-    """One way to compute a figure: the choices that depart from the rules or from the counterparty's.
-
-    Without choices it follows the agreed rules.
-    """
+    """One way to compute a figure."""
 
     choices: Annotated[tuple[Choice, ...], Field(max_length=CHOICES_MAX)] = ()
+    """Where it departs from the rules or from the counterparty. Without any, it follows the agreed rules."""
 
 
 class View(Canonical):
-    """One side's figure. figure: in the first fund of the cause; empty where the side gives none.
-
-    conventions: those that reproduce its figures, the most customary first; arithmetically they are equal.
-    others: how many more do.
-    """
+    """One side's figure, and the ways in which it may have been computed."""
 
     figure: str
+    """This side's figure for the first fund of the cause. Empty if it has stated none."""
     conventions: Annotated[tuple[Convention, ...], Field(max_length=CONVENTIONS_NAMED_MAX)] = ()
+    """The conventions that reproduce the side's figures equally well, the most customary first."""
     others: Annotated[int, Field(ge=0)] = 0
+    """How many further conventions reproduce them."""
 
 
 class Cause(Canonical):
-    """The cause of a difference in one field. field: a name in canonical/rules/compared.py, or "account".
-
-    block: whether it differs in the block. accounts: the funds in which it differs for this reason, in order.
-    more_accounts: how many more there are. fee: the kind, if the field is "fees". currency: of an amount.
-    parts_at: the first step at which the sides diverge. follows: the earlier fields that explain it.
-    closed: the holidays that one side ignored in counting the settlement date. in_percent: the figures are a
-    bond's prices per unit of face amount, which texts show in percent; always None before matching/5.
-    """
+    """The cause of a difference in one field."""
 
     kind: Kind
     field: str
+    """The compared field that differs, or `account`."""
     block: bool = False
+    """Whether the field differs in the block trade."""
     accounts: Annotated[tuple[str, ...], Field(max_length=ACCOUNTS_NAMED_MAX)] = ()
+    """The funds in which the field differs for this reason, in order."""
     more_accounts: Annotated[int, Field(ge=0)] = 0
+    """How many further funds `accounts` omits."""
     fee: FeeKind | None = None
+    """The kind of fee, if the field is `fees`."""
     currency: str | None = None
+    """The currency, if the field is an amount."""
     broker: View
+    """How the broker came to its figure."""
     investor: View
+    """How the asset manager came to its figure."""
     parts_at: Aspect | None = None
+    """The first aspect of the calculation in which the two sides differ."""
     follows: tuple[str, ...] = ()
+    """Earlier fields that explain this difference."""
     closed: Annotated[tuple[date, ...], Field(max_length=CLOSED_NAMED_MAX)] = ()
+    """The holidays that one side counts as business days."""
     in_percent: bool | None = None
+    """True if the figures are a bond's prices per unit of face amount, which texts show in percent. From
+    matching/5 on."""
 
 
 class Diagnosis(Canonical):
-    """The causes of a break in the order of calculation, beginning where the sides first diverge.
-
-    more_causes: how many were left out. funds: how many either side names. funds_looked_at: how many of them
-    were examined.
-    """
+    """The causes of a break in the order of calculation, beginning where the sides first diverge."""
 
     causes: Annotated[tuple[Cause, ...], Field(min_length=1, max_length=CAUSES_MAX)]
     more_causes: Annotated[int, Field(ge=0)] = 0
+    """How many causes were left out."""
     funds: Annotated[int, Field(ge=0)]
+    """How many funds either side has stated."""
     funds_looked_at: Annotated[int, Field(ge=0)]
+    """How many of those funds were examined."""
 
     def cause_of(self, field: str, account: str | None) -> Cause | None:
         """The first cause of one difference; account: None for the block."""

@@ -48,7 +48,7 @@ _BOUNDS = ("percent", "maximum", "below", "above")
 
 
 class CurrencyLimits(Clause):
-    """A tolerance's absolute limits for trades in one currency."""
+    """A tolerance's absolute limits for trades in one currency. They mean the same as in Tolerance."""
 
     currency: Currency
     maximum: Deviation | None = None
@@ -61,22 +61,24 @@ def _get_limits(clause: Clause) -> dict[str, Decimal]:
 
 
 class Tolerance(Clause):
-    """The tolerance for one field. A document may write the code alone: `quantity = "EXCT"`.
-
-    percent: of the larger magnitude, so that it is symmetric. maximum: an absolute limit in addition to the
-    percentage. below, above: how far the broker's figure may lie on either side of the investor's. holds:
-    whose figure applies if they are unequal. by_currency: the limits in other currencies than the rules'.
-    """
+    """The tolerance for one field. A document may write the code alone: `quantity = "EXCT"`."""
 
     SINCE_MATCHING_6: ClassVar[tuple[str, ...]] = ("by_currency",)
 
     code: Code = Code.EXCT
+    """The kind of tolerance."""
     percent: Percent | None = None
+    """The allowed difference in percent of the larger magnitude, so that it is symmetric."""
     maximum: Deviation | None = None
+    """An absolute limit in addition to the percentage."""
     below: Deviation | None = None
+    """How far the broker's figure may be below the asset manager's."""
     above: Deviation | None = None
+    """How far the broker's figure may be above the asset manager's."""
     holds: Holder = Holder.INVESTOR
+    """Whose figure settles if the two are unequal."""
     by_currency: Annotated[tuple[CurrencyLimits, ...], Field(min_length=1)] | None = None
+    """The limits for trades in other currencies than that of the rules, one entry for each."""
 
     @model_validator(mode="before")
     @classmethod

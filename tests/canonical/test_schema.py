@@ -12,6 +12,7 @@ from layouts import documents
 from scenes.messages import json_schema
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
+from adapters.field_docs import DescribedByteForm
 from canonical.answer import answers
 from canonical.encoding import canonical_bytes
 from canonical.message import CLASSES, MESSAGE, Role
@@ -25,7 +26,7 @@ SCHEMA: dict[str, Any] = json.loads((DOCS / "canonical.schema.json").read_text()
 
 def test_schema_is_the_layouts():
     """The published schema is that of this version: run scripts/canonical_schema.py."""
-    assert layout_schema() == SCHEMA
+    assert layout_schema(DescribedByteForm) == SCHEMA
 
 
 def faults(schema: dict[str, Any], value: Any) -> list[str]:
@@ -69,7 +70,7 @@ def test_schema_refuses(change: dict[str, Any]):
 
 def tables() -> Iterator[tuple[str, list[list[str]]]]:
     """The heading above each table of the page, and the cells of its rows: head, line, body."""
-    page = (DOCS / "canonical-layout.md").read_text(encoding="utf-8")
+    page = (DOCS / "appendix" / "canonical-layout.md").read_text(encoding="utf-8")
     heading = ""
     for part in page.split("\n\n"):
         heading = next((line.strip("# ") for line in part.splitlines() if line.startswith("#")), heading)
@@ -100,22 +101,23 @@ def test_the_page_has_a_table_of_each_object():
 
 def test_the_page_has_the_fields_of_each_message():
     """The page lists a message's common fields, the fields of its kind, and which are optional."""
-    common, kinds, fields = (rows[2:] for heading, rows in tables() if heading == "Messages")
-    everywhere = {field: "optional" in row[1] for row in common for field in names(row[0])}
-    told = {
-        row[0].strip("`"): dict.fromkeys(names(row[1]), False) | dict.fromkeys(names(row[2]), True)
-        for row in kinds
-    }
-    assert list(told) == [kind.value for kind in CLASSES]
+    rows = {heading: table[2:] for heading, table in tables()}
     for kind, each in CLASSES.items():
+        values = {row[0].strip("`"): row[1] for row in (*rows["Messages"], *rows[each.__name__])}
         definition = SCHEMA["$defs"][each.__name__]
         known = {field: field not in definition.get("required", ()) for field in definition["properties"]}
-        assert everywhere | told[kind.value] == known, kind
-    explained = {field for row in fields for field in names(row[0])}
-    assert {field for each in told.values() for field in each} == explained
+        assert {field: "optional" in value for field, value in values.items()} == known, kind
+        assert values["kind"] == f"`{kind}`"
+
+
+def test_a_field_is_described_by_its_own_or_inherited_docstring():
+    fields = layout_schema(DescribedByteForm)["$defs"]["TrustBankAffirmation"]["properties"]
+    assert "Only a node sets it." in fields["parts"]["description"]
+    assert fields["answers"]["description"] == "The reference of the broker's confirmation."
+    assert "description" not in fields["kind"]
 
 
 def test_the_page_has_every_rule_and_compared_field():
-    page = set(names((DOCS / "canonical-layout.md").read_text(encoding="utf-8")))
+    page = set(names((DOCS / "appendix" / "canonical-layout.md").read_text(encoding="utf-8")))
     assert {rule.value for rule in Rule} <= page
     assert {*BLOCK_FIELDS, *FUND_FIELDS, *SETTLEMENT_FIELDS} <= page

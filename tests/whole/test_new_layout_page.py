@@ -6,7 +6,9 @@ from pathlib import Path
 import pytest
 from scenes.manual.manual_shell import ROOT, execute, shell_of
 
-PAGE = ROOT / "docs" / "integrators" / "mappings.md"
+from scripts.manual_sections import read_section
+
+PAGE = ROOT / "docs" / "integrators" / "mappings.md#draft-a-mapping-from-a-sample"
 
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
@@ -20,6 +22,12 @@ def test_the_page_adds_a_layout_of_40_fields(tmp_path: Path):
     listed = (
         (tmp_path / "trial" / "samples" / "orders" / "fields.csv").read_text(encoding="utf-8").splitlines()
     )
-    shown = re.findall(r"^```text\n(.*?)^```$", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+    shown = re.findall(r"^```text\n(.*?)^```$", read_section(PAGE), re.DOTALL | re.MULTILINE)
     for line in "".join(shown).splitlines():
         assert line in listed or any(" ".join(line.split()) in one for one in told), line
+
+
+def test_the_first_table_is_read_without_a_question(tmp_path: Path):
+    section = PAGE.with_name("tables.md#try-a-table-without-a-node")
+    printed = execute("".join(shell_of(section)), tmp_path)
+    assert f"```text\n{printed.splitlines()[-1]}\n```" in read_section(section)

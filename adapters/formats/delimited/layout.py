@@ -17,73 +17,76 @@ ColumnName = Annotated[str, StringConstraints(min_length=1, max_length=128)]
 
 
 class DelimitedLimits(BaseModel):
-    """The size limits of one delimited file. A file over any of them is rejected whole.
-
-    bytes_max: per file. rows_max: non-empty rows, not counting the header. columns_max: cells per row.
-    characters_max: per cell, after decoding.
-    """
+    """The size limits of one delimited file. A file over any of them is rejected whole."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     bytes_max: int = Field(default=20_000_000, ge=1)
+    """The most bytes in a file."""
     rows_max: int = Field(default=100_000, ge=1)
+    """The most rows, without the header and empty rows."""
     columns_max: int = Field(default=200, ge=1, le=1_000)
+    """The most cells in a row."""
     characters_max: int = Field(default=4_096, ge=1, le=FIELD_CHARACTERS_CEILING)
+    """The most characters in a cell."""
 
 
 class DelimitedLayout(BaseModel):
-    """The layout of one kind of delimited file. Inconsistent settings raise a ValidationError.
-
-    name: the file's name in Decoded.message.
-
-    columns: all known columns, in the order of outgoing files. They are found by name, in any order, or by
-    position if there is no header. required: columns that the header must name; the mapping decides whether a
-    row must fill them. unknown_columns: how to treat a header's column that `columns` lacks. header: the
-    first non-empty line names the columns. required_together: columns of which it names all or none.
-
-    delimiter, quote: one character each; an empty quote disables quoting. encoding: "utf-8" and "utf-8-sig"
-    both read a byte order mark, only the latter writes one. newline: for outgoing files; CR LF, LF and CR are
-    all read. spreadsheet: write text that a spreadsheet would alter, such as 0001 or =1+2, as ="0001";
-    with "formulas", only text that it would run.
-    decimal_comma: columns with a comma before the decimals and points between thousands. occasional: columns
-    that an outgoing file has, all together, only if one of them is filled.
-
-    group_by: rows that are equal in these columns, anywhere in the file, form one message; if empty, each
-    row does. These columns are required and filled in every row. shared: columns that are equal in all rows
-    of a group, such as a block's price. told_by_meaning: group_by holds trade terms, not a reference; rows
-    with equal values form one message however they are spelt, and an empty cell affects only its own
-    message. told_by_sign: a column, such as the quantity, whose minus means a sale; rows with and without a
-    minus are never one message. alike: synonyms by column: {"売買": {"買付": "買"}}. continued_by: a per-row
-    column, such as the fund; a row that fills it and none of group_by continues the message above.
-
-    counted: a line below the rows counts them; without it, lost last rows go unnoticed. counted_besides: how
-    many other lines that count includes, such as the header and itself.
-    """
+    """The layout of one kind of delimited file."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(min_length=1)
+    """The native message type. The default is the mapping's `message`."""
     columns: tuple[ColumnName, ...] = Field(min_length=1)
+    """Every known column, in the order of outgoing files. Incoming files with a header may have any order."""
     delimiter: str = Field(default=",", min_length=1, max_length=1)
+    """The character between cells."""
     quote: str = Field(default='"', max_length=1)
+    """The quotation mark. Empty for files without quoting."""
     encoding: Literal["utf-8", "utf-8-sig", "cp932", "cp1252", "euc_jp", "gb18030"] = "utf-8"
+    """The encoding of files that the node writes. It reads others too. `utf-8-sig` has a byte order mark. A
+    character that the encoding lacks is written as 〓, or in `cp1252` as a question mark."""
     newline: Literal["\r\n", "\n"] = "\r\n"
+    """The line end in files that the node writes. It reads CR LF, LF and CR."""
     spreadsheet: bool | Literal["formulas"] = True
+    """Whether texts that a spreadsheet would change or run are written as `="0001"`. `"formulas"` guards only
+    those that it would run."""
     header: bool = True
+    """Whether a line names the columns."""
     required: tuple[str, ...] = ()
+    """Columns that the header must have. The field rules decide whether a row must fill them."""
     required_together: tuple[str, ...] = ()
+    """Columns that the header must all name if it names one of them."""
     unknown_columns: Literal["refuse", "ignore"] = "refuse"
+    """What to do with a column that `columns` lacks. Empty and informational columns are always ignored."""
     group_by: tuple[str, ...] = ()
+    """Rows that are equal in these columns form one message, wherever they are in the file. Every row must
+    fill them. Without this setting, each row is a message."""
     shared: tuple[str, ...] = ()
+    """Columns that must be equal in all rows of a group."""
     told_by_meaning: bool = False
+    """Set it if `group_by` has the trade's terms instead of its reference. Different spellings of a value
+    then count as equal, and an empty cell affects only its own message."""
     told_by_sign: str = ""
+    """A column such as the quantity, where a minus means a sale. Rows with and without a minus are never one
+    message."""
     alike: dict[str, dict[str, str]] = {}
+    """Synonyms for each column, such as `{ "売買" = { "買付" = "買" } }`."""
     continued_by: str = ""
+    """A column such as the fund. A row that fills it and leaves `group_by` empty belongs to the row above."""
     decimal_comma: tuple[str, ...] = ()
+    """Columns whose numbers have a comma before the decimals, and points or nothing between thousands:
+    `2.845,50`. In an Excel workbook only texts are read so."""
     occasional: tuple[str, ...] = ()
+    """Columns that an outgoing file has, all together, only if one of them is filled."""
     counted: bool = False
+    """Whether a line below the rows must say how many there are, such as `TRL,2` or 件数. Without that line
+    the node rejects the file, as it may be cut off."""
     counted_besides: int = Field(default=0, ge=0, le=9)
+    """How many other lines the row count includes: 2 if it counts the header and itself."""
     limits: DelimitedLimits = DelimitedLimits()
+    """How much a file may hold."""
 
     @model_validator(mode="after")
     def _is_coherent(self) -> Self:

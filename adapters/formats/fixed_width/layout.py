@@ -20,40 +20,45 @@ Counted = Literal["detail", "parent", "every"]
 
 
 class FieldOfRecord(BaseModel):
-    """The definition of one field in a fixed-width record.
-
-    at: its first byte, from 1; by default it follows the previous field. kind: text, padded with spaces;
-    number, zero-padded digits with a leading or trailing sign; zoned, digits whose last carries the sign
-    (overpunch); packed, two digits per byte; binary, a big-endian integer; double, only two-byte characters,
-    without shift bytes. decimals: the number of digits after the implied decimal point.
-    """
+    """The definition of one field in a fixed-width record."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: Name
+    """The name by which the mapping's rules refer to the field."""
     bytes: int = Field(ge=1, le=4_096)
+    """The field's length."""
     at: int | None = Field(default=None, ge=1)
+    """The field's first byte, counted from 1. By default it follows the previous field."""
     kind: Literal["text", "number", "zoned", "packed", "binary", "double"] = "text"
+    """`text` is padded with spaces. `number` has zero-padded digits, and may have a sign at either end. In
+    `zoned` (`PIC S9`) the last digit carries the sign: `130{` is 1300, and `130}` is -1300. `packed` is
+    `COMP-3`, and `binary` is big-endian `COMP`. `double` (`PIC N` or `PIC G`) has only double-byte EBCDIC
+    characters, without shift bytes."""
     decimals: int = Field(default=0, ge=0, le=10)
+    """Implied decimal places: with 2, `284550` is 2845.5."""
 
 
 class RecordLayout(BaseModel):
-    """The layout of one record type in a fixed-width file: header, parent, detail or trailer.
-
-    starts: the prefix of every record of this type. A parent begins a message, and the details after it
-    belong to that message. counts: the field of a trailer or parent that counts the details, or several
-    fields, each with the records that it counts. totals: its sum fields, each with the field of the details
-    or parents that it adds up. depending_on: the field that counts the used entries, by a list's name.
-    """
+    """The layout of one record type in a fixed-width file: header, parent, detail or trailer."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     role: Role
+    """A layout has one `detail`, and each other role at most once. A `parent` begins a message, to which the
+    details after it belong."""
     starts: str = ""
+    """The text that each record of this kind begins with. A file with one kind of record needs none."""
     fields: tuple[FieldOfRecord, ...] = Field(min_length=1)
+    """The fields in their order."""
     counts: str | dict[str, Counted] = ""
+    """In a trailer or parent: the field that has the number of details. For several: `{ blocks = "parent",
+    funds = "detail", lines = "every" }`."""
     totals: dict[str, str] = Field(default={})
+    """In a trailer or parent: each field that has a sum, with the field of the details that it adds up. If
+    only the parents have that field, theirs is added up."""
     depending_on: dict[str, str] = Field(default={})
+    """With `[table]`: the field that counts the used entries of a list, as in `{ FUND = "FUND-COUNT" }`."""
 
     @model_validator(mode="after")
     def _is_coherent(self) -> Self:
@@ -111,25 +116,29 @@ class RecordLayout(BaseModel):
 
 
 class FixedWidthLayout(BaseModel):
-    """The layout of one kind of fixed-width file. Inconsistent settings raise a ValidationError.
-
-    name: the file's name in Decoded.message. record_bytes: the length of every record, without its line end.
-    newline: written after each record; empty for none, the default in EBCDIC. Any line end is read. group_by:
-    details that are equal in these fields form one message; without it each detail does. With parent records,
-    each parent and its details form one. shared: fields that are equal in all details of a group, such as a
-    block's price; with parents, the fields that each detail repeats from its parent.
-    """
+    """The layout of one kind of fixed-width file."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(min_length=1)
+    """The native message type. The default is the mapping's `message`."""
     record_bytes: int = Field(ge=1, le=32_768)
+    """The length of each record, without its line end."""
     encoding: Literal["cp932", "euc_jp", "utf-8", "cp930", "cp939", "cp037", "cp500", "cp1140"] = "cp932"
+    """The file's encoding. All but `cp932`, `euc_jp` and `utf-8` are EBCDIC."""
     newline: Literal["", "\n", "\r\n"] | None = None
+    """The line end in files that the node writes. The default is CR LF, and none in EBCDIC. The node reads
+    files with and without line ends."""
     records: tuple[RecordLayout, ...] = Field(min_length=1)
+    """The kinds of records."""
     group_by: tuple[str, ...] = ()
+    """Details that are equal in these fields form one message. Without it, each detail is a message, or each
+    parent with its details."""
     shared: tuple[str, ...] = ()
+    """Fields that must be equal in all details of a group. With parent records, they are the fields that each
+    detail repeats from its parent. The node checks and writes both."""
     bytes_max: int = Field(default=100_000_000, ge=1)
+    """How large a file may be."""
 
     @model_validator(mode="after")
     def _is_coherent(self) -> Self:

@@ -9,15 +9,14 @@ _SPECIAL = re.compile(r"%(?=2F|5B|5D|40|2E|23)|[/\[\]]|^@|^\.\.?$|^#$")
 
 
 class JsonLayout(DocumentLayout):
-    """The layout of one kind of client-defined JSON document.
-
-    numbers, booleans: paths whose values are written as JSON numbers or booleans, without quotes. lines:
-    write each message on its own line. Incoming JSON Lines are always accepted.
-    """
+    """The layout of one kind of client-defined JSON document."""
 
     numbers: frozenset[str] = frozenset()
+    """The places that are written as JSON numbers, such as `["split/net"]`. An empty text becomes `null`."""
     booleans: frozenset[str] = frozenset()
+    """The places that are written as JSON booleans. An empty text becomes `null`."""
     lines: bool = False
+    """Each message is written on a line of its own. The node always reads JSON Lines."""
 
 
 def escape_name(name: str) -> str:

@@ -10,17 +10,17 @@ from adapters.document_layout import DocumentLayout
 
 
 class XmlLayout(DocumentLayout):
-    """The layout of one kind of client-defined XML document.
-
-    messages: the path from the root to the messages: "Trades/Trade". lists: elements that are read as a list
-    even if there is only one, such as a fund given by its code alone. order: the order of outgoing sibling
-    elements, if a schema requires one; others follow. namespaces: by prefix. A prefixed name means that
-    namespace, and an unprefixed one any other. Unprefixed outgoing elements are in the namespace of "".
-    """
+    """The layout of one kind of client-defined XML document."""
 
     lists: frozenset[str] = frozenset()
+    """Elements with only text that may repeat, and are read as a list even if there is one. Any other such
+    element that repeats and is read rejects the trade."""
     order: tuple[str, ...] = ()
+    """The order in which sibling elements are written, such as `["Reference", "Status"]`. Others follow in
+    the order of the mapping."""
     namespaces: dict[str, str] = Field(default={})
+    """Namespaces by prefix, such as `{ m = "urn:example:more" }`. A name without a prefix matches elements of
+    any other namespace. The prefix `""` gives the default namespace for writing."""
 
     @model_validator(mode="after")
     def _can_be_written(self) -> Self:

@@ -1,4 +1,9 @@
-"""A client whose files are read like uploads. Its mappings write the answers and copies."""
+"""A client whose files are read like uploads. Its mappings write the answers and copies.
+
+Rows without number or key that a fault stops get one rejection, and the firm may resend the whole file. If
+the corrected file has more or fewer rows, or both other securities and other prices, the trades that were
+accepted before are rejected as possible repetitions, and stay in force.
+"""
 
 import json
 from collections import defaultdict

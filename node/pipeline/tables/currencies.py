@@ -1,4 +1,9 @@
-"""Settles the currency of an upload's rows from all that states one: cells, formats, headers and titles."""
+"""Settles the currency of an upload's rows from all that states one: cells, formats, headers and titles.
+
+If a row states only a settlement currency, and that is not its security's, the user gives the currency of the
+price: a US share may be priced in dollars and paid in yen. The user is also asked if nothing shows whether
+prices in GBP, ZAR or ILS are in pence or cents.
+"""
 
 import re
 from collections.abc import Iterator

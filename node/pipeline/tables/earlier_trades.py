@@ -1,4 +1,8 @@
-"""Finds the earlier trade that a table's rows mean, and classifies them for the table in `verdicts`."""
+"""Finds the earlier trade that a table's rows mean, and classifies them for the table in `verdicts`.
+
+A cancellation with a rounded price, such as 50.12 for 50.1234, cancels the trade unless it also fits an
+earlier version, and so may be an old row. The same holds for a numbered cancellation with its own charges.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

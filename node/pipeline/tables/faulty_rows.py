@@ -2,6 +2,11 @@
 
 Such a block is stopped, or it would be sent without one of its funds, or beside the trade that it rebooks.
 All other blocks go on: a cancellation that is held up lets a cancelled trade settle.
+
+A faulty row may belong to a block that has an earlier row with its key, or that agrees with its readable
+terms. A change is compared only by counterparty, security, side and trade date, since it may correct the
+rest. A row with four or more unreadable cells may be shifted, and stops every block whose security it names.
+A surplus cell, or a side in the action column, looks like a changed layout and can stop the file.
 """
 
 from collections import defaultdict

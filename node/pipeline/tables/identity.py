@@ -1,6 +1,9 @@
 """Joins the versions of each trade in a file, and collects the evidence of which earlier trade they mean.
 
 A file may tell a trade's history. Only the last version counts, so that a change is never applied by half.
+
+An unread cell with another trade's number may mean a replacement. Digits also match by chance, so a number of
+one or two digits does not count, and a longer one without letters counts only for the same security.
 """
 
 import re

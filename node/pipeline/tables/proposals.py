@@ -1,4 +1,13 @@
-"""Proposes a meaning for each column of a new layout, from its name, its values and the master data."""
+"""Proposes a meaning for each column of a new layout, from its name, its values and the master data.
+
+An unknown column of zeros is skipped until a file has figures in it, and a second price or quantity until it
+differs from the first. Gains, cash balances, yields, bids and asks are skipped.
+
+The person must assign a column that may be the missing trade number, or later corrections could not find
+their trades. So too a supposed number that only follows the security, since the next day's trade would count
+as a repetition, and "CumQty" beside "ExecID", since fills would count twice. Without a commission column,
+"Fee" must be assigned too, because commission and fees are compared separately.
+"""
 
 import re
 from collections.abc import Callable, Iterator, Sequence

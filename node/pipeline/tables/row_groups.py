@@ -1,4 +1,8 @@
-"""Groups a table's rows by block and by trade, and a trade's rows by version."""
+"""Groups a table's rows by block and by trade, and a trade's rows by version.
+
+A row may cancel or rebook one fund if the whole trade is above it in the same file, which shows that no row
+is lost. With an allocation ID, it may also amend or add a fund.
+"""
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence

@@ -1,4 +1,9 @@
-"""Groups a file's rows that each have a key. A group is applied as a whole, or rejected as a whole."""
+"""Groups a file's rows that each have a key. A group is applied as a whole, or rejected as a whole.
+
+Without block numbers, all changes to one security with one counterparty are one group, whatever their prices,
+because their terms may have been equal before. A fund's second fill is then a block of its own, because its
+key could not be found inside a sum.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterator, Sequence

@@ -2,6 +2,9 @@
 
 A unit is proposed only if all of that text is understood and leaves one reading. A column that states nothing
 is read as written. The user can always choose another unit.
+
+If all commissions are below 1 and no net amount checks them, the user chooses their unit: 0.05 can be an
+amount, a percentage or a charge for each share.
 """
 
 import re

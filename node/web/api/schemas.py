@@ -14,9 +14,9 @@ from pydantic.json_schema import GenerateJsonSchema, JsonSchemaMode, JsonSchemaV
 from pydantic_core import core_schema
 from typing_extensions import override
 
+from adapters.field_docs import DescribedByteForm
 from canonical.base import Model
 from canonical.identifiers import VISIBLE, Bic, Instrument, Isin, Lei, Party, Remarks
-from canonical.schema import ByteForm
 from node.web.api.parameters import CLOCK_TIME
 
 REF = "#/components/schemas/{model}"
@@ -101,7 +101,7 @@ class _Query(_Patterned):
     """The schema generator for query parameters."""
 
 
-class _Form(_Patterned, ByteForm):
+class _Form(_Patterned, DescribedByteForm):
     """The schema generator for bodies: responses in the byte form, requests with optional defaults."""
 
     @override

@@ -3,6 +3,11 @@
 Such a trade was rejected, so the firm may have dealt with it since. It goes on only if that gives what the
 firm would have got had the answer been saved in time. Example: Monday's file corrects T1 to 11 under a new
 code, and Tuesday's corrects it to 12 under a known one. Monday's row must not go on, or T1 would stand at 11.
+
+A resent file stops nothing, and neither does a change to another row of the block. Without row keys, any
+change to the trade counts. A later row with the same key that contradicts the stopped one counts even if it
+changed nothing: a rejected cancellation, or a correction back to the figures in force. A new block goes on
+whole or not at all.
 """
 
 import hashlib

@@ -24,13 +24,14 @@ from adapters.mapping.file import MappingFile, load_mapping
 from adapters.mapping.mapping import read_native, write_native
 from canonical.problems import Rule
 from node.onboarding.mapping_tools.stated_table import read_stated_table
+from scripts.manual_sections import read_section
 
-PAGE = Path(__file__).parents[3] / "docs" / "integrators" / "mappings.md"
+PAGE = Path(__file__).parents[3] / "docs" / "integrators" / "mappings.md#fixed-width-files"
 
 
 def on_page(language: str) -> list[str]:
     """Return the code blocks of the integrators' page."""
-    return re.findall(rf"```{language}\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)
+    return re.findall(rf"```{language}\n(.*?)```", read_section(PAGE), re.DOTALL)
 
 
 def layouts() -> list[dict]:
@@ -157,7 +158,7 @@ def test_a_value_that_does_not_fit_is_never_truncated(codec: FixedWidthFormat):
 
 def test_a_cobol_record_of_a_japanese_mainframe():
     """The last layout of the page: EBCDIC, a packed price, and nothing between the records."""
-    codec = FixedWidthFormat(FixedWidthLayout.model_validate(layouts()[2]))
+    codec = FixedWidthFormat(FixedWidthLayout.model_validate(layouts()[1]))
     name = "ﾄﾖﾀ自動車"
     messages = [
         NativeMessage("orders", {"ref": ref, "name": name, "quantity": "-1300", "price": "2845.5"})
@@ -193,11 +194,9 @@ FAMILIES = on_page("text")[0].replace("\n", "\r\n").encode()
 
 
 @pytest.fixture(scope="module")
-def families(tmp_path_factory: pytest.TempPathFactory) -> tuple[MappingFile, SectionedFixedWidth]:
-    """The whole mapping on the page, for blocks with the funds behind them."""
-    file = tmp_path_factory.mktemp("own") / "orders.toml"
-    file.write_text(on_page("toml")[1], encoding="utf-8")
-    mapping = load_mapping(file)
+def families() -> tuple[MappingFile, SectionedFixedWidth]:
+    """The mapping that the page links, for blocks with the funds behind them."""
+    mapping = load_mapping(PAGE.with_name("parent_records.toml"))
     codec = FixedWidthSettings().codec(mapping.message, mapping.layout)
     assert isinstance(codec, SectionedFixedWidth)
     return mapping, codec

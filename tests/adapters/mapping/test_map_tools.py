@@ -22,6 +22,7 @@ from node.onboarding.mapping_tools.selection import NoMappingError, find_fitting
 from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
 from node.onboarding.new_client.new_mapping import draft_new_mapping, save_new_mapping
 from node.onboarding.new_client.table_mapping import try_stated_table
+from scripts.manual_sections import read_section
 
 SAMPLES = TESTS.parent / "conf" / "samples"
 READ = TESTS / "golden" / "mapping" / "read"
@@ -354,7 +355,7 @@ SLIPS = [
 @pytest.mark.parametrize(("right", "wrong"), SLIPS, ids=lambda text: text.splitlines()[0])
 def test_the_manual_lists_the_commands_first_error_messages(tmp_path: Path, right: str, wrong: str):
     """A reader who searches for a message finds it on the page, beside its cause."""
-    page = (TESTS.parent / "docs" / "integrators" / "mappings.md").read_text(encoding="utf-8")
+    page = read_section(TESTS.parent / "docs" / "integrators" / "mappings.md#write-field-rules")
     [text] = re.findall(r"^```toml\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
     text = text.replace('answer = ["result"]                   # the mappings that write its answers\n', "")
     assert right in text

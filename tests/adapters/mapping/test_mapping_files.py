@@ -23,6 +23,7 @@ from adapters.mapping.mapping import SENDER, read_native
 from adapters.mapping.rules import FieldRule, GroupRule, MappingFile, RuleLevel
 from canonical.encoding import canonical_bytes
 from canonical.message import Kind
+from scripts.manual_sections import read_section
 
 SAMPLES = Path(__file__).parents[2] / "golden" / "mapping" / "read"
 
@@ -165,7 +166,7 @@ def test_every_sample_has_its_expected_result() -> None:
 
 def example(folder: Path) -> tuple[MappingFile, dict[str, str]]:
     """The mapping that the documentation shows, and its other blocks by their language."""
-    text = (MAPPINGS.parent / "docs" / "integrators" / "mappings.md").read_text(encoding="utf-8")
+    text = read_section(MAPPINGS.parent / "docs" / "integrators" / "mappings.md#write-field-rules")
     blocks = dict(re.findall(r"^```(\w+)\n(.*?)^```$", text, re.DOTALL | re.MULTILINE))
     (folder / "trades.toml").write_text(blocks["toml"], encoding="utf-8")
     return load_mapping(folder / "trades.toml"), blocks

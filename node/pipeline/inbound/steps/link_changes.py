@@ -2,6 +2,15 @@
 
 A link has nobody to ask, and a wrong guess cancels or doubles a trade. For example, a CANCEL row without a
 key may mean either of two equal fills, so it changes neither.
+
+A new row is rejected if it may rebook a rejected cancellation, correction or reversal in its own file. That
+is so if it cites the change, has its order number, has the same security, side and day, or has the same
+quantity, price and funds. A row that resembles more than 100 of its file's changes is rejected even if all
+were accepted.
+
+After a rejected attempt to cancel part of a trade, a new row is also rejected if it has that trade's
+security, and either its side and day, or the quantity and price of one of its funds. The firm must first
+correct or cancel that trade.
 """
 
 import json

@@ -1,4 +1,9 @@
-"""The checks that only a document's rows need: no value counts twice or is dropped, and totals are right."""
+"""The checks that only a document's rows need: no value counts twice or is dropped, and totals are right.
+
+A gross or net amount beside a list of funds must be their sum, within one minor unit for each fund. A net
+amount is not checked without commissions. An amount that encloses several trades rejects them if it is read.
+In a list that makes no rows, two different values or two amounts reject the trade if they are read.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,7 @@
-"""Applies a mapping to the columns of a document's table, before any cell is read."""
+"""Applies a mapping to the columns of a document's table, before any cell is read.
+
+If a field has two paths, the first one's unit and declarations hold for both. A charge may have only one.
+"""
 
 import re
 from collections import defaultdict
