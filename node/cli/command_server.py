@@ -2,6 +2,20 @@
 
 `yakujo run` forks it before it reads a setting or key, or starts a thread. It keeps nothing of the node:
 each command reads settings and store afresh. The client is node.core.base.command_client.
+
+Each copy gets the caller's terminal, folder and environment, so output, exit codes, Ctrl-C and Ctrl-Z work as
+usual. A command runs by itself instead, with the same result, if:
+
+- it writes a file, as --save and --snapshot do;
+- its user or groups are not the node's, which includes root;
+- it comes from another installation, or has other PYTHON* or LD_* variables, nice value or resource limits;
+- the node's sandbox hides a file that the settings name, or a process that `status` lists;
+- eight commands are running, or the server does not answer within 2 seconds;
+- the node is starting, or the server has ended, which is logged as `command_server_unavailable`.
+
+The server ends at the first command after its code has changed on disk, so an upgrade never mixes two
+releases. A command that it has taken never runs twice. It finishes even if the node stops, unless systemd
+kills it: the caller then warns of incomplete output, and exits with 2.
 """
 
 import asyncio

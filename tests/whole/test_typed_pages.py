@@ -15,5 +15,5 @@ def test_page(page: str):
 @pytest.mark.timeout(1800)  # some sixty commands, and three nodes for each page
 def test_the_recovery_commands_of_the_manual_work():
     """The troubles of these pages happen to the network of the page about founding; their lines repair it."""
-    pages = ("docs/operators/recover.md", "docs/operators/recover.md", "docs/auditors/security.md")
-    check_pages("--after", "docs/operators/network.md", *pages)
+    pages = ("docs/operators/recover.md", "docs/operators/network.md#manage-keys")
+    check_pages("--after", "docs/operators/network.md#found-a-network", *pages)

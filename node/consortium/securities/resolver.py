@@ -2,6 +2,28 @@
 
 Each stated code has candidates. Everything else that the trade states narrows them, and a single one is
 accepted. No market is assumed.
+
+- A listing market, or a main exchange as venue, leaves the candidates of that market or of its country's main
+  exchanges. A market given by name, country or vendor's code (LN) leaves those of that country.
+- XOFF leaves all. So does a trading platform or unknown market, but the trade must then state its currency.
+- A vendor's suffix (VOD LN, AAPL.O) leaves those of its country, unless the whole code is imported. European
+  RICs must be imported.
+- A currency leaves those listed in it, and a second code those that have both.
+- The type ADR leaves US ISINs, a bond no share, and a derivative nothing. A preferred share leaves no US
+  ticker of up to four letters, unless its imported name says preferred or ADR.
+- A country or name leaves those that fit. A market outweighs both, unless the name is another candidate's. A
+  currency other than EUR outweighs only the country.
+
+Japan is preferred only by a mapping that reads `japan_code` and defaults to yen. BRK.B, BRK/B and BRK B are
+one code. So is BRK-B for classes A to C, unless its first part is a US ticker: BAC-B may be a preferred
+share. In Sweden and Denmark, VOLVB SS also finds VOLV B.
+
+Another security's ticker passes beside an ISIN that may be a bond, the same share after a split, or a
+namesake whose ticker is not imported. It also passes if the ISIN is imported without a ticker, and the trade
+states that ISIN's name and not the name of the ticker's former holder.
+
+An ISIN alone gives a currency only if it is listed at home, and in one currency. The listing's market is
+never added to a trade, because matching compares that field with the counterparty's.
 """
 
 import re

@@ -10,6 +10,11 @@ The evidence, the strongest first:
 5. The currency, if only one market trades in it.
 
 Where the evidence leaves several countries, all are returned. Their caller must not guess among them.
+
+That happens to a share in USD with a foreign ISIN and no venue or listing, and to one without a venue that is
+listed in two markets in the trade's currency. It also happens to a share in its home currency, other than
+USD, on a foreign exchange without a known listing. A British bond without a kind has one market, but no
+certain date while gilts settle earlier than other bonds.
 """
 
 from typing import Final

@@ -8,4 +8,9 @@ server_snapshot, block_files   checks while the server runs
 external_server                the watchdog of an externally managed nats-server
 disk                           free space checks that pause client input
 state                          the watchdog's state for `yakujo status`
+
+Before a start it checks Raft's files, all checksums of the newest 128 MB, and the size of the rest. An
+isolated second server checks each further 128 MB. Version, settings, health, missing blocks and progress are
+polled every 10 seconds. All finished files are read daily, at 8 MB a second; until then, only a reader
+notices a damaged old block, by its signature.
 """

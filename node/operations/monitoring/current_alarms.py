@@ -3,8 +3,10 @@
 Most alarms are stored; the others are derived from the node's status.
 """
 
+import tomllib
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from pathlib import Path
 
 from adapters.clock import current_time
 from adapters.messages import CodedText, code_of
@@ -12,59 +14,9 @@ from node.consortium.watchdog.state import GRAVE, ServerCondition
 from node.reporting.inspection.members import describe_expiry
 from node.reporting.inspection.status import UNDELIVERED_SECONDS_MAX, NodeStatus, StatusAlarm
 
-KINDS = (
-    "unmatched",
-    "internal error",
-    "client silent",
-    "client reject",
-    "custodian silent",
-    "in transit",
-    "custodian answer",
-    "custodian missing",
-    "instruction differs",
-    "release check",
-    "kind of security",
-    "securities",
-    "swift",
-    "member silent",
-    "isolated",
-    "publishing",
-    "mirror",
-    "quarantine",
-    "replayed",
-    "diverged",
-    "disputed",
-    "day secret",
-    "encryption",
-    "disk",
-    "watchdog",
-    "expiring",
-    "certificate",
-    "calendar",
-    "routes",
-    "standby",
-    "undelivered",
-    "in doubt",
-    "ledger time",
-    "link",
-    "port",
-    "guest mail",
-    "membership",
-    "contract",
-    "rules",
-    "mandate",
-    "block",
-    "own blocks",
-    "two blocks",
-    "not destroyed",
-    "standing",
-    "scrub",
-    "old days",
-)
-"""All kinds of alarm. The kind is the part of an alarm's key before the first slash.
-
-docs/appendix/alarms.md explains each, and what to do.
-"""
+KINDS_FILE = Path(__file__).with_name("alarm_kinds.toml")
+KINDS = tuple(tomllib.loads(KINDS_FILE.read_text(encoding="utf-8"))["alarms"])
+"""All kinds of alarm. The kind is the part of an alarm's key before the first slash."""
 
 
 def alarm_kind(about: str) -> str:

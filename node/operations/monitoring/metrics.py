@@ -27,6 +27,8 @@ class Metric:
     help_text: str
     of: Callable[[NodeStatus], Iterable[Sample]]
     is_counter: bool = False
+    status_field: str = ""  # for the manual: the same figure in `yakujo status --json`
+    normal: str = ""  # for the manual: that field's value at a healthy node
 
     def lines(self, status: NodeStatus) -> Iterator[str]:
         """Yield the metric's lines in Prometheus text format."""
@@ -116,13 +118,21 @@ def _escaped(text: str) -> str:
 
 
 METRICS: tuple[Metric, ...] = (
-    Metric("yakujo_state", "1 for the state that the node is in, 0 for the others.", _states),
+    Metric(
+        "yakujo_state",
+        "1 for the state that the node is in, 0 for the others.",
+        _states,
+        status_field="state",
+        normal="`running`",
+    ),
     Metric(
         "yakujo_findings",
         "Items that need attention in `yakujo status`.",
         _alone(lambda status: len(status.findings)),
+        status_field="findings",
+        normal="empty",
     ),
-    Metric("yakujo_alarms", "Active alarms, by kind.", _alarms),
+    Metric("yakujo_alarms", "Active alarms, by kind.", _alarms, status_field="alarms", normal="empty"),
     Metric(
         "yakujo_unmatched_before_deadline",
         "Trade dates with trades that were open shortly before their deadline, and still are.",
@@ -132,146 +142,228 @@ METRICS: tuple[Metric, ...] = (
         "yakujo_expiry_timestamp_seconds",
         "The last day of a delegation or of announced keys that expire soon.",
         _of_expiry,
+        status_field="expiring",
+        normal="empty",
     ),
     Metric(
         "yakujo_heartbeat_age_seconds",
         "Seconds since the node's last heartbeat.",
         _alone(lambda status: status.silent_seconds),
+        status_field="silent_seconds",
+        normal="below 15",
     ),
-    Metric("yakujo_process_memory_bytes", "Memory of each process of the node.", _of_processes),
     Metric(
-        "yakujo_ledger_blocks", "The number of the last ledger block.", _alone(lambda status: status.sequence)
+        "yakujo_process_memory_bytes",
+        "Memory of each process of the node.",
+        _of_processes,
+        status_field="processes[].memory_bytes",
+        normal="steady after some hundred trades",
+    ),
+    Metric(
+        "yakujo_ledger_blocks",
+        "The number of the last ledger block.",
+        _alone(lambda status: status.sequence),
+        status_field="sequence",
     ),
     Metric(
         "yakujo_ledger_blocks_to_read",
         "Ledger blocks that a starting node must still read before it serves its clients.",
         _alone(lambda status: status.reading.of - status.reading.read if status.reading else 0),
+        status_field="reading",
+        normal="empty, except in the first minutes after a start",
     ),
     Metric(
         "yakujo_host_active",
         "With a standby: 1 on the host that holds the lease, 0 on the other.",
         _alone(lambda status: int(status.host.has_lease) if status.host else None),
+        status_field="host.has_lease",
+        normal="true on one host of a pair",
     ),
     Metric(
         "yakujo_standby_behind_blocks",
         "Blocks that the standby has yet to apply.",
         _alone(lambda status: status.host.behind_blocks if status.host else None),
+        status_field="host.behind_blocks",
+        normal="near 0",
     ),
     Metric(
         "yakujo_standby_behind_seconds",
         "Seconds since the standby last had the whole ledger.",
         _alone(lambda status: status.host.behind_seconds if status.host else None),
+        status_field="host.behind_seconds",
+        normal="near 0",
     ),
     Metric(
         "yakujo_standby_settings_differ",
         "Parts of the settings that differ between the active host and the standby.",
         _alone(lambda status: len(status.host.settings_differ) if status.host else None),
+        status_field="host.settings_differ",
+        normal="empty",
     ),
-    Metric("yakujo_ledger_entries", "Entries on the ledger.", _alone(lambda status: status.size)),
+    Metric(
+        "yakujo_ledger_entries",
+        "Entries on the ledger.",
+        _alone(lambda status: status.size),
+        status_field="size",
+        normal="nodes with the same `size` have the same `root`",
+    ),
     Metric(
         "yakujo_agreed_entries",
         "The ledger size up to which all members have signed the same ledger.",
         _alone(lambda status: status.agreed_size),
+        status_field="agreed_size",
+        normal="follows `size` within a second or so of any traffic",
     ),
     Metric(
         "yakujo_skipped_blocks_total",
         "Ledger blocks that were skipped as invalid.",
         _alone(lambda status: status.passed_over),
         is_counter=True,
+        status_field="passed_over",
+        normal="constant",
     ),
     Metric(
         "yakujo_ledger_time_lag_seconds",
         "How far ledger time is behind this node's clock.",
         _alone(lambda status: status.time.lag_seconds if status.time else None),
+        status_field="time.lag_seconds",
+        normal="grows without traffic; well below 0 only if a clock is wrong",
     ),
     Metric(
         "yakujo_member_blocks_total",
         "Ledger blocks of a member.",
         _of_members(lambda member: member.blocks),
         is_counter=True,
+        status_field="members[].blocks",
     ),
     Metric(
         "yakujo_member_last_block_timestamp_seconds",
         "When a member made its last ledger block, by its own clock.",
         _of_members(lambda member: _seconds(member.last_block)),
+        status_field="members[].last_block",
     ),
     Metric(
         "yakujo_member_lag_entries",
         "Entries since a member's last signature.",
         _of_members(lambda member: member.lag),
+        status_field="members[].lag",
+        normal="small",
     ),
     Metric(
         "yakujo_member_agrees",
         "1 if a member has signed the same ledger as this node, 0 if it has signed another one.",
         _of_members(lambda member: None if member.agrees is None else int(member.agrees)),
+        status_field="members[].agrees",
+        normal="true",
     ),
-    Metric("yakujo_trades", "Trades by status.", _counted("status", lambda status: status.trades)),
+    Metric(
+        "yakujo_trades",
+        "Trades by status.",
+        _counted("status", lambda status: status.trades),
+        status_field="trades",
+    ),
     Metric(
         "yakujo_trades_awaiting_trust_bank",
         "Trades that wait only for a trust bank's affirmation.",
         _alone(lambda status: status.awaiting_trust_bank),
+        status_field="awaiting_trust_bank",
     ),
     Metric(
         "yakujo_results",
         "Results by finality.",
         _counted("finality", lambda status: status.results),
+        status_field="results",
+        normal="`open` falls to 0 while the counterparties' nodes run, `disputed` stays 0",
     ),
     Metric(
         "yakujo_messages",
         "Client messages by processing state.",
         _counted("state", lambda status: status.arrivals),
+        status_field="arrivals",
+        normal="`stored` falls to 0 within seconds; `held` ones wait for other parts or a code",
     ),
     Metric(
-        "yakujo_outbox_entries", "Entries that wait for the ledger.", _alone(lambda status: status.outbox)
+        "yakujo_outbox_entries",
+        "Entries that wait for the ledger.",
+        _alone(lambda status: status.outbox),
+        status_field="outbox",
+        normal="falls to 0 within seconds",
     ),
     Metric(
         "yakujo_deliveries_total",
         "Answers and copies delivered to a client.",
         _of_clients(lambda queue: queue.delivered),
         is_counter=True,
+        status_field="deliveries[].delivered",
     ),
     Metric(
         "yakujo_deliveries_waiting",
         "Answers and copies that wait for a client.",
         _of_clients(lambda queue: queue.waiting),
+        status_field="deliveries[].waiting",
+        normal="0 while the client is connected",
     ),
     Metric(
         "yakujo_deliveries_oldest_timestamp_seconds",
         "When a client's oldest pending delivery was queued.",
         _of_clients(lambda queue: _seconds(queue.oldest)),
+        status_field="deliveries[].oldest",
     ),
-    Metric("yakujo_client_connected", "1 while a client's session is logged on.", _of_sessions),
+    Metric(
+        "yakujo_client_connected",
+        "1 while a client's session is logged on.",
+        _of_sessions,
+        status_field="sessions[].connected",
+    ),
     Metric(
         "yakujo_refused_logons",
         "Logons, and requests to the API without a known token, that the node has rejected lately.",
         _alone(lambda status: sum(refused.times for refused in status.refused_logons)),
+        status_field="refused_logons",
     ),
     Metric(
         "yakujo_disk_free_bytes",
         "Free space on the file system of the data folder.",
         _alone(lambda status: status.disk.free_bytes),
+        status_field="disk.free_bytes",
     ),
     Metric(
         "yakujo_disk_used_ratio",
         "The used share of the data folder's file system, from 0 to 1.",
         _alone(lambda status: round(status.disk.used_percent / 100, 3)),
+        status_field="disk.used_percent",
     ),
     Metric(
         "yakujo_disk_growth_bytes_per_day",
         "Daily growth in disk usage, averaged over the last week.",
         _of_disks(lambda disk: disk.growth_bytes_per_day),
+        status_field="disk.growth_bytes_per_day",
     ),
     Metric(
         "yakujo_disk_days_left",
         "Calendar days until the node runs out of disk space, at the current growth.",
         _of_disks(lambda disk: disk.days_left),
+        status_field="disk.days_left",
+        normal="more than you need to add space",
     ),
-    Metric("yakujo_store_bytes", "Size of the node's store.", _alone(lambda status: status.disk.store_bytes)),
-    Metric("yakujo_watchdog", "1 for the state that the watchdog of the nats-server is in.", _watchdog),
+    Metric(
+        "yakujo_store_bytes",
+        "Size of the node's store.",
+        _alone(lambda status: status.disk.store_bytes),
+        status_field="disk.store_bytes",
+    ),
+    Metric(
+        "yakujo_watchdog",
+        "1 for the state that the watchdog of the nats-server is in.",
+        _watchdog,
+        status_field="guard.word",
+        normal="`well`",
+    ),
     Metric(
         "yakujo_scrub_timestamp_seconds",
         "When the last check of the whole archive began.",
         _alone(lambda status: _seconds(status.last_scrub.began) if status.last_scrub else None),
+        status_field="last_scrub.began",
     ),
 )
-"""All metrics. docs/operators/run.md has the same list."""
+"""All metrics. scripts/alarm_docs.py lists them in the manual."""

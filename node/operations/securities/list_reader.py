@@ -1,4 +1,13 @@
-"""Read a list of securities as it comes: any columns, and any number of rows for an ISIN."""
+"""Read a list of securities as it comes: any columns, and any number of rows for an ISIN.
+
+- A row is rejected if its ISIN contradicts its CUSIP, or is that of an ADR's underlying share.
+- Derivatives are skipped, by type or CFI code. The asset class in a list of funds is not read as the kind.
+- Beside Holding Ticker or Constituent ISIN, the fund's own codes, such as Fund ISIN, are skipped.
+- A bond keeps `local` but not `ticker`, which may be the issuer's. A row without a type may be a bond by its
+  stored kind, its coupon and maturity, its CUSIP, or an ISIN that begins with XS.
+- NSE, BSE and TSE each mean several exchanges, so the ISIN's country decides.
+- The import stops if Currency is the same for markets that trade in different ones.
+"""
 
 import csv
 import re

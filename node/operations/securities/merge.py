@@ -2,6 +2,9 @@
 
 A ticker moves only with an explicit date, because a list of holdings may name a preferred share by its
 issuer's ticker. Without a date both securities have it, and a trade that states nothing else waits.
+
+A row contests no ticker if it seems to be the issuer's bond or preferred share: its name has a mark such as
+PFD, MTN or 4.5%, or over a tenth of the list's tickers have several ISINs. `valid_from` still moves it.
 """
 
 from collections import Counter

@@ -1,6 +1,15 @@
 """The messages that a node has received from a firm, and that matching has not seen yet.
 
 Until a message is read, nobody knows which trade it is about. So it may be the one that a trade lacks.
+
+A user's action, or its approval, waits for a part of the backlog:
+
+- Accept, correct, withdraw, refuse, retract and consent to a cancellation wait for the firm's messages that
+  contain a reference of the trade as a word of plain text. They can pass a change that is not found in this
+  way, as in a workbook. That change then applies afterwards, and needs consent if the trade is agreed.
+- Lifting a hold, or answering a question about one, waits for all earlier messages of the firm and its
+  custodians.
+- Any other action waits for all earlier messages of the firm.
 """
 
 import sqlite3

@@ -3,6 +3,17 @@
 Each firm has three lanes: its own systems, its staff, and its third parties, such as custodians. A lane is
 read in the order of arrival, a portion at a time, and only while little of it is in the outbox. So a burst
 waits unread, where the other lanes can pass it, and not in the outbox, where a firm's order is fixed.
+
+- A portion is about 15 small trades. It is larger if no firm instructs custodians, as trades then cost less.
+- A file of over 100 messages is read in portions too. A portion does not end while one of its trades lacks a
+  message. A reload or retry waits for the end of the file.
+- If a file amends or cancels its own trade, the portion grows to include the change, so that the first
+  figures are not instructed. It still ends at the 200th entry of its ledger block. A later change may find
+  the trade instructed, and then needs the counterparty's consent.
+- While a vote or a change of SSIs waits behind a portion, later messages wait too, because it may change
+  their meaning.
+- A transaction ends after the ledger block with which it reaches 250 allocations. A block is never split.
+- If the ledger takes nothing for 10 seconds, reading continues, so that faulty messages are still rejected.
 """
 
 import sqlite3

@@ -39,7 +39,7 @@ from node.reporting.inspection.store_reader import StoreReader
 
 ROOT = Path(__file__).parents[4]
 RULES = ROOT / "conf" / "prometheus" / "yakujo.rules.yml"
-PAGE = ROOT / "docs" / "operators" / "run.md"
+PAGE = ROOT / "docs" / "appendix" / "alarms.md"
 ALERTS = re.findall(r"- alert: (\w+)", RULES.read_text())
 with_promtool = pytest.mark.skipif(shutil.which("promtool") is None, reason="promtool is not installed")
 
