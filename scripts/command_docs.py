@@ -33,8 +33,8 @@ scripts/command_docs.py writes this page from the same texts that `yakujo COMMAN
 | 1 | done, and something needs your attention. `reload`, `client resend`, and `fix` for a session: not done |
 | 2 | not done; one sentence on standard error says why |
 
-`run` has [more exit codes](../guide/5-operate.md#exit-codes),
-and `status` [too](../guide/5-operate.md#monitor-the-node).
+`run` has [more exit codes](../operators/run.md#start-and-stop),
+and `status` [too](../operators/run.md#monitor-the-node).
 """
 SHARED_BY = 7  # as many commands take an argument or option alike before it is explained once for all
 

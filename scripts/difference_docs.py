@@ -33,9 +33,9 @@ comes to it.
 1. **Begin with the first difference.** One that "follows from" another (…の差による) goes away with it.
 2. **Look its words up** in the tables below.
 3. **Compare them with the rules** that both sides have signed: they say who is right. Your service provider
-   can print them (`yakujo rules show`), and the [API](api.md#query) has them.
-4. **The side that is wrong** replaces its message. [Each format](../guide/3-connect.md) says how.
-   After a [corrected tariff](revisions.md#trades-that-are-open-at-the-correction), both may be wrong.
+   can print them (`yakujo rules show`), and the [API](../integrators/api.md#query-trades) has them.
+4. **The side that is wrong** replaces its message. [Each format](../integrators/onboarding.md) says how.
+   After a [corrected tariff](../clerks/rules.md#open-trades-under-new-rules), both may be wrong.
 
 ## Who has to act
 
@@ -43,8 +43,8 @@ Your service provider can print what is open on a day, why, and what you have to
 (`yakujo trade breaks`), and the corrected rows for your next file (`yakujo trade explain REFERENCE --rows`).
 The table goes by the answer that you have.
 
-結果 is the word in [CSV files](files.md#answers). The
-[sequence](../sequence.md#what-a-side-receives) says when each answer comes.
+結果 is the word in [CSV files](../integrators/tables.md#answers). The
+[sequence](../integrators/sequence.md#answers-that-a-client-receives) says when each answer comes.
 
 | answer | 結果 | trade | who has to act |
 |---|---|---|---|
@@ -280,7 +280,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
             (Aspect.HALF_YEAR, "by_days"): ("1.4539726 per 100", ""),
             (Aspect.PER_FACE, "100 7 down"): (
                 "10,000,000,000 x 0.1664383 / 100 = 16,643,830",
-                "the [market's rounding](rules.md#accrued-interest)",
+                "the [market's rounding](../integrators/amounts.md#accrued-interest)",
             ),
             (Aspect.PER_FACE, "total"): ("16,643,835", ""),
             (Aspect.EX_DIVIDEND, "ex"): ("5 days before the coupon: -546.45", "the gilt's ex-dividend date"),

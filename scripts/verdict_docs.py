@@ -8,7 +8,8 @@ PAGE = Path(__file__).resolve().parents[1] / "docs" / "appendix" / "row-verdicts
 _HEAD = """\
 # What a row does
 
-For firms that send [their own tables](table-contract.md), to predict what a correction does. Find the row's
+For firms that send [their own tables](../integrators/tables.md), to predict what a correction does.
+Find the row's
 action, and then how it compares with what was sent under its key. A rejected row changes nothing, and neither
 do the other rows of its block in that file. The page asks, or shows an error, where a link rejects.
 

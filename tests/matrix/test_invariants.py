@@ -1,4 +1,4 @@
-"""The invariants of docs/auditors/matching.md hold in random conversations. `scripts/invariants SEED` prints one."""
+"""The guarantees of the matching hold in random conversations. `scripts/invariants SEED` prints one."""
 
 from dataclasses import dataclass, field, replace
 from decimal import Decimal

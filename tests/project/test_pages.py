@@ -34,16 +34,16 @@ def test_a_package_describes_its_parts(package: str):
     assert tuple(re.findall(r"^(\w+)  ", docstring, re.MULTILINE)) == PACKAGES[package]
 
 
-@pytest.mark.parametrize("page", [ARCHITECTURE, *(ROOT / "docs" / "why").iterdir()], ids=lambda p: p.stem)
-def test_every_place_is_there(page: Path):
-    places = re.findall(r"`((?:canonical|adapters|node|tests)/[\w./]*)`", page.read_text(encoding="utf-8"))
+def test_every_place_is_there():
+    places = re.findall(
+        r"`((?:canonical|adapters|node|tests)/[\w./]*)`", ARCHITECTURE.read_text(encoding="utf-8")
+    )
     assert [place for place in places if not (ROOT / place).exists()] == []
 
 
 def test_the_glossary_names_what_is_released():
     """Each name of its last column stands in the code or in an example of conf."""
     glossary = (ROOT / "docs" / "start" / "glossary.md").read_text(encoding="utf-8")
-    glossary += (ROOT / "docs/why/matching.md").read_text(encoding="utf-8").split("## Words in the code")[1]
     named = {name for cell in re.findall(r"\| ([^|]+) \|$", glossary, re.MULTILINE) for name in quoted(cell)}
     assert len(named) > 50
     files = (
@@ -97,11 +97,8 @@ def test_every_alarm_has_its_row():
 
 
 def test_every_finding_of_status_has_its_row():
-    """The page quotes some words of each sentence."""
-    quoted = re.findall("`([^`\n]+)`", ALARMS.partition("## Findings")[2])
-    texts = [text for code, text in TEXTS["en"].items() if code.startswith("finding_") and text != "{reason}"]
-    assert len(texts) > 10
-    assert [text for text in texts if not any(words in text for words in quoted)] == []
+    rows = re.findall(r"^\| `(finding_\w+)` \|", ALARMS, re.MULTILINE)
+    assert sorted(rows) == sorted(code for code in TEXTS["en"] if code.startswith("finding_"))
 
 
 def test_every_alert_has_its_row():

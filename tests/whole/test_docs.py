@@ -37,6 +37,9 @@ SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
         ("verdict_docs", "row-verdicts.md"),
         ("limit_docs", "limits.md"),
         ("alarm_docs", "alarms.md"),
+        ("layout_docs", "canonical-layout.md"),
+        ("mapping_docs", "mapping-reference.md"),
+        ("column_docs", "columns.md"),
     ],
 )
 def test_generated_pages_are_current(name: str, page: str):
@@ -106,7 +109,11 @@ def commands_in(page: Path) -> set[str]:
 def test_every_documented_command_can_be_typed():
     """Every command and option exists; that they do what the page says is tested where they are."""
     whole: Any = get_command(put_together())
-    pages = [ROOT / "README.md", *(page for page in (ROOT / "docs").rglob("*.md") if page.stem != "commands")]
+    pages = [
+        ROOT / "README.md",
+        ROOT / "CHANGELOG.md",
+        *(page for page in (ROOT / "docs").rglob("*.md") if page.stem != "commands"),
+    ]
     for page in pages:
         for line in commands_in(page) - NO_COMMANDS:
             command, words = whole, line.split()[1:]
