@@ -60,6 +60,9 @@ class Recorder:
             if kind is EntryKind.DISPATCH:  # how they are batched depends on timing
                 for record in map(cbor2.loads, cbor2.loads(zlib.decompress(plaintext))):
                     self.add(f"dispatches {sp} {record['reference']}", record)
+            elif kind.name == "ANSWER_PACK":  # likewise; earlier releases lack the kind
+                for note in cbor2.loads(zlib.decompress(plaintext)):
+                    self.add(f"entries {sp} custodian", _unpack(note))
             elif kind is EntryKind.SEALED:
                 self.add(f"submissions {sp}", plaintext)
             else:

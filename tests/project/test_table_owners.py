@@ -28,6 +28,7 @@ WRITE_ANY_TABLE = {
     "node/core/store/bundles.py": "moves the rows of closed trades out of the store and back, unchanged",
     "node/core/store/migrations.py": "upgrades the tables of an earlier release",
     "node/core/store/position_migration.py": "the same",
+    "node/core/store/answer_migration.py": "the same",
     "node/operations/recovery/salvage.py": "copies what is left of a damaged store into a new one",
     "node/trials/bench/store_filler.py": "fills a benchmark's scratch store with copies of rows",
 }

@@ -77,6 +77,7 @@ class EntryKind(IntEnum):
     RECORDING = 20
     CAPABILITIES = 21
     SALT = 22
+    ANSWER_PACK = 23
 
 
 @dataclass(frozen=True, slots=True)
@@ -420,6 +421,7 @@ _DECODERS: Mapping[int, Callable[[object], Entry]] = {
     EntryKind.RECORDING: _recording_entry,
     EntryKind.CAPABILITIES: _capabilities_entry,
     EntryKind.SALT: _salt_entry,
+    EntryKind.ANSWER_PACK: _sealed_entry,
 }
 
 

@@ -299,6 +299,7 @@ SETTINGS: Final = {
     "under way/": Setting("pipeline.replica.invalid_blocks"),
     "malformed blocks": Setting("pipeline.replica.invalid_blocks"),
     "bytes of passed over blocks": Setting("pipeline.replica.invalid_blocks"),
+    "first answer pack": Setting("pipeline.publishing.answer_pack"),
     "passed over": Setting("pipeline.replica.skipped_entries"),
     # Firms' records.
     "people/": Setting("pipeline.clients.people_records"),

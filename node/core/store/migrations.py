@@ -19,6 +19,7 @@ import structlog
 from adapters.mapping.short_references import lookup_digest
 from node.core.base.systemd import notify
 from node.core.store import slice_counts
+from node.core.store.answer_migration import add_answer_parts, estimate_answer_bytes
 from node.core.store.position_migration import add_positions, index_instruction_terms
 from node.core.store.seal import wal_path
 
@@ -447,6 +448,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(add_positions, _bytes_of_positions),
     Migration(_index_open_work, _bytes_of_positions),
     Migration(_add_journal, _bytes_of_journal),
+    Migration(add_answer_parts, estimate_answer_bytes),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

@@ -443,16 +443,19 @@ CREATE TABLE IF NOT EXISTS instructing (
 ) STRICT;
 -- What custodians have answered. about: the reference of the instruction, or of the message that takes it back.
 -- is_manual: see StoredResponse in node.pipeline.settlement.records; NULL in rows of releases up to 0.6.0.
+-- part: the answer's place in a pack (node.pipeline.publishing.answer_pack); 0 also if it has its own entry.
 CREATE TABLE IF NOT EXISTS custodian_answer (
-    position INTEGER PRIMARY KEY,
+    position INTEGER NOT NULL,
     institution TEXT NOT NULL,
     day TEXT NOT NULL,
     about TEXT NOT NULL,
     reference TEXT NOT NULL,
     answer TEXT NOT NULL,
     is_manual INTEGER DEFAULT NULL,
+    part INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (position, part),
     UNIQUE (institution, about, reference)
-) STRICT;
+) STRICT, WITHOUT ROWID;
 
 -- What institutions have written into their books of standing details (node.pipeline.settlement.ssi), by the id of its
 -- document; and what holds by that. account: empty where a detail is for all.

@@ -35,6 +35,7 @@ from node.operations.governance.key_grants import (
     next_secrets,
     user_action_grants,
 )
+from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.dispatch_batch import pack_records
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.decisions import build_cancelled
@@ -123,6 +124,7 @@ def build_handover(
 ) -> list[Entry]:
     """Build all entries that give another SP of an institution its history. Raises SetupError."""
     keys = find_sp_keys(view, lei, sp)
+    _check_reads_packs(view, lei, sp)
     documents = document_grants(view, ring, lei, keys.lasting, is_sp=True)
     secrets: list[Entry] = [
         *next_secrets(view, ring, lei),  # first: they show a returning SP that it has missed some
@@ -131,6 +133,17 @@ def build_handover(
     actions = user_action_grants(view, lei, keys.of_day, *days)
     # Custodian state goes first: the other SP starts instructing once it has the rest.
     return [*instruction_grants(view, lei, keys.of_day), *documents, *secrets, *actions]
+
+
+def _check_reads_packs(view: StoreReader, lei: str, sp: str) -> None:
+    """Refuse a provider that would skip the instructions with packed answers, and could send them again."""
+    query = "SELECT 1 FROM custodian_answer WHERE institution = ? AND part > 0 LIMIT 1"
+    is_lacking = list_lacking(view.connection, Capability.ANSWER_PACKS, [sp])
+    if is_lacking and fetch_all(view.connection, query, lei):
+        raise SetupError(
+            f"{sp} cannot read the custodians' answers of {view.name_of(lei)} yet:"
+            " repeat the command once its node runs release 0.9.0 or later"
+        )
 
 
 def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:
@@ -166,7 +179,12 @@ def _list_handover_instructions(
                 standing=Standing(standing),
                 instruction=instruction,
                 answers=tuple(
-                    RecordedResponse(position=one.position, day=one.day, answer=as_sentences(one.answer))
+                    RecordedResponse(
+                        position=one.position,
+                        day=one.day,
+                        answer=as_sentences(one.answer),
+                        part=one.part or None,
+                    )
                     for one in load_responses(view.connection, lei, instruction.reference)
                 ),
             ),

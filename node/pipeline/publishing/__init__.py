@@ -2,6 +2,7 @@
 
 outbox               the queue of entries, encrypted when their block is built
 block_shares         divides a block among the firms, by the estimates of workload
+answer_pack          packs custodians' answers into one entry
 block_builder        builds and signs blocks from the outbox
 unconfirmed_blocks   stores the unconfirmed blocks
 publisher            publishes blocks until the ledger has them

@@ -12,6 +12,7 @@ import sqlite3
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import date
+from functools import partial
 from typing import Final
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -27,6 +28,7 @@ from node.core.keys.node_keys import format_signing_key
 from node.core.ledger.block import Block, parse_archived_block, sign_block
 from node.core.ledger.entry import TimeEntry, encode_entry
 from node.core.store.store import read_setting
+from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.publishing.outbox import ENTRIES_PER_BLOCK_MAX, BlockContents, Outbox
 from node.pipeline.publishing.unconfirmed_blocks import (
@@ -144,9 +146,15 @@ def make_block_builder(
 ) -> tuple[BlockBuilder, Callable[[], date]]:
     """Return a node's block builder, and the source of its business day. fixed: replaces the shared day."""
     days, origins = SharedDay(sp, network_state), OriginRecorder(SelfCipher(network_state.id, sp, ring))
-    outbox = Outbox(sp, secrets, fixed or (lambda: days.decided), origins)
+    outbox = Outbox(sp, secrets, fixed or (lambda: days.decided), origins, partial(_can_pack, network_state))
     key = BlockKey(sp, network_state, ring.signing)
     return BlockBuilder(network_state.id, key, outbox, None if fixed else days), fixed or days.today
+
+
+def _can_pack(network_state: NetworkState, connection: sqlite3.Connection) -> bool:
+    """Return whether every node reads packs of answers, also those that members have added."""
+    nodes = (node.sp for node in network_state.now.nodes)
+    return not list_lacking(connection, Capability.ANSWER_PACKS, nodes)
 
 
 def is_second_block_worthwhile(connection: sqlite3.Connection) -> bool:

@@ -33,6 +33,7 @@ class Capability(StrEnum):
     DISCLOSED_SSIS = "disclosed-ssis"  # node.pipeline.settlement.ssi_disclosure, and its late release
     CLOSED_DAYS = "closed-days"  # node.pipeline.settlement.closed_days: its hold, question and answer
     CONFLICTS = "conflicts"  # node.pipeline.settlement.conflicts: its hold and answer
+    ANSWER_PACKS = "answer-packs"  # node.pipeline.publishing.answer_pack
 
 
 class Announcement(NamedTuple):

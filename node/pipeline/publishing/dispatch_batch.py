@@ -14,9 +14,13 @@ BATCH_BYTES_MAX: Final = 256 * 1024  # before compression
 
 
 @dataclass(slots=True)
-class DispatchBatch:
-    """An institution's consecutive records under the secret of one day. rows: their ids in the outbox."""
+class RecordBatch:
+    """An institution's consecutive dispatch records, or answers, under the secret of one day.
 
+    kind, rows: their kind and their ids in the outbox.
+    """
+
+    kind: str
     secret: DaySecret
     rows: list[int]
     records: list[bytes]

@@ -28,15 +28,16 @@ from node.core.ledger.block import count_fitting_entries
 from node.core.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.publishing.answer_pack import pack_answers
 from node.pipeline.publishing.block_shares import BlockShares, OutboxRow
-from node.pipeline.publishing.dispatch_batch import BATCH_BYTES_MAX, DispatchBatch, pack_records
+from node.pipeline.publishing.dispatch_batch import BATCH_BYTES_MAX, RecordBatch, pack_records
 from node.pipeline.publishing.origins import CarriedSubmission, OriginRecorder
 from node.pipeline.publishing.unconfirmed_blocks import detach_rows, list_block_rows
 
 ENTRIES_PER_BLOCK_MAX = 200
 KEPT_MAX: Final = 1_000  # cached own submissions; older ones are parsed like any other
 QUICK_ATTEMPTS, RETRY_SECONDS = 10, 5.0  # for a secret that is published but does not take effect
-_BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED, "custodian": EntryKind.CUSTODIAN}
+_BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED}
 _OF_ENTRIES = {"attestation": EntryKind.ATTESTATION, "standing": EntryKind.STANDING}
 _CHANGES_NOTHING = {
     bytes([kind])
@@ -66,26 +67,35 @@ class BlockContents:
 class _Sealed(NamedTuple):
     """An entry for a row. carried: the submission in it, where it is one. is_followed: see BlockContents.
 
-    batch: the dispatch records that share the entry, which is empty until they are all known.
+    batch: the dispatch records or answers that share the entry, which is empty until they are all known.
     """
 
     id: int
     entry: bytes
     carried: CarriedSubmission | None = None
     is_followed: bool = True
-    batch: DispatchBatch | None = None
+    batch: RecordBatch | None = None
 
 
 class Outbox:
-    """Turns queued rows into ledger entries. today: gives the business day. Writer thread only."""
+    """Turns queued rows into ledger entries. Writer thread only.
+
+    today: gives the business day. can_pack: tells whether all nodes read packs of answers.
+    """
 
     def __init__(
-        self, sp: str, secrets: DaySecrets, today: Callable[[], datetime.date], origins: OriginRecorder
+        self,
+        sp: str,
+        secrets: DaySecrets,
+        today: Callable[[], datetime.date],
+        origins: OriginRecorder,
+        can_pack: Callable[[sqlite3.Connection], bool],
     ) -> None:
         self.sp = sp
         self._secrets = secrets
         self._today = today
         self._origins = origins
+        self._can_pack = can_pack
         self._attempts = dict[tuple[str, str, datetime.date], tuple[int, float]]()  # count, and last time
 
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
@@ -123,7 +133,8 @@ class Outbox:
         missing: dict[tuple[str, str, datetime.date], None],
     ) -> list[_Sealed] | BlockContents:
         """Select rows in order, or return an act's own block. missing: gets the awaited secrets."""
-        sealed, held, batches = list[_Sealed](), set[str](), dict[str, DispatchBatch]()
+        sealed, held = list[_Sealed](), set[str]()
+        batches = _OpenBatches(cache(partial(self._can_pack, connection)))
         find_day = cache(partial(self._find_dispatch_day, connection, today))
         for row in shares.iter_rows():
             if row.sender in held:
@@ -135,19 +146,14 @@ class Outbox:
             if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
                 return sealed or BlockContents((row.body,), (row.id,))
             day = find_day(row.sender, row.key_id) if row.kind == "dispatch" else today
-            if (
-                row.kind == "dispatch"
-                and row.sender in batches
-                and batches[row.sender].add(row.id, day, row.body)
-            ):
+            if batches.add(row, day):
                 continue
             if (found := self._sealed(row, day)) is None:
                 missing[row.broker, row.investor, day] = None
                 held.add(row.sender)  # an institution's messages do not overtake one another
                 continue
             sealed.append(found)
-            if found.batch is not None:
-                batches[row.sender] = found.batch
+            batches.note_entry(row, found.batch)
             if len(sealed) == ENTRIES_PER_BLOCK_MAX:
                 break
         return sealed
@@ -162,7 +168,14 @@ class Outbox:
     def _seal_batch(self, one: _Sealed) -> _Sealed:
         if one.batch is None:
             return one
-        entry = encrypt_entry(one.batch.secret, self.sp, pack_records(one.batch.records), EntryKind.DISPATCH)
+        records = one.batch.records
+        if one.batch.kind == "dispatch":
+            kind, plaintext = EntryKind.DISPATCH, pack_records(records)
+        elif len(records) == 1:
+            kind, plaintext = EntryKind.CUSTODIAN, records[0]
+        else:
+            kind, plaintext = EntryKind.ANSWER_PACK, pack_answers(records)
+        entry = encrypt_entry(one.batch.secret, self.sp, plaintext, kind)
         return one._replace(entry=encode_entry(entry))
 
     def _fit(
@@ -200,12 +213,45 @@ class Outbox:
         secret = self._secrets.current_secret(row.broker, row.investor, day)
         if secret is None:
             return None
-        if row.kind == "dispatch":
-            return _Sealed(row.id, b"", batch=DispatchBatch(secret, [row.id], [row.body], len(row.body)))
+        if row.kind in ("dispatch", "custodian"):
+            batch = RecordBatch(row.kind, secret, [row.id], [row.body], len(row.body))
+            return _Sealed(row.id, b"", batch=batch)
         if row.kind in _BESIDE:
             return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body, _BESIDE[row.kind])))
         carried = CarriedSubmission(row.sender, row.broker, row.investor, secret.day, row.body)
         return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body)), carried)
+
+
+class _OpenBatches:
+    """The entries of a block that later rows may still join, by sender."""
+
+    def __init__(self, can_pack: Callable[[], bool]) -> None:
+        self._can_pack = can_pack
+        self._dispatches = dict[str, RecordBatch]()
+        self._answers = dict[str, RecordBatch]()
+
+    def add(self, row: OutboxRow, day: datetime.date) -> bool:
+        """Add a row to an earlier entry if possible, and return whether it was added."""
+        batch = None
+        if row.kind == "dispatch":
+            batch = self._dispatches.get(row.sender)
+        elif row.kind == "custodian" and self._can_pack():
+            batch = self._answers.get(row.sender)
+        return batch is not None and batch.add(row.id, day, row.body)
+
+    def note_entry(self, row: OutboxRow, batch: RecordBatch | None) -> None:
+        """Note that a row has begun a new entry.
+
+        An answer passes neither its firm's other entries nor public ones. For example, a custodian's denial
+        overrules a user's report of a cancellation only if it follows that report on the ledger.
+        """
+        if row.sender:
+            self._answers.pop(row.sender, None)
+        elif row.kind != "attestation":  # those go first anyway
+            self._answers.clear()
+        if batch is not None:
+            batches = self._dispatches if row.kind == "dispatch" else self._answers
+            batches[row.sender] = batch
 
 
 def _cut(sealed: list[_Sealed], count: int) -> list[_Sealed]:

@@ -45,6 +45,7 @@ from node.pipeline.match_workers.pool import MatchWorkerPool
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.host_records import HostRecords, RecordHandler
+from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.replica.checkpoints import CheckpointHandler
 from node.pipeline.replica.day_shredder import DayShredder
@@ -93,7 +94,9 @@ async def build_replica(
     application = EntryApplier(handlers, looks_ahead=True)
     await store.write(clear_other_alarms)
     await store.write(application.load_stored)
-    await _apply_postponed(store, application)
+    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
+        pass
+    await _apply_skipped(store, application, deliveries, business_date(network))
     replica = Replica(
         sp=settings.sp,
         network_state=network_state,
@@ -116,9 +119,13 @@ async def build_replica(
     return clients, deliveries, handlers, replica
 
 
-async def _apply_postponed(store: Store, application: EntryApplier) -> None:
-    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
-        pass
+async def _apply_skipped(
+    store: Store, application: EntryApplier, deliveries: DeliveryRouter, today: date
+) -> None:
+    """Apply what an earlier release has skipped."""
+    # A skipped answer may call for a replacement. A standby must leave that to its active host.
+    if store.read(is_following):
+        deliveries.begin(today, lambda: True)
     while await store.write(partial(application.apply_skipped, count=PASSED_OVER_MAX)):
         pass
 

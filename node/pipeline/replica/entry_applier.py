@@ -54,16 +54,16 @@ from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.match_workers.batch import NOTHING, store_rows
 from node.pipeline.match_workers.recording_connection import LeftToWriterError, Statement
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.answer_pack import record_pack
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.announcements import forget_announcements
 from node.pipeline.replica.checkpoints import CheckpointHandler
 from node.pipeline.replica.destroyed_days import DestroyedDayJudgements
-from node.pipeline.replica.failed_entries import apply_or_set_aside
+from node.pipeline.replica.failed_entries import apply_or_set_aside, locate_entry
 from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.own_documents import OwnDocumentHandler
 from node.pipeline.replica.skipped_entries import (
     ArchivedSealedEntry,
-    RescanRange,
     find_matched_end,
     iter_rescan_blocks,
     iter_sealed_entries,
@@ -80,7 +80,8 @@ from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
 EVERYTHING = 2**63 - 1
 _RENEWAL_LAG_MAX = 30_000_000  # microseconds that ledger time may trail the renewal of a lease
-_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DISPATCH, EntryKind.CUSTODIAN)
+_ANSWERS = (EntryKind.CUSTODIAN, EntryKind.ANSWER_PACK)
+_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DISPATCH, *_ANSWERS)
 
 log = structlog.get_logger(__name__)
 
@@ -193,11 +194,14 @@ class EntryApplier:
 
     def retry_entry(self, connection: sqlite3.Connection, item: WorkItem) -> None:
         """Apply an entry that was set aside."""
-        position = int(item.key)
+        position, part = locate_entry(item)
         block, time, raw = load_entry(connection, position)
         entry, day = decode_entry(raw), get_block_day(block, self._zone)
         assert isinstance(entry, SealedEntry), "no other entry is set aside"
-        self._take_sealed(connection, EntryPlace(block.sp, position, position, day, time), entry)
+        if part is None:
+            self._take_sealed(connection, EntryPlace(block.sp, position, position, day, time), entry)
+        elif answers := self._handlers.custodians.open_pack(connection, position, block.sp, entry):
+            answers[part]()
 
     def apply_skipped(self, connection: sqlite3.Connection, count: int) -> bool:
         """Apply entries that an older release skipped, in `count` blocks; return whether more remain.
@@ -208,9 +212,11 @@ class EntryApplier:
         if left is None:
             return False
         upto = min(left.after + count, left.upto)
-        for block, first, time in iter_rescan_blocks(connection, left.after, upto):
+        for block, first, time in iter_rescan_blocks(connection, left._replace(upto=upto)):
             day = get_block_day(block, self._zone)
             for position, raw in enumerate(block.entries, first):
+                if raw[1:2] < bytes([left.first_kind]):
+                    continue
                 with suppress(EntryInvalidError, EncryptionError):
                     entry = decode_entry(raw)
                     if isinstance(entry, KeyEntry) and entry.kind is EntryKind.OWN_KEY:
@@ -224,7 +230,7 @@ class EntryApplier:
                     elif isinstance(entry, SealedEntry) and entry.kind >= EntryKind.WORD:
                         place = EntryPlace(block.sp, position, first, day, time)
                         self._take_sealed(connection, place, entry)
-        store_rescan_range(connection, RescanRange(upto, left.upto))
+        store_rescan_range(connection, left._replace(after=upto))
         return upto < left.upto
 
     def select_for_worker(
@@ -245,7 +251,7 @@ class EntryApplier:
             raise LeftToWriterError(type(entry).__name__)
         if entry.kind is EntryKind.DISPATCH and handlers.custodians.may_change_instructions(sp, entry):
             raise LeftToWriterError("dispatches that change instructions")
-        if entry.kind is EntryKind.CUSTODIAN and handlers.custodians.is_notable(connection, sp, entry):
+        if entry.kind in _ANSWERS and handlers.custodians.is_notable(connection, sp, entry):
             raise LeftToWriterError("a custodian's answer")
         if entry.kind is EntryKind.WORD and self._concerns_ssis(sp, entry):
             raise LeftToWriterError("a request for SSIs, or its answer")
@@ -326,9 +332,10 @@ class EntryApplier:
         try:
             self._apply(connection, place, raw)
         except (AttestationInvalidError, EntryInvalidError, EncryptionError) as error:
-            self._lines.warning(
-                "ledger_entry_skipped", position=place.position, sp=place.sp, reason=str(error)
-            )
+            self._log_skipped(place, str(error))
+
+    def _log_skipped(self, place: EntryPlace, reason: str) -> None:
+        self._lines.warning("ledger_entry_skipped", position=place.position, sp=place.sp, reason=reason)
 
     def _apply(self, connection: sqlite3.Connection, place: EntryPlace, raw: bytes) -> None:
         handlers = self._handlers
@@ -372,12 +379,25 @@ class EntryApplier:
             if action is not None and is_decision(action):
                 self._handlers.instructing.apply_decision(connection, action)
             return
+        if entry.kind is EntryKind.ANSWER_PACK:
+            self._take_pack(connection, place, entry)
+            return
         if entry.kind in (EntryKind.CUSTODIAN, EntryKind.DISPATCH):
             self._handlers.custodians.take(connection, place.position, place.sp, entry)
             return
         secret = self._handlers.secrets.for_entry(entry)
         if secret is not None and self._is_readable((secret.broker, secret.investor)):
             self._open(connection, place, entry, secret)
+
+    def _take_pack(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
+        """Apply a pack's answers in order. Each is skipped or set aside alone, like an entry of its own."""
+        record_pack(connection, place.position)
+        answers = self._handlers.custodians.open_pack(connection, place.position, place.sp, entry)
+        for part, apply in enumerate(answers):
+            try:
+                apply_or_set_aside(connection, EntryKind.CUSTODIAN, place.position, apply, part)
+            except EncryptionError as error:
+                self._log_skipped(place, f"answer {part + 1} of the pack: {error}")
 
     def _open(
         self,

@@ -26,20 +26,29 @@ _SELF_CONTAINED = {
     EntryKind.WORD: "a note",
     EntryKind.DEED: "a person's action",
     EntryKind.CUSTODIAN: "a custodian's answer",
+    EntryKind.ANSWER_PACK: "a pack of custodians' answers",
     EntryKind.DISPATCH: "the record of messages to custodians",
 }
 
 
 def apply_or_set_aside(
-    connection: sqlite3.Connection, kind: EntryKind, position: int, apply: Callable[[], None]
+    connection: sqlite3.Connection,
+    kind: EntryKind,
+    position: int,
+    apply: Callable[[], None],
+    part: int | None = None,
 ) -> None:
-    """Call `apply`; set the entry aside if it needs an unreadable day, or is self-contained and fails."""
+    """Call `apply`; set the entry aside if it needs an unreadable day, or is self-contained and fails.
+
+    part: of a pack, if `apply` applies only that answer.
+    """
     if (name := _SELF_CONTAINED.get(kind) or _REPEATABLE.get(kind)) is None:
         apply()
         return
-    item = WorkItem(
-        WorkKind.ENTRY, str(position), f"applying {name} at position:{position}", position=position
-    )
+    key, subject = str(position), f"applying {name} at position:{position}"
+    if part is not None:
+        key, subject = f"{key}.{part}", f"{subject} (number {part + 1} of its pack)"
+    item = WorkItem(WorkKind.ENTRY, key, subject, position=position)
     with defer_if_unreadable(connection, lambda: item._replace(detail=kind.name)):
         if kind in _REPEATABLE:
             apply()
@@ -51,6 +60,12 @@ def apply_or_set_aside(
             raise
         except Exception as error:  # noqa: BLE001 - it is set aside with an alarm
             set_aside(connection, item, error)
+
+
+def locate_entry(item: WorkItem) -> tuple[int, int | None]:
+    """Return the position of an entry that is set aside, and the part if only one answer of a pack is."""
+    position, _, part = item.key.partition(".")
+    return int(position), int(part) if part else None
 
 
 def resume_waiting(connection: sqlite3.Connection, retry_entry: RetryEntry) -> bool:

@@ -12,9 +12,11 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.block import BlockInvalidError, open_block, parse_archived_block
 from node.core.ledger.entry import EntryInvalidError, EntryKind, SealedEntry, decode_entry
 from node.core.store.errors import ArchivedDayError
+from node.core.store.store import fetch_all
 from node.pipeline.contracts.colliding_ids import has_collision
 from node.pipeline.match_workers.batch import MatchOutput, PositionedEntry
 from node.pipeline.match_workers.recording_connection import LeftToWriterError
+from node.pipeline.publishing.answer_pack import ANSWER_BYTES
 from node.pipeline.publishing.workload import estimate_attestation
 from node.pipeline.replica.entry_applier import EntryApplier
 
@@ -69,6 +71,18 @@ def count_released(connection: sqlite3.Connection, secrets: DaySecrets, raw: byt
         for entry in map(decode_entry, attestations):
             if isinstance(entry, SealedEntry) and (secret := secrets.get_opened(entry.key_id)) is not None:
                 count += estimate_attestation(connection, decrypt_entry(entry, secret, block.sp))
+    return count
+
+
+def count_packed(connection: sqlite3.Connection, raw: bytes) -> int:
+    """Estimate the packed answers that this node can read in a block. The block is not verified yet."""
+    count, query = 0, "SELECT 1 FROM own_key WHERE key_id = ?"
+    with suppress(BlockInvalidError, EntryInvalidError):  # the writer reports the fault
+        entries = parse_archived_block(raw).entries
+        packs = (entry for entry in entries if entry[1:2] == bytes([EntryKind.ANSWER_PACK]))
+        for pack in map(decode_entry, packs):
+            if isinstance(pack, SealedEntry) and fetch_all(connection, query, pack.key_id):
+                count += len(pack.box) // ANSWER_BYTES
     return count
 
 

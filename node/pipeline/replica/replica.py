@@ -39,6 +39,7 @@ from node.pipeline.replica.lookahead import (
     LedgerCursor,
     WorkerInput,
     WorkerResult,
+    count_packed,
     count_released,
     is_worth_delegating,
     look_ahead,
@@ -188,7 +189,9 @@ class Replica:
         return batch
 
     def _count_released(self, block: bytes) -> int:
-        return self._store.read(partial(count_released, secrets=self.application.secrets, raw=block))
+        """Estimate the work that a block's size does not show. Each answer may release an instruction."""
+        released = self._store.read(partial(count_released, secrets=self.application.secrets, raw=block))
+        return released + self._store.read(partial(count_packed, raw=block))
 
     async def _applied(
         self, batch: Blocks, judged: WorkerResult | None

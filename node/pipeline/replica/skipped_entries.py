@@ -76,18 +76,22 @@ def list_granted_keys(connection: sqlite3.Connection) -> frozenset[bytes]:
 
 
 class RescanRange(NamedTuple):
-    """The block sequences still to be scanned for entries that an older release skipped."""
+    """The block sequences still to be scanned for entries that an older release skipped.
+
+    first_kind: that release has applied the entries of all lower kinds.
+    """
 
     after: int
     upto: int
+    first_kind: int = 0
 
 
 def load_rescan_range(connection: sqlite3.Connection) -> RescanRange | None:
     """Return the blocks still to be scanned for entries an older release skipped; None if done."""
     kept = read_setting(connection, _UNREAD)
     if kept is not None:
-        after, upto = map(int, kept.split())
-        return RescanRange(after, upto) if after < upto else None
+        left = RescanRange(*map(int, kept.split()))
+        return left if left.after < left.upto else None
     last = archive_table.last_sequence(connection)
     query = (
         "SELECT COALESCE(MIN(sequence) - 1, 0) FROM archive"
@@ -100,20 +104,21 @@ def load_rescan_range(connection: sqlite3.Connection) -> RescanRange | None:
 
 def store_rescan_range(connection: sqlite3.Connection, left: RescanRange) -> None:
     """Store the range of blocks still to be scanned for skipped entries."""
-    save_setting(connection, _UNREAD, f"{left.after} {left.upto}")
+    save_setting(connection, _UNREAD, f"{left.after} {left.upto} {left.first_kind}")
 
 
 def iter_rescan_blocks(
-    connection: sqlite3.Connection, after: int, upto: int
+    connection: sqlite3.Connection, blocks: RescanRange
 ) -> Iterator[tuple[Block, int, int]]:
     """Yield the blocks in a range that may hold entries of kinds that older releases skipped.
 
     Each comes with the position of its first entry and its ledger time.
     """
     kinds = (kind for kind in EntryKind if kind >= EntryKind.WORD or kind is EntryKind.DOCUMENT)
-    begins = [bytes([0x85, kind, SUITE, 0x58, 0x20]) for kind in kinds]
+    begins = [bytes([0x85, kind, SUITE, 0x58, 0x20]) for kind in kinds if kind >= blocks.first_kind]
     has_one = " OR ".join("instr(block, ?)" for _ in begins)
     query = f"SELECT block, first, time FROM archive WHERE sequence > ? AND sequence <= ? AND ({has_one})"  # noqa: S608 - only ? marks
-    rows = fetch_all(connection, f"{query} AND fault IS NULL ORDER BY sequence", after, upto, *begins)
+    query += " AND fault IS NULL ORDER BY sequence"
+    rows = fetch_all(connection, query, blocks.after, blocks.upto, *begins)
     for raw, first, time in rows:
         yield parse_archived_block(raw), first, time

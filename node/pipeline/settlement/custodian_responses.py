@@ -6,7 +6,7 @@ A response is put on the ledger for all of the institution's providers, and take
 import datetime
 import sqlite3
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from decimal import Decimal
@@ -38,6 +38,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.answer_pack import unpack_answers
 from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.dispatch_batch import unpack_records
 from node.pipeline.publishing.outbox import queue_custodian
@@ -64,7 +65,7 @@ _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
 _ANSWERS_WITH_REFERENCE = """
     SELECT answer FROM custodian_answer
     WHERE institution = ?1 AND about = ?2
-    AND (reference = ?3 OR substr(reference, 1, length(?3) + 1) = ?3 || '~') ORDER BY position DESC
+    AND (reference = ?3 OR substr(reference, 1, length(?3) + 1) = ?3 || '~') ORDER BY position DESC, part DESC
 """
 
 
@@ -198,13 +199,16 @@ class CustodianResponseHandler:
             return True
 
     def is_notable(self, connection: sqlite3.Connection, sp: str, entry: SealedEntry) -> bool:
-        """Return whether a settlement note may change what match workers read. A routine answer cannot."""
+        """Return whether a note or pack may change what match workers read. Routine answers cannot."""
         with suppress(ArchivedDayError, EncryptionError, ValueError):  # `take` reports these
             if (secret := self._secrets.find(connection, entry.key_id)) is None:
                 return False
-            note = NOTE.validate_json(decrypt_entry(entry, secret, sp))
-            if isinstance(note, CustodianResponseNote):
-                return not is_routine(connection, secret.broker, note.answer)
+            raw = decrypt_entry(entry, secret, sp)
+            notes = unpack_answers(raw) if entry.kind is EntryKind.ANSWER_PACK else [raw]
+            return not all(
+                isinstance(note, CustodianResponseNote) and is_routine(connection, secret.broker, note.answer)
+                for note in map(NOTE.validate_json, notes)
+            )
         return True
 
     def take(self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry) -> None:
@@ -212,10 +216,8 @@ class CustodianResponseHandler:
         secret = self._secrets.find(connection, entry.key_id)
         if secret is None:
             return
-        raw = decrypt_entry(entry, secret, sp)
+        raw = self._decrypt(sp, entry, secret)
         lei = secret.broker
-        if lei not in self._network_state.served_by(sp):
-            raise BadCiphertextError(f"{sp} sent a settlement note for a firm that it does not act for")
         if entry.kind is EntryKind.DISPATCH and (
             successor := self._network_state.moves.find_successor(lei, sp)
         ):
@@ -225,8 +227,33 @@ class CustodianResponseHandler:
         else:
             self.apply_note(connection, sp, position, raw, secret)
 
+    def open_pack(
+        self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry
+    ) -> list[Callable[[], None]]:
+        """Return a call that applies each answer of a pack; none without its key. Raises EncryptionError."""
+        secret = self._secrets.find(connection, entry.key_id)
+        if secret is None:
+            return []
+        return [
+            partial(self.apply_note, connection, sp, position, raw, secret, part=part)
+            for part, raw in enumerate(unpack_answers(self._decrypt(sp, entry, secret)))
+        ]
+
+    def _decrypt(self, sp: str, entry: SealedEntry, secret: DaySecret) -> bytes:
+        raw = decrypt_entry(entry, secret, sp)
+        if secret.broker not in self._network_state.served_by(sp):
+            raise BadCiphertextError(f"{sp} sent a settlement note for a firm that it does not act for")
+        return raw
+
     def apply_note(
-        self, connection: sqlite3.Connection, sp: str, position: int, raw: bytes, secret: DaySecret
+        self,
+        connection: sqlite3.Connection,
+        sp: str,
+        position: int,
+        raw: bytes,
+        secret: DaySecret,
+        *,
+        part: int = 0,
     ) -> None:
         """Apply a decrypted response or handover. Raises BadCiphertextError."""
         lei = secret.broker
@@ -238,9 +265,10 @@ class CustodianResponseHandler:
             case HandoverInstruction():
                 self._apply_handover(connection, lei, note)
             case CustodianResponseNote() if not _reject_late_withdrawal(connection, lei, sp, note.answer):
-                self._apply_answer(
-                    connection, lei, RecordedResponse(position=position, day=secret.day, answer=note.answer)
+                response = RecordedResponse(
+                    position=position, day=secret.day, answer=note.answer, part=part or None
                 )
+                self._apply_answer(connection, lei, response)
 
     def _apply_handover(self, connection: sqlite3.Connection, lei: str, note: HandoverInstruction) -> None:
         """Import an instruction and its custodian responses handed over by another SP."""
@@ -329,10 +357,12 @@ def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse
     ]
     if text in (earlier[:1] if answer.settled is None else _since_the_opposite(earlier, answer)):
         return False
-    name = f"{answer.reference}~{one.position}" if earlier else answer.reference
+    place = f"{one.position}.{one.part}" if one.part else one.position
+    name = f"{answer.reference}~{place}" if earlier else answer.reference
     names = (one.position, lei, one.day.isoformat(), answer.about, name)
-    query = "INSERT OR IGNORE INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?, ?)"
-    return bool(connection.execute(query, (*names, text, has_manual_reference(answer))).rowcount)
+    query = "INSERT OR IGNORE INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
+    row = (*names, text, has_manual_reference(answer), one.part or 0)
+    return bool(connection.execute(query, row).rowcount)
 
 
 def _since_the_opposite(earlier: list[str], answer: CustodianAnswer) -> Iterator[str]:

@@ -21,11 +21,15 @@ class CustodianResponseNote(Canonical):
 
 
 class RecordedResponse(Canonical):
-    """A custodian's response with its ledger position, and the business day it is destroyed with."""
+    """A custodian's response with its ledger position, and the business day it is destroyed with.
+
+    part: its place in a pack of answers. None for 0, because releases before 0.9.0 cannot read the field.
+    """
 
     position: int
     day: date
     answer: CustodianAnswer
+    part: int | None = None
 
 
 class HandoverInstruction(Canonical):

@@ -24,8 +24,8 @@ _OF_TRADE: Final = f"""
 _OF_FUND: Final = _OF_TRADE.replace("ORDER BY", "AND account = ? ORDER BY")
 _NAMED: Final = f"SELECT {_COLUMNS} FROM instruction WHERE reference = ?1 OR taken_back = ?1"  # noqa: S608 - as above
 _ANSWERS: Final = """
-    SELECT position, day, answer, is_manual FROM custodian_answer
-    WHERE institution = ?1 AND about IN (?2, ?3) ORDER BY position
+    SELECT position, day, answer, is_manual, part FROM custodian_answer
+    WHERE institution = ?1 AND about IN (?2, ?3) ORDER BY position, part
 """
 _STATES: Final = {
     Standing.INCOMPLETE: State.HELD,
@@ -93,7 +93,7 @@ class InstructionRecord:
 
 
 class StoredResponse(NamedTuple):
-    """A response about an instruction. position, day: of its ledger entry.
+    """A response about an instruction. position, day: of its ledger entry. part: its place in a pack.
 
     is_manual: the custodian has not sent it. A person has recorded the cancellation or reversal, or the
     custodian's file lets a delivered cancellation count as confirmed.
@@ -103,6 +103,7 @@ class StoredResponse(NamedTuple):
     day: datetime.date
     answer: CustodianAnswer
     is_manual: bool
+    part: int
 
 
 def load_instructions(
@@ -127,10 +128,10 @@ def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> 
     """Load the custodian's responses to an instruction and to its cancellation, in ledger order."""
     rows = fetch_all(connection, _ANSWERS, lei, reference, cancellation_reference(reference))
     found = list[StoredResponse]()
-    for position, day, text, stored in rows:
+    for position, day, text, stored, part in rows:
         answer = CustodianAnswer.model_validate_json(text)
         is_manual = has_manual_reference(answer) if stored is None else bool(stored)
-        found.append(StoredResponse(position, datetime.date.fromisoformat(day), answer, is_manual))
+        found.append(StoredResponse(position, datetime.date.fromisoformat(day), answer, is_manual, part))
     return found
 
 

@@ -26,7 +26,7 @@ from node.reporting.trade_index.trades import IndexedTrade
 
 _DISCLOSURE: Final = 60 * 1_000_000  # microseconds; a later answer has waited for an approval
 _ANSWERS: Final = (
-    "SELECT position, answer FROM custodian_answer WHERE institution = ? AND about = ? ORDER BY 1"
+    "SELECT position, answer FROM custodian_answer WHERE institution = ? AND about = ? ORDER BY 1, part"
 )
 
 

@@ -34,7 +34,7 @@ class BenchOutbox(Outbox):
     def __init__(
         self, secrets: DaySecrets, origins: OriginRecorder, store: Store, changed: asyncio.Event
     ) -> None:
-        super().__init__(SP, secrets, lambda: DAY, origins)
+        super().__init__(SP, secrets, lambda: DAY, origins, lambda _: False)
         self._store = store
         self._changed = changed
         self._loop = asyncio.get_running_loop()

@@ -40,7 +40,7 @@ def stored_by_earlier_release(scene: Scene, reference: str, standing: str, *stag
     for position, stage in enumerate(stages):
         answer = {"about": reference, "reference": f"C{position}", "statuses": [{"stage": stage}]}
         row = (position, INVESTOR, "2026-11-20", reference, f"C{position}", json.dumps(answer))
-        scene.sp2.change("INSERT INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?, NULL)", *row)
+        scene.sp2.change("INSERT INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?, NULL, 0)", *row)
     scene.sp2.change("UPDATE instruction SET standing = ? WHERE reference = ?", standing, reference)
 
 
