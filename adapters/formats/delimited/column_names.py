@@ -381,6 +381,7 @@ def is_named(name: str, *vocabularies: str) -> bool:
     return any(rank_heading(simplify_name(name)[0], names) is not None for names in vocabularies)
 
 
+@lru_cache(maxsize=8192)
 def rank_heading(heading: str, names: str) -> int | None:
     """Return the position of a heading among names; None if it is none of them.
 
@@ -440,6 +441,7 @@ def is_identifier_name(name: str) -> bool:
     return (last in _IDENTIFIERS and any(subject) and not is_count) or last.endswith("番号")
 
 
+@lru_cache(maxsize=1024)
 def normalize_name(name: str) -> str:
     """Normalize a column name: drop spaces and punctuation, and fold width and letter case."""
     return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
