@@ -110,25 +110,41 @@ def select_best(book: Book, claims: Sequence[Claim], new: Statement) -> list[Cla
 def _list_claims(book: Book, side: TradeSide, new: Statement) -> list[Claim]:
     """List an agreed side's claims. It has several only if it cancels several parts of the fund."""
     account, requests = new.stated_lines[0].account, list_requests(book, side)
-    if cancellations := [one for one in requests if _may_replace(book, side, one, new)]:
+    # The broker corrects a fund by cancelling its confirmation and sending a new one.
+    if cancellations := [request for request in requests if _may_replace(book, side, request, new)]:
         return [
-            Claim(side, Priority.REQUESTED, list_withdrawn(one.change.messages)[0], one)
-            for one in cancellations
+            Claim(side, Priority.REQUESTED, list_withdrawn(request.change.messages)[0], request)
+            for request in cancellations
         ]
+    # The investor has declined to change this fund, and the broker may be trying again.
     if (contested := _find_contested(book, side, new)) is not None:
         return [Claim(side, Priority.VACANT, contested)]
-    other = book.find(side.counterpart)
-    if other is not None and account not in side.accounts:
-        asked = (one.change.messages for one in requests if one.change.by is other.role)
-        is_added = any(collect_accounts(one) == {account} and not list_withdrawn(one) for one in asked)
-        if is_added and (other.superseded or side.superseded):
-            return [Claim(side, Priority.REQUESTED)]
-        is_removed = other.superseded and account in set(other.superseded.named) - other.accounts
-        is_moved = side.role is Role.BROKER and any(
-            one.account and not one.change.cancels for one in requests
-        )
-        if is_removed or is_moved:
-            return [Claim(side, Priority.VACANT)]
+
+    counterpart = book.find(side.counterpart)
+    if counterpart is None or account in side.accounts:
+        return []
+    return _claim_missing_fund(side, counterpart, account, requests)
+
+
+def _claim_missing_fund(
+    side: TradeSide, counterpart: TradeSide, account: str, requests: Sequence[Request]
+) -> list[Claim]:
+    """Return an agreed side's claim to a fund that it does not have, if it has a reason to expect it."""
+    asked = (request.change.messages for request in requests if request.change.by is counterpart.role)
+    is_added = any(
+        collect_accounts(messages) == {account} and not list_withdrawn(messages) for messages in asked
+    )
+    # The counterparty asks to add this very fund, to a trade that a consent has amended before.
+    if is_added and (counterpart.superseded or side.superseded):
+        return [Claim(side, Priority.REQUESTED)]
+    # The counterparty has consented to the fund's removal, so the message may bring it back.
+    superseded = counterpart.superseded
+    if superseded and account in set(superseded.named) - counterpart.accounts:
+        return [Claim(side, Priority.VACANT)]
+    # A request cancels a single fund, whose quantity the broker may be moving to this one.
+    cancels_fund = any(request.account and not request.change.cancels for request in requests)
+    if side.role is Role.BROKER and cancels_fund:
+        return [Claim(side, Priority.VACANT)]
     return []
 
 

@@ -196,32 +196,36 @@ class ChangeHandler:
         """Apply requests that have consent. Return False if they cancel the trade."""
         book, before = self.book, read_trade(self.book, self.context, side)
         sides = book.list_pair(side)
-        stated = [source for one in sides for source in list_in_force(one)]
+        stated = [source for party in sides for source in list_in_force(party)]
         preserve_revision(before)
         book.advance(side, Event.CONSENT)
-        suspended = [each.change for one in list_requests(book, side) for each in one.suspended]
-        needless = [one.change for one in list_requests(book, side) if one.change not in changes]
-        book.register.retire(*(source for one in needless for source in list_sources(one)))
-        store_requests(book, side, ())
-        discard(book.state, *(security_key(one.id) for one in sides))
-        held = {one.by: _read_amounts(before, one.by) for one in changes}
+        overtaken = self._clear_requests(side, changes)
+        discard(book.state, *(security_key(party.id) for party in sides))
+        old_amounts = {change.by: _read_amounts(before, change.by) for change in changes}
         self._apply_all(side, changes)
-        if all(one.headers for one in sides):
-            for one in sides:
-                one.content.was_agreed = True
-            total_broker_blocks(book, ())
-            follow_funds(before, changes)
-            after = read_trade(book, self.context, side)
-            self.effects.amendments[before.id] = {
-                account
-                for role, old in held.items()
-                for account, amounts in _read_amounts(after, role).items()
-                if amounts != old.get(account) or any(one.by is role and is_adoption(one) for one in changes)
-            }
-            return True
-        requests = (source for change in (*changes, *needless, *suspended) for source in list_sources(change))
-        self._end_trade(side, before, (*requests, *consent, *stated))
-        return False
+
+        # A side with no statement left ends the trade, which answers every message about it.
+        if not all(party.headers for party in sides):
+            requests = (source for change in (*changes, *overtaken) for source in list_sources(change))
+            self._end_trade(side, before, (*requests, *consent, *stated))
+            return False
+
+        for party in sides:
+            party.content.was_agreed = True
+        total_broker_blocks(book, ())
+        follow_funds(before, changes)
+        after = read_trade(book, self.context, side)
+        self.effects.amendments[before.id] = _collect_amended(old_amounts, after, changes)
+        return True
+
+    def _clear_requests(self, side: TradeSide, accepted: Sequence[Change]) -> list[Change]:
+        """Empty a trade's list of requests. Return those that were not accepted, then the suspended ones."""
+        requests = list_requests(self.book, side)
+        suspended = [earlier.change for request in requests for earlier in request.suspended]
+        needless = [request.change for request in requests if request.change not in accepted]
+        self.book.register.retire(*(source for change in needless for source in list_sources(change)))
+        store_requests(self.book, side, ())
+        return [*needless, *suspended]
 
     def _end_trade(self, side: TradeSide, before: Trade, sources: Sequence[Source]) -> None:
         """Remove a trade whose cancellation is agreed. sources: the messages that are answered with that."""
@@ -238,6 +242,19 @@ def is_emptied(trial: Book, side: TradeSide, role: Role) -> bool:
     """Return whether a party has no statement left in a trial of a side's trade."""
     own = trial.find_by_role(trial.get(side.id), role)
     return own is not None and not own.headers
+
+
+def _collect_amended(
+    old_amounts: dict[Role, dict[str, list[Values]]], after: Trade, changes: Sequence[Change]
+) -> set[str]:
+    """Return the funds whose amounts a requester has changed. An adoption counts for all its funds."""
+    amended = set[str]()
+    for role, old in old_amounts.items():
+        has_adopted = any(change.by is role and is_adoption(change) for change in changes)
+        for account, amounts in _read_amounts(after, role).items():
+            if has_adopted or amounts != old.get(account):
+                amended.add(account)
+    return amended
 
 
 def _read_amounts(trade: Trade, role: Role) -> dict[str, list[Values]]:

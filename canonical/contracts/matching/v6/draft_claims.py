@@ -63,75 +63,142 @@ class DraftTarget(NamedTuple):
     replaces: str | None = None
 
 
+class _Evidence(NamedTuple):
+    """The signs that a new statement is about a trade. Trades are ranked by these fields, in this order."""
+
+    is_wanted: bool  # the counterparty's draft has all its lines
+    is_first_for_funds: bool  # its author's draft states none of its funds yet
+    has_close_link: bool  # it shares a link other than an order, which several trades may have
+    has_agreed_lines: bool
+    has_fund: bool
+    has_new_price: bool  # a price of its author's draft, so it continues a correction
+    has_link: bool
+    has_agreed_price: bool
+    has_fund_quantity: bool  # its only line has an agreed fund with that fund's quantity
+    has_block_quantity: bool
+
+
 def find_joined(book: Book, new: Statement, try_out: TryOut) -> DraftTarget | None:
     """Find the draft in a new statement's deal that has room for it. Raises RejectedError on a tie."""
-    sides = (book.find_by_role(one, new.source.author) for one in list_changing(book, new.header.terms))
-    ranked = [(rank, own) for own in sides if own and (rank := _rank(book, own, new))]
-    found = list[tuple[tuple[bool, ...], DraftTarget]]()
-    for rank, own in sorted(ranked, key=lambda one: one[0], reverse=True)[:_TRIED_MAX]:
-        if found and rank != found[0][0]:
+    ranked = list[tuple[_Evidence, TradeSide]]()
+    for trade in list_changing(book, new.header.terms):
+        own = book.find_by_role(trade, new.source.author)
+        if own and (evidence := _rank(book, own, new)):
+            ranked.append((evidence, own))
+    ranked.sort(key=lambda candidate: candidate[0], reverse=True)
+
+    targets, best = list[DraftTarget](), None
+    for evidence, own in ranked[:_TRIED_MAX]:
+        # Once a draft has room, only those with equal evidence are its rivals.
+        if targets and evidence != best:
             break
-        draft = [one.change for one in select_draft(list_requests(book, own), own.role)]
-        left, is_wanted = try_out(own, draft).get(own.id), rank[0]
-        if _has_room(own, left, new, is_wanted=is_wanted):
-            if is_wanted or not _is_expected_elsewhere(book, own, new):
-                found.append((rank, DraftTarget(own)))
-        elif corrected := _find_corrected(book, left, new) if is_wanted else _find_consented(own, left, new):
-            if not _is_expected_elsewhere(book, own, new):
-                found.append((rank, DraftTarget(own, corrected)))
-    if not found:
+        if target := _find_target(book, own, new, try_out, is_wanted=evidence.is_wanted):
+            targets.append(target)
+            best = evidence
+    if not targets:
         return None
-    # Equal trades and whole blocks are interchangeable, but one fund of different trades is not.
-    rivals = {frozenset(collect_parts(one.side.statements)) for _, one in found}
-    if (
-        len(rivals) > 1
-        and len(new.lines) == 1
-        and not all(_is_all_cancelled(book, one.side) for _, one in found)
-    ):
+    if _is_ambiguous(book, targets, new):
         text = "this message could correct the fund in several trades: add the reference of its block"
         raise reject("reference", new.source.reference, Rule.UNKNOWN_REFERENCE, text)
-    return found[0][1]
+    return targets[0]
 
 
-def _rank(book: Book, own: TradeSide, new: Statement) -> tuple[bool, ...] | None:
-    """Rank the evidence that a statement is about a trade, the strongest first; None if there is none."""
+def _rank(book: Book, own: TradeSide, new: Statement) -> _Evidence | None:
+    """Return the evidence that a statement is about a trade; None if there is too little."""
     names, pair = group_links(new.header.links), book.list_pair(own)
-    if any(is_other_order(names, one.names) for one in pair):
+    if any(is_other_order(names, side.names) for side in pair):
         return None
     requests, parts = list_requests(book, own), collect_parts([new])
     draft = select_draft(requests, own.role)
-    theirs = select_current(select_draft(requests, COUNTERPARTY[own.role]))
-    is_wanted = bool(parts) and parts <= collect_parts(list_stated(theirs))
-    if not any(list_withdrawn(one.change.messages) for one in draft):
-        # Beside an equal new statement of the counterparty, this is a trade of its own.
-        sent_as_new = (one for one in theirs if not list_withdrawn(one.change.messages))
-        if not is_wanted or any(collect_parts(list_stated([one])) == parts for one in sent_as_new):
+    their_draft = select_current(select_draft(requests, COUNTERPARTY[own.role]))
+    is_wanted = bool(parts) and parts <= collect_parts(list_stated(their_draft))
+
+    has_withdrawn = any(list_withdrawn(request.change.messages) for request in draft)
+    if not has_withdrawn:
+        # The firm has left no gap, so it can only be following the counterparty.
+        if not is_wanted:
             return None
-    shared = [kind for one in pair for kind in list_shared_kinds(names, one.names)]
+        # Beside an equal new statement of the counterparty, this is a trade of its own.
+        sent_as_new = (request for request in their_draft if not list_withdrawn(request.change.messages))
+        if any(collect_parts(list_stated([request])) == parts for request in sent_as_new):
+            return None
+
+    shared = [kind for side in pair for kind in list_shared_kinds(names, side.names)]
+    evidence = _collect_evidence(own, draft, new, parts, shared, is_wanted=is_wanted)
+    return evidence if _is_sufficient(evidence, parts) else None
+
+
+def _collect_evidence(
+    own: TradeSide,
+    draft: Sequence[Request],
+    new: Statement,
+    parts: Parts,
+    shared: Sequence[str],
+    *,
+    is_wanted: bool,
+) -> _Evidence:
+    """Compare a statement and its parts with a side and its draft. shared: the kinds of common links."""
     agreed, restated = collect_parts(own.statements), collect_parts(list_stated(draft))
-    accounts, prices = {one[0] for one in parts}, {one[2] for one in parts}
-    stated = new.header.block or {}
-    has_fund, has_price = not accounts.isdisjoint(own.accounts), any(one[2] in prices for one in agreed)
-    has_new_price = any(one[2] in prices for one in restated)  # it continues a correction
-    has_quantity = stated.get("quantity", "") == own.get_figure("quantity")
+    accounts = {account for account, _, _ in parts}
+    prices = {price for _, _, price in parts}
+    funds = {(account, quantity) for account, quantity, _ in parts}
+    block = new.header.block or {}
+    return _Evidence(
+        is_wanted=is_wanted,
+        is_first_for_funds=accounts.isdisjoint(account for account, _, _ in restated),
+        has_close_link=any(kind not in ORDER_LINKS for kind in shared),
+        has_agreed_lines=bool(parts) and parts <= agreed,
+        has_fund=not accounts.isdisjoint(own.accounts),
+        has_new_price=any(price in prices for _, _, price in restated),
+        has_link=bool(shared),
+        has_agreed_price=any(price in prices for _, _, price in agreed),
+        has_fund_quantity=len(parts) == 1 and any((fund, quantity) in funds for fund, quantity, _ in agreed),
+        has_block_quantity=block.get("quantity", "") == own.get_figure("quantity"),
+    )
+
+
+def _is_sufficient(evidence: _Evidence, parts: Parts) -> bool:
+    """Return whether a statement with some parts has enough in common with a trade to join its draft."""
+    if evidence.is_wanted or evidence.has_link or evidence.has_fund:
+        return True
+    # A notice has no funds, so its quantity decides.
+    if not parts:
+        return evidence.has_block_quantity
+    has_price = evidence.has_agreed_price or evidence.has_new_price
+    # A single fund may be any share of the block.
+    if len({account for account, _, _ in parts}) == 1:
+        return has_price
     # Another trade may have the quantity or the price by chance, so a block of other funds needs both.
-    has_figures = (
-        (has_price or has_new_price) and (has_quantity or len(accounts) == 1) if parts else has_quantity
-    )
-    if not (is_wanted or shared or has_fund or has_figures):
+    return has_price and evidence.has_block_quantity
+
+
+def _find_target(
+    book: Book, own: TradeSide, new: Statement, try_out: TryOut, *, is_wanted: bool
+) -> DraftTarget | None:
+    """Find a statement's place in one side's draft: in a gap, or instead of an earlier message."""
+    draft = [request.change for request in select_draft(list_requests(book, own), own.role)]
+    left = try_out(own, draft).get(own.id)
+    if _has_room(own, left, new, is_wanted=is_wanted):
+        # Another trade that waits for the statement goes first, unless the counterparty asks for it here.
+        if not is_wanted and _is_expected_elsewhere(book, own, new):
+            return None
+        return DraftTarget(own)
+
+    # Without a gap, the statement can only correct a message that its author has not withdrawn.
+    corrected = _find_corrected(book, left, new) if is_wanted else _find_consented(own, left, new)
+    if not corrected or _is_expected_elsewhere(book, own, new):
         return None
-    return (
-        is_wanted,
-        accounts.isdisjoint(one[0] for one in restated),
-        any(kind not in ORDER_LINKS for kind in shared),
-        bool(parts) and parts <= agreed,
-        has_fund,
-        has_new_price,
-        bool(shared),
-        has_price,
-        len(parts) == 1 and any(one[:2] == each[:2] for one in parts for each in agreed),
-        has_quantity,
-    )
+    return DraftTarget(own, corrected)
+
+
+def _is_ambiguous(book: Book, targets: Sequence[DraftTarget], new: Statement) -> bool:
+    """Return whether it matters which of some equally likely drafts a statement joins."""
+    # Equal trades and whole blocks are interchangeable, but one fund of different trades is not.
+    distinct_trades = {frozenset(collect_parts(target.side.statements)) for target in targets}
+    if len(distinct_trades) == 1 or len(new.lines) != 1:
+        return False
+    # Trades that the firm cancels as a whole keep nothing in which they differ.
+    return not all(_is_all_cancelled(book, target.side) for target in targets)
 
 
 def _is_all_cancelled(book: Book, side: TradeSide) -> bool:
@@ -143,23 +210,36 @@ def _find_corrected(book: Book, left: TradeSide, new: Statement) -> str | None:
 
     That is the fund's only single confirmation, or the only statement of the block, with other lines.
     """
-    accounts = {line.account for line in new.stated_lines}
-    earlier = [one for one in left.statements if one.lines and one.source.kind is new.source.kind]
-    if new.is_single:
-        earlier = [one for one in earlier if any(line.account in accounts for line in one.lines.values())]
-    if len(earlier) != 1 or collect_parts(earlier) == collect_parts([new]):
+    if (old := _find_predecessor(left, new)) is None:
         return None
+    parts = collect_parts([new])
+    if collect_parts([old]) == parts:
+        return None
+
     # The firm has withdrawn nothing. Beside a cancellation with a new statement, this may be a second trade.
-    requests = select_current(select_draft(list_requests(book, left), COUNTERPARTY[left.role]))
-    replacing = [each for one in requests if one.change.messages[-1].replaces for each in list_stated([one])]
+    replacements = list[Statement]()
+    for request in select_current(select_draft(list_requests(book, left), COUNTERPARTY[left.role])):
+        if request.change.messages[-1].replaces:
+            replacements += list_stated([request])
+
     if new.is_single:
-        is_corrected = earlier[0].is_single and len(earlier[0].lines) == 1
-        is_corrected = is_corrected and collect_parts([new]) <= collect_parts(replacing)
-    else:  # only a link tells a whole block from a further one
-        is_equal = any(one.header.block and collect_parts([one]) == collect_parts([new]) for one in replacing)
+        # The old message ends as a whole, so it must have no further line.
+        is_corrected = old.is_single and len(old.lines) == 1 and parts <= collect_parts(replacements)
+    else:
+        # Only a link tells a whole block from a further one.
+        is_equal = any(stated.header.block and collect_parts([stated]) == parts for stated in replacements)
         is_linked = bool(list_shared_kinds(group_links(new.header.links), left.names))
-        is_corrected = is_equal and is_linked and not earlier[0].is_single
-    return earlier[0].source.reference if is_corrected else None
+        is_corrected = is_equal and is_linked and not old.is_single
+    return old.source.reference if is_corrected else None
+
+
+def _find_predecessor(side: TradeSide, new: Statement) -> Statement | None:
+    """Find a side's only statement of funds of a new one's kind; for a single confirmation, of its fund."""
+    earlier = [old for old in side.statements if old.lines and old.source.kind is new.source.kind]
+    if new.is_single:
+        accounts = {line.account for line in new.stated_lines}
+        earlier = [old for old in earlier if any(line.account in accounts for line in old.lines.values())]
+    return earlier[0] if len(earlier) == 1 else None
 
 
 def _find_consented(agreed: TradeSide, left: TradeSide, new: Statement) -> str | None:
@@ -192,29 +272,47 @@ def _is_expected_elsewhere(book: Book, own: TradeSide, new: Statement) -> bool:
 
 def _has_room(agreed: TradeSide, left: TradeSide, new: Statement, *, is_wanted: bool) -> bool:
     """Return whether a statement fills a gap. left: the agreed side, with its draft applied."""
+    # The draft has withdrawn everything.
     if not left.headers:
         return True
-    if not new.lines:  # a notice takes the place of a cancelled one
+    # A notice takes the place of a cancelled one.
+    if not new.lines:
         return _count_notices(left) < _count_notices(agreed)
-    if new.is_single and is_reported(left.statements, new):  # it repeats a report, if that is in the draft
+    # A single confirmation may repeat a report, if that is in the draft.
+    if new.is_single and is_reported(left.statements, new):
         return not is_reported(agreed.statements, new) or not set(agreed.sources) <= set(left.sources)
-    kind = new.source.kind
-    had, has = _count_lines(agreed, kind), _count_lines(left, kind)
-    accounts = [one.account for one in new.stated_lines]
-    if any(has[one] and has[one] >= had[one] for one in accounts):
+    return _has_room_for_funds(agreed, left, new, is_wanted=is_wanted)
+
+
+def _has_room_for_funds(agreed: TradeSide, left: TradeSide, new: Statement, *, is_wanted: bool) -> bool:
+    """Return whether a draft leaves room for a statement's funds, among the lines of its kind."""
+    lines_agreed, lines_left = _count_lines(agreed, new.source.kind), _count_lines(left, new.source.kind)
+    accounts = [line.account for line in new.stated_lines]
+    # A fund that still has all its lines would be stated twice.
+    if any(lines_left[account] and lines_left[account] >= lines_agreed[account] for account in accounts):
         return False
-    if not has and (had or agreed.lines != left.lines):  # the draft has withdrawn all funds of this kind
+    # The draft has withdrawn all funds of this kind.
+    if not lines_left and (lines_agreed or agreed.lines != left.lines):
         return True
+
     # An asset manager rebooks several withdrawn funds at once, as by a counted series under the block's name.
-    if agreed.role is Role.INVESTOR and all(had[one] for one in accounts):
+    are_withdrawn = all(lines_agreed[account] for account in accounts)
+    if agreed.role is Role.INVESTOR and are_withdrawn:
         shared = list_shared_kinds(group_links(new.header.links), agreed.names)
-        if any(one not in ORDER_LINKS for one in shared):
+        if any(kind not in ORDER_LINKS for kind in shared):
             return True
-    # One fund takes the place of a withdrawn one, or of a part of one, or the counterparty asks for it.
-    # A corrected execution report can also have raised the block.
+
+    # A corrected execution report can have raised the block.
     raised = max(_get_reported(left) - _get_reported(agreed), Decimal(0))
     is_short = sum_funds(left) < sum_funds(agreed) + raised
-    return len(set(accounts)) == 1 and (had[accounts[0]] > 0 or is_short or (is_wanted and bool(has)))
+    # Any other statement of several funds is a block of its own.
+    if len(set(accounts)) != 1:
+        return False
+    # One fund takes the place of a withdrawn one, or of a part of one.
+    if are_withdrawn or is_short:
+        return True
+    # The counterparty asks to add it to the others.
+    return is_wanted and bool(lines_left)
 
 
 def _get_reported(side: TradeSide) -> Decimal:

@@ -144,29 +144,47 @@ class DraftOutcomes(DraftTrial):
 
     def _drop_ended(self, drafts: Drafts) -> list[Request]:
         """End the refused and withdrawn requests, with those that depend on them. Return the others."""
-        side, requests = drafts.side, drafts.requests
-        for role in Role if drafts.refused or drafts.withdrawn else ():
+        requests = drafts.requests
+        if not (drafts.refused or drafts.withdrawn):
+            return requests
+        for role in Role:
             draft = select_draft(requests, role)
-            ended = self._select_ended(side, draft, [*drafts.refused, *drafts.withdrawn])
-            left = [one for one in draft if one not in ended]
-            # A new statement may have been no part of the correction. It is then a trade of its own.
-            cancelled = {fund for one in ended for fund in collect_cancelled(self.book, side, one.change)}
-            is_over = bool(cancelled) and not any(list_withdrawn(one.change.messages) for one in left)
-            separate = [
-                one
-                for one in select_current(draft)
-                if is_over and one.change not in drafts.withdrawn and self._is_own_trade(side, one, cancelled)
-            ]
-            for one in (each for each in ended if each not in separate):
-                if drafts.refused and one.change not in drafts.withdrawn and one in select_current(draft):
-                    self._decline(side, one.change)
-                    if one.change not in drafts.refused:  # its own refusal may follow
-                        self.book.register.suspend(*list_sources(one.change))
-                else:
-                    retire_request(self.book, side, one.change)
+            ended = self._select_ended(drafts.side, draft, [*drafts.refused, *drafts.withdrawn])
+            separate = self._select_separate(drafts, draft, ended)
+            for request in ended:
+                if request not in separate:
+                    self._end_request(drafts, draft, request)
             self._release(separate)
-            requests = [one for one in requests if one not in ended and one not in separate]
+            requests = [request for request in requests if request not in ended and request not in separate]
         return requests
+
+    def _select_separate(
+        self, drafts: Drafts, draft: Sequence[Request], ended: Sequence[Request]
+    ) -> list[Request]:
+        """Select the new statements that were no part of an ended correction, and so become an open trade."""
+        cancelled = set[str]()
+        for request in ended:
+            cancelled |= collect_cancelled(self.book, drafts.side, request.change)
+        # No cancellation has ended, so no statement has lost the gap that it filled.
+        if not cancelled:
+            return []
+        # The correction goes on while another request withdraws something.
+        if any(list_withdrawn(request.change.messages) for request in draft if request not in ended):
+            return []
+        standing = (request for request in select_current(draft) if request.change not in drafts.withdrawn)
+        return [request for request in standing if self._is_own_trade(drafts.side, request, cancelled)]
+
+    def _end_request(self, drafts: Drafts, draft: Sequence[Request], request: Request) -> None:
+        """End one request of a draft. A refusal is reported only for what its author still asks for."""
+        change = request.change
+        is_refused = drafts.refused and change not in drafts.withdrawn and request in select_current(draft)
+        if not is_refused:
+            retire_request(self.book, drafts.side, change)
+            return
+        self._decline(drafts.side, change)
+        # The request has ended with another, so its own refusal may follow.
+        if change not in drafts.refused:
+            self.book.register.suspend(*list_sources(change))
 
     def _is_own_trade(self, side: TradeSide, request: Request, cancelled: set[str]) -> bool:
         """Return whether a new statement has none of some cancelled funds, or does not evidently rebook."""

@@ -50,6 +50,15 @@ class TrialOutcome:
     differences: tuple[DraftDifference, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class _Baseline:
+    """A trade before its drafts. Applying them changes its sides, so record and details are read first."""
+
+    trade: Trade
+    record: AgreedTrade | None
+    details: list[object]
+
+
 class DraftTrial(ChangeHandler):
     """Applies drafts. A message about one that its draft has already ended is no error."""
 
@@ -66,41 +75,68 @@ class DraftTrial(ChangeHandler):
         twins: two sides that change places first, if their trades are equal. added: open sides that join it.
         beside: other blocks of its order, with the requests that are applied to them first.
         """
-        trial, changes = self._copy(), [one.change for one in requests]
+        trial, changes = self._copy(), [request.change for request in requests]
         copy = trial.book.get(side.id)
-        if twins and not trial._swap_if_equal(*(trial.book.get(one.id) for one in twins)):
+        if twins and not trial._swap_if_equal(*(trial.book.get(twin.id) for twin in twins)):
             return TrialOutcome(Verdict.PENDING)
         before, sides = read_trade(trial.book, self.context, copy), trial.book.list_pair(copy)
-        old, details = compare_trade(before).record, _list_details(before)
+        baseline = _Baseline(before, compare_trade(before).record, _list_details(before))
+
         try:
             for other, pending in beside:
-                trial._apply_all(trial.book.get(other.id), [one.change for one in pending])
+                trial._apply_all(trial.book.get(other.id), [request.change for request in pending])
             trial._apply_all(copy, changes)
         except RejectedError:  # each draft applies alone, but an adoption may not fit the other
             return TrialOutcome(Verdict.PENDING)
-        if not all(one.headers for one in sides) or not any(one.lines for one in sides):
-            is_withdrawn = all(_has_withdrawn(before, one, requests) for one in sides)
-            has_both = len({one.by for one in changes}) > 1
-            return TrialOutcome(Verdict.CANCELLED if is_withdrawn and has_both else Verdict.PENDING, sides)
+        # Without one of the sides, or without any fund, nothing is left to compare.
+        if not all(applied.headers for applied in sides) or not any(applied.lines for applied in sides):
+            return TrialOutcome(_judge_withdrawal(before, sides, requests), sides)
+
         total_broker_blocks(trial.book, ())
         follow_funds(before, changes)
         trial._add_funds(copy, added)
         trial._join_drafts(copy, requests)
         after = read_trade(trial.book, self.context, copy)
-        if (new := (found := compare_trade(after)).record) is None:
-            return TrialOutcome(Verdict.PENDING, sides, _list_differences(found))
+        comparison = compare_trade(after)
+        if comparison.record is None:
+            return TrialOutcome(Verdict.PENDING, sides, _list_differences(comparison))
+        verdict = trial._judge_record(copy, baseline, after, comparison.record, requests, added=added)
+        return TrialOutcome(verdict, sides)
+
+    def _judge_record(
+        self,
+        copy: TradeSide,
+        baseline: _Baseline,
+        after: Trade,
+        new: AgreedTrade,
+        requests: Sequence[Request],
+        *,
+        added: Sequence[TradeSide],
+    ) -> Verdict:
+        """Classify drafts with which the two sides match, and give the record `new`."""
+        before, old = baseline.trade, baseline.record
         changed = _collect_changed(old, new)
         is_same = (
-            not changed and details == _list_details(after) and not _asks_for_amounts(before, after, new)
+            not changed
+            and baseline.details == _list_details(after)
+            and not _asks_for_amounts(before, after, new)
         )
-        if old and is_same and not _ends_with_cancellation(requests) and trial._stays_agreed(copy, old):
-            return TrialOutcome(Verdict.UNCHANGED, sides)
-        # New settlement details change no figure, but the counterparty instructs with them.
-        is_agreed = all(_agrees(role, requests, before, after, new, changed) for role in Role)
-        authors = {*(one.by for one in changes), *(one.role for one in added)}
-        has_both = len(authors) > 1 or any(one.consent for one in requests)
-        is_agreed = is_agreed and (has_both or (bool(changed) and details == _list_details(after)))
-        return TrialOutcome(Verdict.AGREED if is_agreed else Verdict.PENDING, sides)
+        # Messages that only restate the agreed trade need no consent.
+        if old and is_same and not _ends_with_cancellation(requests) and self._stays_agreed(copy, old):
+            return Verdict.UNCHANGED
+
+        # The sides may match only by a tolerance, which is no consent.
+        if not all(_agrees(role, requests, before, after, new, changed) for role in Role):
+            return Verdict.PENDING
+        # Both firms have taken part in the change.
+        authors = {request.change.by for request in requests} | {piece.role for piece in added}
+        if len(authors) > 1 or any(request.consent for request in requests):
+            return Verdict.AGREED
+        # One firm alone may move to the figures that the other has stated already. It may not bring new
+        # settlement details, since the counterparty instructs with them.
+        if changed and baseline.details == _list_details(after):
+            return Verdict.AGREED
+        return Verdict.PENDING
 
     def _add_funds(self, side: TradeSide, added: Sequence[TradeSide]) -> None:
         """Give the sides of a trade that is being amended the messages of some open sides."""
@@ -157,29 +193,34 @@ class DraftTrial(ChangeHandler):
 
     def _apply_all(self, side: TradeSide, changes: Sequence[Change]) -> None:
         """Apply requests. An investor that only allocates anew still affirms the broker's unchanged lines."""
-        book = self.book
-        broker, investor = (book.find_by_role(side, role) for role in (Role.BROKER, Role.INVESTOR))
+        broker = self.book.find_by_role(side, Role.BROKER)
+        investor = self.book.find_by_role(side, Role.INVESTOR)
         affirmations = _list_affirmations(broker, investor) if broker and investor else []
         super()._apply_all(side, changes)
         if broker is None or investor is None or not investor.lines:
             return
-        withdrawn = list_withdrawn(
-            one for each in changes if each.by is Role.INVESTOR for one in each.messages
-        )
-        parts = derive_parts(investor.statements)
-        allocated = {account for account, own in parts.items() if not any(one.has_amounts for one in own)}
-        answered = {
-            (one.answers, number)
-            for one in broker.responses
-            if not is_from_trust_bank(one)
-            for number in one.lines
-        }
-        for response in (one for one in affirmations if one.source.reference not in withdrawn):
-            lines = statement.lines if (statement := broker.find_statement(response.answers)) else {}
-            kept = (n for n in response.lines if n in lines and lines[n].account in allocated)
-            if numbers := tuple(n for n in kept if (response.answers, n) not in answered):
-                book.register.reinstate(response.source)
-                book.add_responses(broker, [response.model_copy(update={"lines": numbers})])
+        # An affirmation that the investor has itself cancelled or replaced does not return.
+        own_changes = (change for change in changes if change.by is Role.INVESTOR)
+        withdrawn = list_withdrawn(message for change in own_changes for message in change.messages)
+        standing = [response for response in affirmations if response.source.reference not in withdrawn]
+        self._restore_affirmations(broker, standing, _collect_allocated(investor))
+
+    def _restore_affirmations(
+        self, broker: TradeSide, affirmations: Sequence[Response], allocated: set[str]
+    ) -> None:
+        """Let earlier affirmations apply again to the lines of some funds that now have no response."""
+        answered = _collect_answered(broker)
+        for response in affirmations:
+            # The broker has withdrawn what was affirmed.
+            if (statement := broker.find_statement(response.answers)) is None:
+                continue
+            lines = statement.lines
+            kept = (
+                number for number in response.lines if number in lines and lines[number].account in allocated
+            )
+            if lapsed := tuple(number for number in kept if (response.answers, number) not in answered):
+                self.book.register.reinstate(response.source)
+                self.book.add_responses(broker, [response.model_copy(update={"lines": lapsed})])
 
     def _apply(self, side: TradeSide, change: Change) -> None:
         self._apply_to(self.book.find_by_role(side, change.by), change)
@@ -219,6 +260,25 @@ def _list_affirmations(broker: TradeSide, investor: TradeSide) -> list[Response]
         Response(source=consent, answers=one.source, lines=tuple(one.lines), agreed=True)
         for one in broker.statements
     ]
+
+
+def _collect_allocated(investor: TradeSide) -> set[str]:
+    """Return the funds for which an investor states no amounts of its own."""
+    funds = derive_parts(investor.statements)
+    return {account for account, parts in funds.items() if not any(part.has_amounts for part in parts)}
+
+
+def _collect_answered(broker: TradeSide) -> set[tuple[Source, int]]:
+    """Return the broker's lines that have a response of the investor, by message and number."""
+    responses = (response for response in broker.responses if not is_from_trust_bank(response))
+    return {(response.answers, number) for response in responses for number in response.lines}
+
+
+def _judge_withdrawal(before: Trade, sides: Sequence[TradeSide], requests: Sequence[Request]) -> Verdict:
+    """Classify drafts that leave no trade. They cancel it only if each firm has withdrawn its own side."""
+    is_withdrawn = all(_has_withdrawn(before, side, requests) for side in sides)
+    has_both_drafts = len({request.change.by for request in requests}) > 1
+    return Verdict.CANCELLED if is_withdrawn and has_both_drafts else Verdict.PENDING
 
 
 def _has_withdrawn(before: Trade, side: TradeSide, requests: Sequence[Request]) -> bool:
