@@ -180,22 +180,42 @@ class SideSearch:
 
     def _is_other_block(self, side: TradeSide, cards: list[Card]) -> bool:
         """Return whether a message is beyond an agreed side: its price is new, or it is awaited."""
-        new = self.statement
-        waiting = (one.half for one in cards if one.role == Role.INVESTOR and one.standing != Standing.AGREED)
-        if side.is_locked and side.role is Role.BROKER and side.block is None and new.header.block:
-            agreed = self.book.list_pair(side)[-1]
-            if agreed is side and self.book.has(Feature.LINES):
-                return not self._covers_affirmed(side)
-            if self._awaits_others(side, agreed):
-                return True
-            return not self._has_block(agreed) and any(self._has_block(self.book.get(one)) for one in waiting)
-        if not (side.is_locked and new.is_single) or select_added(side, new):
+        if not side.is_locked:
             return False
+        waiting = [
+            card.half for card in cards if card.role == Role.INVESTOR and card.standing != Standing.AGREED
+        ]
+        if side.role is Role.BROKER and side.block is None and self.statement.header.block:
+            return self._is_further_block(side, waiting)
+        return self.statement.is_single and self._is_further_confirmation(side, waiting)
+
+    def _is_further_block(self, side: TradeSide, waiting: Sequence[str]) -> bool:
+        """Return whether a block is not that of agreed single confirmations. waiting: open allocations."""
+        agreed = self.book.list_pair(side)[-1]
+        # The investor has only affirmed, so the confirmations are all there is to compare with.
+        if agreed is side and self.book.has(Feature.LINES):
+            return not self._covers_affirmed(side)
+        if self._awaits_others(side, agreed):
+            return True
+        if self._has_block(agreed):
+            return False
+        # A block that differs is still about this trade, unless an open allocation equals it.
+        return any(self._has_block(self.book.get(name)) for name in waiting)
+
+    def _is_further_confirmation(self, side: TradeSide, waiting: Sequence[str]) -> bool:
+        """Return whether a single confirmation is no part of an agreed side. waiting: open allocations."""
+        new = self.statement
+        # The broker has consented to this fund, and had yet to state it.
+        if select_added(side, new):
+            return False
+        # The calculation has confirmed the rest, which the broker may still confirm itself.
         if not side.lines or (side.block and sum_funds(side) < Decimal(side.block["quantity"])):
-            return False  # the calculation has confirmed the rest
-        is_awaited = any(waiting)
+            return False
+        # This side is fully confirmed, whereas another allocation is still open.
+        if waiting:
+            return True
         prices = {line.figures.values.get("price") for line in side.lines}
-        return is_awaited or all(line.figures.values.get("price") not in prices for line in new.stated_lines)
+        return all(line.figures.values.get("price") not in prices for line in new.stated_lines)
 
     def _covers_affirmed(self, side: TradeSide) -> bool:
         """Return whether a block is the total of some affirmed confirmations, or repeats all of them."""

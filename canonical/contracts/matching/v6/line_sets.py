@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from enum import IntEnum
-from itertools import chain
+from itertools import chain, product
 from typing import NamedTuple
 
 from canonical.contracts.matching.v6.book import Book
@@ -98,24 +98,44 @@ def _get_key(line: Line) -> LineKey:
 
 def list_near(book: Book, side: TradeSide, role: Role) -> list[TradeSide]:
     """List the counterparty's open sides at a side's prices that name no other order, oldest first."""
-    prices, funds = _collect_side_prices(side), max(one.funds for one in side.headers)
-    listings = [ListingReason.BLOCKLESS] if role is Role.BROKER else []
-    listings += [ListingReason.FUNDS] if side.block is None or funds > 1 else []
-    listings.append(ListingReason.BLOCKS)
-    cards = book.look_up(key for one in prices for key in price_keys(book.relationship, side.terms, one))
+    prices, listings = _collect_side_prices(side), _choose_listings(side, role)
+    # The index of prices has only the latest sides, and only by the price of their block.
+    cards = book.look_up(key for price in prices for key in price_keys(book.relationship, side.terms, price))
     names = [
-        one.half
-        for one in cards
-        if one.role == role and one.standing != Standing.AGREED and not contradict(side.names, one.names)
+        card.half
+        for card in cards
+        if card.role == role and card.standing != Standing.AGREED and not contradict(side.names, card.names)
     ]
-    listed = (
-        each for one in listings for price in prices for each in read_listed(book.state, side, one, price)
-    )
-    if entries := [one for one in listed if one.role == role and not one.is_locked]:
-        own = name_funds(side)
-        names += (one.id for one in entries if not (one.funds and own.isdisjoint(one.funds)))
+    names += _search_listings(book, side, role, product(listings, prices))
+    # Neither the listed nor the changed sides were checked for their orders yet.
     near = _read_sides(book, side, names, role)
-    return [one for one in near if not one.is_locked and not contradict(side.names, one.names)]
+    return [other for other in near if not other.is_locked and not contradict(side.names, other.names)]
+
+
+def _choose_listings(side: TradeSide, role: Role) -> list[ListingReason]:
+    """Choose the lists of `line_index` in which a party may have the lines of a side."""
+    most_funds = max(header.funds for header in side.headers)
+    listings: list[ListingReason] = []
+    # Only a broker states funds without a block.
+    if role is Role.BROKER:
+        listings.append(ListingReason.BLOCKLESS)
+    # The party may have sent each of the side's funds by itself.
+    if side.block is None or most_funds > 1:
+        listings.append(ListingReason.FUNDS)
+    return [*listings, ListingReason.BLOCKS]
+
+
+def _search_listings(
+    book: Book, side: TradeSide, role: Role, listings: Iterable[tuple[ListingReason, str]]
+) -> list[str]:
+    """List the ids of a party's open sides that may share a fund with a side. listings: each with a price."""
+    listed = (entry for reason, price in listings for entry in read_listed(book.state, side, reason, price))
+    entries = [entry for entry in listed if entry.role == role and not entry.is_locked]
+    if not entries:
+        return []
+    # An entry that names no funds may have any.
+    own_funds = name_funds(side)
+    return [entry.id for entry in entries if not entry.funds or not own_funds.isdisjoint(entry.funds)]
 
 
 def list_affirmed(book: Book, side: TradeSide) -> list[TradeSide]:

@@ -41,32 +41,60 @@ def take_singles(book: Book, allocation: Allocation, near: Sequence[TradeSide]) 
     """
     investor = allocation.side
     own = book.find(investor.counterpart)
-    if own is not None and any(one.lines and not one.is_single for one in own.statements):
-        return False  # a report states the funds of its block itself
-    missing = allocation.needed - collect_keys(own.lines if own else ())
-    offers = list(_iter_offers(book, allocation, (one for one in near if one is not own), missing))
-    taken = _choose(missing, (one for one, _ in offers))
-    extras = _list_extras(book, allocation, own) if own else []
-    leaving = [one.statement for one in extras]
-    kept = collect_keys(
-        line for one in (own.statements if own else ()) if one not in leaving for line in one.lines.values()
-    )
-    if not (allocation.has(kept) and kept.union(*(one.keys for one in taken)) >= allocation.needed):
-        # A fund that is confirmed with another quantity stays a break, and is not confirmed twice.
-        confirmed = {(account, price) for account, _, price in collect_keys(own.lines if own else ())}
-        lacking = {key for key in missing if (key[0], key[2]) not in confirmed}
-        taken, extras = _choose(lacking, (one for one, is_contested in offers if not is_contested)), []
-    if not (taken or extras) or (own is None and investor.was_agreed):
+    # A report states the funds of its block itself.
+    if own is not None and any(statement.lines and not statement.is_single for statement in own.statements):
         return False
-    if own is not None and extras and len(list_singles(own)) == len(own.headers):
-        # The fewer messages move: an order's other slices may all be grouped here.
-        taken, extras = [one for one in list_singles(own) if one.statement not in leaving] + taken, []
+    taken, extras = _plan_moves(book, allocation, own, near)
+    if not (taken or extras):
+        return False
+    # A trade that was agreed must keep its id, which a new counterpart could change.
+    if own is None and investor.was_agreed:
+        return False
+
+    if own is not None and extras and len(singles := list_singles(own)) == len(own.headers):
+        # An order's other slices may all be grouped here. Fewer messages move if the extras keep the side.
+        unwanted = [single.statement for single in extras]
+        wanted = [single for single in singles if single.statement not in unwanted]
         book.unpair(own)
-        own = None
-    if extras:
-        _gather(book, None, extras)
-    switch_pair(book, _gather(book, own, taken), investor)
+        broker = _gather(book, None, wanted + taken)
+    else:
+        if extras:
+            _gather(book, None, extras)
+        broker = _gather(book, own, taken)
+    switch_pair(book, broker, investor)
     return True
+
+
+def _plan_moves(
+    book: Book, allocation: Allocation, own: TradeSide | None, near: Sequence[TradeSide]
+) -> tuple[list[Single], list[Single]]:
+    """Choose the confirmations that join an allocation's counterpart `own`, and those that leave it."""
+    confirmed = collect_keys(own.lines if own else ())
+    missing = allocation.needed - confirmed
+    offers = list(_iter_offers(book, allocation, (side for side in near if side is not own), missing))
+    taken = _choose(missing, (single for single, _ in offers))
+    extras = _list_extras(book, allocation, own) if own else []
+    if _would_complete(allocation, own, taken, extras):
+        return taken, extras
+
+    # An allocation that stays incomplete gives nothing up, and takes nothing that another has too.
+    uncontested = (single for single, is_contested in offers if not is_contested)
+    # A fund that is confirmed with another quantity stays a break, and is not confirmed twice.
+    funds = {(account, price) for account, _, price in confirmed}
+    lacking = {
+        (account, quantity, price) for account, quantity, price in missing if (account, price) not in funds
+    }
+    return _choose(lacking, uncontested), []
+
+
+def _would_complete(
+    allocation: Allocation, own: TradeSide | None, taken: Sequence[Single], extras: Sequence[Single]
+) -> bool:
+    """Return whether some moves leave an allocation's counterpart with all needed lines, and no stray one."""
+    leaving = [single.statement for single in extras]
+    staying = [statement for statement in own.statements if statement not in leaving] if own else []
+    kept = collect_keys(line for statement in staying for line in statement.lines.values())
+    return allocation.has(kept) and kept.union(*(single.keys for single in taken)) >= allocation.needed
 
 
 def _iter_offers(

@@ -68,6 +68,7 @@ from canonical.contracts.matching.v6.single_funds import (
 from canonical.contracts.matching.v6.storage import (
     LISTED_MAX,
     Standing,
+    Values,
     economics_keys,
 )
 from canonical.message import Role
@@ -94,27 +95,45 @@ def _is_open(book: Book, side: TradeSide) -> bool:
 def _regroup(book: Book, side: TradeSide) -> bool:
     """Try each step on a side and the counterparty's sides at its prices. Return whether any has applied."""
     own, near = book.find(side.counterpart), list_near(book, side, COUNTERPARTY[side.role])
-    if side.role is Role.INVESTOR and allocates_singly(side.headers):
-        cards = (one for one in book.list_neighbours(side) if one.standing != Standing.AGREED)
-        near += (
-            one for one in iter_open_counterparts(book, side, cards) if not one.block and one not in near
-        )
-    broker, investor = (side, own) if side.role is Role.BROKER else (own, side)
-    if all(one is own for one in near) and not (
-        broker and (broker.candidates or has_extras(broker, investor))
-    ):
-        return False  # an ordinary trade
+    is_single_fund = side.role is Role.INVESTOR and allocates_singly(side.headers)
+    if is_single_fund:
+        _add_linked_singles(book, side, near)
+    if _is_ordinary(side, own, near):
+        return False
+
     if side.role is Role.BROKER:
-        brokers, investors = [side], list(dict.fromkeys([own, *near] if own else near))
+        has_changed = _take_allocations(book, side, side)
+        # Its present counterpart has the first choice of its confirmations.
+        investors = list(dict.fromkeys([own, *near] if own else near))
     else:
-        brokers, investors = near if allocates_singly(side.headers) else [], [side]
-    has_changed = any(_take_allocations(book, one, side) for one in brokers)
-    for one in investors:
-        if _is_open(book, side) and _is_open(book, one):
-            has_changed |= _complete(book, Allocation(one), side)
+        # A single fund may be the last one that a broker's side has waited for.
+        has_changed = is_single_fund and any(_take_allocations(book, broker, side) for broker in near)
+        investors = [side]
+    for investor in investors:
+        # An earlier step may have merged either side into another.
+        if _is_open(book, side) and _is_open(book, investor):
+            has_changed |= _complete(book, Allocation(investor), side)
         if _is_settled(book, side):
             break
     return has_changed
+
+
+def _add_linked_singles(book: Book, investor: TradeSide, near: list[TradeSide]) -> None:
+    """Add to `near` the open single confirmations that share a link with an allocation, at any price."""
+    cards = (card for card in book.list_neighbours(investor) if card.standing != Standing.AGREED)
+    for broker in iter_open_counterparts(book, investor, cards):
+        if not broker.block and broker not in near:
+            near.append(broker)
+
+
+def _is_ordinary(side: TradeSide, own: TradeSide | None, near: Sequence[TradeSide]) -> bool:
+    """Return whether a trade has nothing to regroup: no other side near, no tie and no extra confirmation."""
+    if any(other is not own for other in near):
+        return False
+    broker, investor = (side, own) if side.role is Role.BROKER else (own, side)
+    if broker is None:
+        return True
+    return not broker.candidates and not has_extras(broker, investor)
 
 
 def _is_settled(book: Book, broker: TradeSide) -> bool:
@@ -147,31 +166,50 @@ def _take_side(book: Book, allocation: Allocation, near: Sequence[TradeSide]) ->
     """Pair an allocation with the oldest side that equals it better than either's present counterpart."""
     investor, best = allocation.side, None
     own = book.find(investor.counterpart)
-    floor = present = allocation.rate(own)
+    best_fit = present_fit = allocation.rate(own)
     for broker in near:
-        if floor is Fit.AMOUNTS:
+        if best_fit is Fit.AMOUNTS:
             break
-        if broker is own or (fit := allocation.rate(broker)) <= floor or renames_trade(investor, broker):
+        if broker is own or (fit := allocation.rate(broker)) <= best_fit:
             continue
-        is_unnamed = own and own.block and not broker.block and not contradict(own.names, broker.names)
-        if is_unnamed or (own and books_report(book, broker, own)):
-            continue  # the confirmations join the notice, which must be matched too
-        if is_reported_alone(broker) and broker.get_figure("quantity") != investor.get_figure("quantity"):
-            continue  # the report is of several blocks, so the confirmations leave it
-        other = book.find(broker.counterpart)
-        # Equal lines with other amounts are a break, which a correction sent as new must not end: it would
-        # pass by the firm's approval rules. So two such pairs only change partners with each other.
-        is_break = Fit.LINES in (present, other and Allocation(other).rate(broker))
-        if is_break and (own is None or other is None):
+        if renames_trade(investor, broker) or _gives_only_confirmations(book, broker, investor, own):
             continue
-        is_free = other is None or (
-            Allocation(other).rate(broker) < fit and may_leave(book, broker, investor)
-        )
-        if is_free and may_leave(book, investor, broker):
-            best, floor = broker, fit
-    if best is not None:
-        switch_pair(book, best, investor)
-    return best is not None
+        if _may_switch(book, broker, investor, own, fit, present_fit):
+            best, best_fit = broker, fit
+    if best is None:
+        return False
+    switch_pair(book, best, investor)
+    return True
+
+
+def _gives_only_confirmations(
+    book: Book, broker: TradeSide, investor: TradeSide, own: TradeSide | None
+) -> bool:
+    """Return whether an allocation that is paired with `own` may take a side's lines, but not the side."""
+    if own is not None:
+        # The confirmations join the notice, which must be matched too.
+        may_join_notice = own.block and not broker.block and not contradict(own.names, broker.names)
+        if may_join_notice or books_report(book, broker, own):
+            return True
+    # The report is of several blocks, so the confirmations leave it.
+    return is_reported_alone(broker) and broker.get_figure("quantity") != investor.get_figure("quantity")
+
+
+def _may_switch(
+    book: Book, broker: TradeSide, investor: TradeSide, own: TradeSide | None, fit: Fit, present_fit: Fit
+) -> bool:
+    """Return whether two sides may leave their counterparts. present_fit: the investor's with `own`."""
+    rival = book.find(broker.counterpart)
+    rival_fit = Allocation(rival).rate(broker) if rival else Fit.NONE
+    # Equal lines with other amounts are a break, which a correction sent as new must not end: it would
+    # pass by the firm's approval rules. So two such pairs only change partners with each other.
+    is_break = Fit.LINES in (present_fit, rival_fit)
+    if is_break and (own is None or rival is None):
+        return False
+    # Another allocation keeps a side that fits it as well, or that is tied to it.
+    if rival is not None and (rival_fit >= fit or not may_leave(book, broker, investor)):
+        return False
+    return may_leave(book, investor, broker)
 
 
 def _take_oldest_notice(book: Book, allocation: Allocation, near: Sequence[TradeSide]) -> bool:
@@ -180,42 +218,53 @@ def _take_oldest_notice(book: Book, allocation: Allocation, near: Sequence[Trade
     It could if the notices' terms differ, or if different allocations compete for too few notices.
     """
     investor = allocation.side
-    if investor.counterpart is not None or not investor.candidates or (block := investor.block) is None:
+    is_tied = investor.counterpart is None and investor.candidates
+    if not is_tied or (block := investor.block) is None:
         return False
-    rank = max(
-        (rank_pair(investor, one) for one in map(book.find, investor.candidates) if one), default=Rank.NONE
-    )
-    notices = [
-        one
-        for one in near
-        if one.counterpart is None
-        and one.block is not None
-        and one.block["quantity"] == block["quantity"]
-        and book.fits_average(one.terms, one.block, block)
-        and rank_pair(investor, one) >= rank
-        and allocation.has(collect_keys(one.lines))
-    ]
-    if not notices or any((one.terms, one.block) != (notices[0].terms, notices[0].block) for one in notices):
+    candidates = filter(None, map(book.find, investor.candidates))
+    rank = max((rank_pair(investor, candidate) for candidate in candidates), default=Rank.NONE)
+    notices = [broker for broker in near if _is_free_notice(book, broker, allocation, block, rank)]
+    if not notices:
         return False
-    oldest = max(notices, key=lambda one: len(one.lines))
-    rivals = [
-        one
-        for one in list_near(book, oldest, Role.INVESTOR)
-        if one.counterpart is None
-        and one.get_figure("quantity") == block["quantity"]
-        and rank_pair(oldest, one) >= rank_pair(oldest, investor)
-    ]
-    is_contested = len(rivals) > len(notices) and any(
-        Allocation(one).needed != allocation.needed for one in rivals
-    )
-    if (
-        is_contested
-        or any(rank_pair(oldest, one) > rank for one in rivals)
-        or renames_trade(investor, oldest)
-    ):
+    if any((notice.terms, notice.block) != (notices[0].terms, notices[0].block) for notice in notices):
         return False
-    book.pair(oldest, investor)
+
+    # The notice with most of the allocation's confirmations goes first, and among equals the oldest.
+    chosen = max(notices, key=lambda notice: len(notice.lines))
+    rivals = _list_rivals(book, chosen, investor)
+    # An allocation will be left over, so the choice would decide which funds get the trade.
+    if len(rivals) > len(notices) and any(Allocation(rival).needed != allocation.needed for rival in rivals):
+        return False
+    # Another allocation has a better reference to the notice.
+    if any(rank_pair(chosen, rival) > rank for rival in rivals):
+        return False
+    if renames_trade(investor, chosen):
+        return False
+    book.pair(chosen, investor)
     return True
+
+
+def _is_free_notice(book: Book, broker: TradeSide, allocation: Allocation, block: Values, rank: Rank) -> bool:
+    """Return whether an unpaired side has an allocation's block, at least a rank, and no other lines."""
+    if broker.counterpart is not None or broker.block is None:
+        return False
+    return (
+        broker.block["quantity"] == block["quantity"]
+        and book.fits_average(broker.terms, broker.block, block)
+        and rank_pair(allocation.side, broker) >= rank
+        and allocation.has(collect_keys(broker.lines))
+    )
+
+
+def _list_rivals(book: Book, notice: TradeSide, investor: TradeSide) -> list[TradeSide]:
+    """List the unpaired allocations that fit a notice at least as well as `investor`, which counts too."""
+    return [
+        rival
+        for rival in list_near(book, notice, Role.INVESTOR)
+        if rival.counterpart is None
+        and rival.get_figure("quantity") == investor.get_figure("quantity")
+        and rank_pair(notice, rival) >= rank_pair(notice, investor)
+    ]
 
 
 def _take_fund_blocks(book: Book, allocation: Allocation, near: Sequence[TradeSide]) -> bool:
@@ -242,24 +291,44 @@ def _take_fund_blocks(book: Book, allocation: Allocation, near: Sequence[TradeSi
 
 def _take_allocations(book: Book, broker: TradeSide, changed: TradeSide) -> bool:
     """Merge an investor's messages about single funds, once they have all lines of a broker's side."""
-    left, own = set(collect_quantities(broker)), book.find(broker.counterpart)
-    if len(left) <= 1 or (changed is not broker and left.isdisjoint(collect_quantities(changed))):
+    confirmed, own = set(collect_quantities(broker)), book.find(broker.counterpart)
+    if len(confirmed) <= 1:
         return False
+    # The changed allocation brings none of these funds.
+    if changed is not broker and confirmed.isdisjoint(collect_quantities(changed)):
+        return False
+    # The present counterpart has them all.
     if own is not None and Allocation(own).rate(broker):
         return False
+    # Further confirmations are to follow.
     if broker.block is not None and sum_funds(broker) != Decimal(broker.block["quantity"]):
-        return False  # further confirmations are to follow
-    pieces = list[TradeSide]()
-    for one in _list_fund_allocations(book, broker):
-        funds, other = {key[:2] for key in one.parts}, book.find(one.side.counterpart)
-        has_price = broker.block is None or not pieces or get_price(one.side) == get_price(pieces[0])
-        is_free = other in (None, broker) or (not one.rate(other) and may_leave(book, one.side, broker))
-        if funds <= left and has_price and is_free:
-            left -= funds
-            pieces.append(one.side)
-    if left or len(pieces) <= 1 or not (own in pieces or may_leave(book, broker, pieces[0])):
+        return False
+
+    pieces = _choose_allocations(book, broker, confirmed)
+    if len(pieces) <= 1:
+        return False
+    # The broker's side is tied to an allocation that would be left out.
+    if own not in pieces and not may_leave(book, broker, pieces[0]):
         return False
     return _merge(book, broker, pieces)
+
+
+def _choose_allocations(book: Book, broker: TradeSide, confirmed: set[tuple[str, str]]) -> list[TradeSide]:
+    """Choose the first free allocation of each confirmed fund and quantity; none unless all have one."""
+    left, pieces = set(confirmed), list[TradeSide]()
+    for allocation in _list_fund_allocations(book, broker):
+        piece, holder = allocation.side, book.find(allocation.side.counterpart)
+        # Another side keeps an allocation that it confirms, or that is tied to it.
+        if holder not in (None, broker) and (allocation.rate(holder) or not may_leave(book, piece, broker)):
+            continue
+        # A stated block has one price.
+        if broker.block is not None and pieces and get_price(piece) != get_price(pieces[0]):
+            continue
+        funds = {(account, quantity) for account, quantity, _ in allocation.parts}
+        if funds <= left:
+            left -= funds
+            pieces.append(piece)
+    return [] if left else pieces
 
 
 def _list_fund_allocations(book: Book, broker: TradeSide) -> list[Allocation]:

@@ -140,23 +140,35 @@ def _is_waiting(book: Book, side: TradeSide) -> bool:
 
 
 def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
-    pieces = [
-        one
-        for one in singles
-        if one.counterpart in (None, broker.id)
-        and get_price(one) == get_price(broker)
-        and is_same_deal(one.terms, broker.terms)
-        and not contradict(broker.given_names, one.given_names)
-    ]
+    """Merge all single funds that may belong to a broker's block, if they add up to it beyond doubt."""
+    pieces = [single for single in singles if _may_belong(single, broker)]
     if len(pieces) <= 1 or plain(total(map(sum_funds, pieces))) != broker.get_figure("quantity"):
         return
-    accounts = [account for one in pieces for account in sorted(one.accounts)]
-    if len(set(accounts)) < len(accounts) or any_contradict([one.given_names for one in pieces]):
+    # A repeated fund, or different orders or blocks, show that the total fits only by chance.
+    accounts = [account for piece in pieces for account in sorted(piece.accounts)]
+    if len(set(accounts)) < len(accounts) or any_contradict([piece.given_names for piece in pieces]):
         return
+    # The funds could as well be those of the other block.
+    if _has_equal_block(book, broker):
+        return
+    merge_sides(book, broker, *pieces)
+
+
+def _may_belong(single: TradeSide, broker: TradeSide) -> bool:
+    """Return whether a single fund has a block's deal and price, and nothing ties it to another."""
+    return (
+        single.counterpart in (None, broker.id)
+        and get_price(single) == get_price(broker)
+        and is_same_deal(single.terms, broker.terms)
+        and not contradict(broker.given_names, single.given_names)
+    )
+
+
+def _has_equal_block(book: Book, broker: TradeSide) -> bool:
+    """Return whether the broker has another side with the same deal and block, which is unpaired."""
     alone = (card for card in book.list_neighbours(broker) if card.role == broker.role and not card.has_other)
     rivals = (book.get(card.half) for card in alone if card.half != broker.id)
-    if not any(one.block == broker.block and is_same_deal(one.terms, broker.terms) for one in rivals):
-        merge_sides(book, broker, *pieces)
+    return any(rival.block == broker.block and is_same_deal(rival.terms, broker.terms) for rival in rivals)
 
 
 def any_contradict(names: Sequence[LinksByKind]) -> bool:
