@@ -169,26 +169,29 @@ def find_order(book: Book, side: TradeSide, latest: Statement | None = None) -> 
     """
     pair = book.list_pair(side) if book.find(side.id) else ()
     broker = book.find_by_role(side, Role.BROKER) if pair else None
-    links = [link for one in pair for link in one.links] or [
-        link for one in side.stored.statements for link in one.links
-    ]
-    orders, own = dict.fromkeys(filter_orders(links)), [one.id for one in pair]
+    orders = _collect_orders(side, pair)
     cards = _look_up(book, orders) if orders else _look_up_unnamed(book, side)
-    others = [one for one in cards if one.half not in own]
-    if find_share(broker) is None and (
-        _is_ordinary(book, broker, others, has_news=latest is not None) or len(name_orders(orders)) > 1
-    ):
-        return None
+    own_ids = [own.id for own in pair]
+    others = [card for card in cards if card.half not in own_ids]
+    if find_share(broker) is None:
+        if _is_ordinary(book, broker, others, has_news=latest is not None):
+            return None
+        # A block of several orders combines their reports instead (`orders`).
+        if len(name_orders(orders)) > 1:
+            return None
+
     holder, is_certain = _find_holder(book, side, broker, others)
     if holder is None or (report := find_report(holder)) is None:
         return None
-    shared = find_share(holder)
-    if latest is None and shared is not None:
-        latest = Statement(shared.latest, (), (), shared.settlement)
-    blocks = _list_blocks(book, holder, report)
-    is_dormant = any(one.is_dormant for one in filter(None, (find_share(each.broker) for each in blocks)))
-    order = Order(book, latest or _read_latest(book, holder, report), blocks, is_dormant, is_certain)
-    return next((one for one in _iter_readings(order) if one.fits()), order)
+    return _read_order(book, holder, report, latest, is_certain=is_certain)
+
+
+def _collect_orders(side: TradeSide, pair: Sequence[TradeSide]) -> dict[str, None]:
+    """Return the order links of a side's trade. If it has no links left, those before the entry count."""
+    links = [link for own in pair for link in own.links]
+    if not links:
+        links = [link for header in side.stored.statements for link in header.links]
+    return dict.fromkeys(filter_orders(links))
 
 
 def _is_ordinary(book: Book, broker: TradeSide | None, others: Sequence[Card], *, has_news: bool) -> bool:
@@ -232,24 +235,61 @@ def _find_holder(
         return broker, True
     names = group_links(filter_orders(broker.links if broker else side.links))
     reporting = [
-        one
-        for one in others
-        if one.role == Role.BROKER and LinkKind.EXECUTION in one.names and not contradict(names, one.names)
+        card
+        for card in others
+        if card.role == Role.BROKER and LinkKind.EXECUTION in card.names and not contradict(names, card.names)
     ]
-    if broker is not None and list_reports(broker.headers):
-        return None if reporting and _is_filled(book, broker) else broker, not reporting
-    numbers = {one.names.get(LinkKind.BROKER_ORDER) or one.names[LinkKind.EXECUTION] for one in reporting}
+    if broker is None or not list_reports(broker.headers):
+        return _find_other_holder(book, side, reporting)
+    # The trade has the order's only report.
+    if not reporting:
+        return broker, True
+    # The trade is a slice whose allocation takes its whole report, so it has nothing to share.
+    if _is_filled(book, broker):
+        return None, False
+    return broker, False
+
+
+def _find_other_holder(
+    book: Book, side: TradeSide, reporting: Sequence[Card]
+) -> tuple[TradeSide | None, bool]:
+    """Find the holder for a trade without a report, and tell whether its order has just one."""
+    # Sides with the same number count as one report, so any of them leads to the order.
+    numbers = {card.names.get(LinkKind.BROKER_ORDER) or card.names[LinkKind.EXECUTION] for card in reporting}
     if len(numbers) == 1:
-        sides = (book.get(one.half) for one in reporting)
-        return next((one for one in sides if is_same_deal(one.terms, side.terms)), None), True
-    still_open = (book.get(one.half) for one in reporting if one.standing != Standing.AGREED)
-    found = [one for one in still_open if is_same_deal(one.terms, side.terms) and not _is_filled(book, one)]
-    return found[0] if len(found) == 1 else None, False
+        holders = (book.get(card.half) for card in reporting)
+        return next((holder for holder in holders if is_same_deal(holder.terms, side.terms)), None), True
+
+    # Among slices, the choice is clear only if exactly one still lacks its allocation.
+    holders = (book.get(card.half) for card in reporting if card.standing != Standing.AGREED)
+    unfilled = [
+        holder
+        for holder in holders
+        if is_same_deal(holder.terms, side.terms) and not _is_filled(book, holder)
+    ]
+    if len(unfilled) == 1:
+        return unfilled[0], False
+    return None, False
 
 
 def _is_filled(book: Book, broker: TradeSide) -> bool:
     other = book.find(broker.counterpart)
     return other is not None and other.get_figure("quantity") == broker.get_figure("quantity")
+
+
+def _read_order(
+    book: Book, holder: TradeSide, report: Statement, latest: Statement | None, *, is_certain: bool
+) -> Order:
+    """Build the order of a side's report: in the first reading that adds up, or else as it stands."""
+    # A share has only its block's figures, and keeps the whole report beside them.
+    shared = find_share(holder)
+    if latest is None and shared is not None:
+        latest = Statement(shared.latest, (), (), shared.settlement)
+    blocks = _list_blocks(book, holder, report)
+    shares = (find_share(block.broker) for block in blocks)
+    is_dormant = any(share.is_dormant for share in shares if share)
+    order = Order(book, latest or _read_latest(book, holder, report), blocks, is_dormant, is_certain)
+    return next((reading for reading in _iter_readings(order) if reading.fits()), order)
 
 
 def _read_latest(book: Book, holder: TradeSide, report: Statement) -> Statement:
@@ -365,28 +405,50 @@ def check_total(trade: Trade) -> tuple[Difference, ...]:
     book, side = trade.book, trade.sides[0]
     if not book.has(Feature.ORDER_TOTALS) or side.is_locked or side.role is not Role.BROKER:
         return ()
-    if (order := find_order(book, side)) is None or (len(order.blocks) == 1 and find_report(side)):
+    # The trade shares no report with another.
+    order = find_order(book, side)
+    if order is None or (len(order.blocks) == 1 and find_report(side)):
         return _check_growth(trade, side)
-    counted = [
-        one
-        for one in order.booked
-        if one.broker is not side
-        and (one.report or one.side.is_locked)
-        and not any(is_being_cancelled(book, each) for each in book.list_pair(one.side))
-    ]
+
+    counted = _list_counted(order, side)
     own = trade.investor.block or trade.broker.block or _sum_lines(side)
-    is_ordinary = not counted and find_report(side) is not None
-    is_member = any(one.broker is side for one in (*order.blocks, *order.surplus))
-    if is_ordinary or own is None or not (order.is_certain and is_member):
+    if own is None:
         return ()
-    figures = [own, *(one.figures for one in counted if one.figures)]
+    # No other block counts, so comparing the two sides has checked the report already.
+    if not counted and find_report(side) is not None:
+        return ()
+    # The trade may book another report of the order.
+    is_member = any(block.broker is side for block in (*order.blocks, *order.surplus))
+    if not (order.is_certain and is_member):
+        return ()
+    return _compare_total(trade, order, [own, *counted])
+
+
+def _list_counted(order: Order, side: TradeSide) -> list[Values]:
+    """List the figures of the blocks that use up an order's report, apart from that of a broker's side."""
+    book, counted = order.book, list[Values]()
+    for block in order.blocks:
+        if not block.figures or block.broker is side:
+            continue
+        # An open block without the report has no better claim to it than this one.
+        if not (block.report or block.side.is_locked):
+            continue
+        # A block that a firm asks to cancel leaves room for its rebooking.
+        if not any(is_being_cancelled(book, party) for party in book.list_pair(block.side)):
+            counted.append(block.figures)
+    return counted
+
+
+def _compare_total(trade: Trade, order: Order, figures: Sequence[Values]) -> tuple[Difference, ...]:
+    """Return the break of blocks that exceed an order's report, or fill it at another value."""
     executed, quantity = order.executed, _sum_quantities(figures)
     if quantity > Decimal(executed["quantity"]):
         return (Difference(field="quantity", broker=executed["quantity"], investor=plain(quantity)),)
     price = sum_blocks(figures)["price"]
-    if quantity < Decimal(executed["quantity"]) or order.has_value_of(figures):
+    # Further blocks may still bring the average to the report's.
+    if quantity < Decimal(executed["quantity"]):
         return ()
-    if is_within(trade.rules.compare.block.price, executed["price"], price):
+    if order.has_value_of(figures) or is_within(trade.rules.compare.block.price, executed["price"], price):
         return ()
     return (Difference(field="price", broker=executed["price"], investor=price),)
 

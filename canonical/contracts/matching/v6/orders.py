@@ -41,6 +41,7 @@ confirmations.
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from itertools import product
+from typing import NamedTuple
 
 from canonical.amounts import plain, total
 from canonical.contracts.matching.v6.book import Book
@@ -162,21 +163,34 @@ def _complete_unnamed_block(book: Book, side: TradeSide) -> None:
     if side.counterpart is not None and not side.was_agreed:
         return
     cards = book.look_up([reports_key(book.relationship, side.terms)])
-    alone = [one.half for one in cards if one.standing == Standing.ALONE]
-    paired = (book.get(one.half) for one in cards if one.standing == Standing.PAIRED)
-    for broker in (one for one in paired if one.was_agreed) if 0 < len(alone) < ORDERS_MAX else ():
-        investor, sides = (
-            book.find(broker.counterpart),
-            [broker, *filter(is_only_reported, map(book.get, alone))],
-        )
-        reports = [each.stated for one in sides for each in one.statements]
-        if investor is None or investor.block is None or filter_orders(investor.links) or find_share(broker):
+    alone = [card.half for card in cards if card.standing == Standing.ALONE]
+    if not 0 < len(alone) < ORDERS_MAX:
+        return
+    paired = (book.get(card.half) for card in cards if card.standing == Standing.PAIRED)
+    for broker in paired:
+        if not broker.was_agreed:
             continue
-        executed = sum_reports(reports)
-        is_equal = len(sides) > 1 and executed["quantity"] == investor.block["quantity"]
-        if is_equal and settle_alike(*reports) and book.fits_average(broker.terms, executed, investor.block):
-            _join_reports(book, sides)
+        investor = book.find(broker.counterpart)
+        loose = list(filter(is_only_reported, map(book.get, alone)))
+        if _is_completed_by(book, broker, investor, loose):
+            _join_reports(book, [broker, *loose])
             return
+
+
+def _is_completed_by(
+    book: Book, broker: TradeSide, investor: TradeSide | None, loose: Sequence[TradeSide]
+) -> bool:
+    """Return whether a trade's reports and some unpaired ones give the allocated quantity and price."""
+    reports = [statement.stated for side in (broker, *loose) for statement in side.statements]
+    if investor is None or investor.block is None:
+        return False
+    # Order numbers, or a share, say already which reports are the trade's.
+    if filter_orders(investor.links) or find_share(broker):
+        return False
+    executed = sum_reports(reports)
+    if not loose or executed["quantity"] != investor.block["quantity"]:
+        return False
+    return settle_alike(*reports) and book.fits_average(broker.terms, executed, investor.block)
 
 
 def _list_alone(book: Book, keys: Iterable[str], role: Role) -> list[str]:
@@ -192,37 +206,94 @@ def _join_reports(book: Book, sides: Sequence[TradeSide]) -> None:
         absorb_side(book, sides[0], one)
 
 
+class _BookedTrade(NamedTuple):
+    """A trade that looks for its reports. booking: the one of its sides whose order numbers count."""
+
+    broker: TradeSide | None
+    investor: TradeSide | None
+    booking: TradeSide
+
+
 def _find_reported(book: Book, side: TradeSide, kind: LinkKind) -> list[TradeSide]:
     """Find the broker's sides that make up a trade, by one kind of order number; the trade's own first."""
-    broker, investor = (book.find_by_role(side, role) for role in (Role.BROKER, Role.INVESTOR))
+    if (trade := _find_uncovered(book, side)) is None:
+        return []
+    broker, investor, booking = trade
+    orders, near = _look_up_reports(book, trade, kind)
+    if not near:
+        return []
+
+    # A report that is paired with another block stays there.
+    allocations = _list_equal_allocations(book, investor, orders) if investor else []
+    loose = [
+        other for other in near if other.counterpart is None or book.get(other.counterpart) in allocations
+    ]
+    sides = [broker, *loose] if broker else loose
+    reports = _list_stated_reports(sides)
+    booked = _read_booked(booking, allocations)
+    if not loose or booked is None or not _may_take_reports(trade, reports):
+        return []
+    needs_equal = _needs_equal_reports(trade, reports)
+    if not _belong_together(book, booking.terms, orders, reports, booked, needs_equal=needs_equal):
+        return []
+    return sides
+
+
+def _find_uncovered(book: Book, side: TradeSide) -> _BookedTrade | None:
+    """Return a side's trade, unless it has all its reports already, or a share of one."""
+    broker, investor = book.find_by_role(side, Role.BROKER), book.find_by_role(side, Role.INVESTOR)
+    # The allocation says which orders are booked. If it names none, the confirmations do.
     booking = investor if investor and filter_orders(investor.links) else broker
     if booking is None or _is_covered(book, investor) or find_share(broker):
-        return []
-    named = [link for one in booking.headers if one.funds for link in one.links]
-    orders = sorted({link for link in named if link.startswith(kind)})
-    near = [one for one in list_open(book, booking, orders, Role.BROKER) if is_only_reported(one)]
-    if len(orders) < len(name_orders(named)) or not (near := [one for one in near if one is not broker]):
-        return []
-    allocations = _list_equal_allocations(book, investor, orders) if investor else []
-    loose = [one for one in near if one.counterpart is None or book.get(one.counterpart) in allocations]
-    sides = [broker, *loose] if broker else loose
-    reports = [each for one in sides for each in list_reports([each.stated for each in one.statements])]
-    booked = _read_booked(booking, allocations)
-    if not loose or booked is None or not settle_alike(*reports):
-        return []
-    numbers = group_links(link for one in reports for link in filter_orders(one.links))
-    by_broker = {name: one for name, one in numbers.items() if name == LinkKind.BROKER_ORDER}
-    if (
-        any(contradict(by_broker, one.names) for one in (broker, investor) if one)
-        or (booking.is_locked and booking.terms.settlement_date != reports[0].terms.settlement_date)
-        or (broker is None and len(reports) == 1 and not contradict(numbers, booking.names))  # for pairing
-    ):
-        return []
+        return None
+    return _BookedTrade(broker, investor, booking)
+
+
+def _look_up_reports(book: Book, trade: _BookedTrade, kind: LinkKind) -> tuple[list[str], list[TradeSide]]:
+    """Return a trade's order numbers of one kind, and the other open sides that only report those."""
+    links = [link for header in trade.booking.headers if header.funds for link in header.links]
+    orders = sorted({link for link in links if link.startswith(kind)})
+    near = list(filter(is_only_reported, list_open(book, trade.booking, orders, Role.BROKER)))
+    # Some orders have no number of this kind, so their reports would be missed.
+    if len(orders) < len(name_orders(links)):
+        return orders, []
+    return orders, [side for side in near if side is not trade.broker]
+
+
+def _list_stated_reports(sides: Iterable[TradeSide]) -> list[Header]:
+    """List the execution reports of some sides as they came, before any were added up."""
+    reports = list[Header]()
+    for side in sides:
+        reports += list_reports([statement.stated for statement in side.statements])
+    return reports
+
+
+def _may_take_reports(trade: _BookedTrade, reports: Sequence[Header]) -> bool:
+    """Return whether the terms and order numbers of some reports let them join a trade."""
+    broker, investor, booking = trade
+    if not settle_alike(*reports):
+        return False
+    # Only the broker's numbers must fit, because the investor's changes when an order is replaced.
+    numbers = group_links(link for report in reports for link in filter_orders(report.links))
+    by_broker = {kind: values for kind, values in numbers.items() if kind == LinkKind.BROKER_ORDER}
+    if any(contradict(by_broker, side.names) for side in (broker, investor) if side):
+        return False
+    # Another settlement date would break an agreed trade.
+    if booking.is_locked and booking.terms.settlement_date != reports[0].terms.settlement_date:
+        return False
+    # One report and one allocation are left to `pairing`, unless their numbers keep them apart there.
+    if broker is None and len(reports) == 1:
+        return contradict(numbers, booking.names)
+    return True
+
+
+def _needs_equal_reports(trade: _BookedTrade, reports: Sequence[Header]) -> bool:
+    """Return whether reports join a trade only if they give its quantity and price."""
+    # Reports that may be other slices must not make a break of what was agreed.
+    if trade.booking.is_locked or trade.booking.was_agreed:
+        return True
     # An allocation report beside one execution report may be a further block of the order.
-    is_firm = booking.is_locked or booking.was_agreed or bool(len(reports) == 1 and broker and broker.block)
-    return (
-        sides if _belong_together(book, booking.terms, orders, reports, booked, needs_equal=is_firm) else []
-    )
+    return bool(len(reports) == 1 and trade.broker and trade.broker.block)
 
 
 def _set_report_aside(book: Book, side: TradeSide) -> None:
@@ -230,21 +301,36 @@ def _set_report_aside(book: Book, side: TradeSide) -> None:
 
     That report alone is not the block, and would be a false break. The price must lie among the reports'.
     """
-    broker, investor = (book.find_by_role(side, role) for role in (Role.BROKER, Role.INVESTOR))
-    if not (broker and investor and investor.block) or len(orders := name_orders(investor.links)) <= 1:
+    broker, investor = book.find_by_role(side, Role.BROKER), book.find_by_role(side, Role.INVESTOR)
+    if not (broker and investor and investor.block):
         return
+    if len(orders := name_orders(investor.links)) <= 1:
+        return
+    # A report that was agreed with the block, or combined for it, belongs to it.
     own = list_reports(broker.headers)
-    if len(own) != 1 or broker.was_agreed or broker.content.is_combined or not broker.lines:
+    if len(own) != 1 or broker.was_agreed or broker.content.is_combined:
         return
-    near = (one for one in list_open(book, broker, orders, Role.BROKER) if is_only_reported(one))
-    reports = own + [each.stated for one in near if one.counterpart is None for each in one.statements]
-    prices = [Decimal(one.block["price"]) for one in reports if one.block]
-    if (
-        all(any(order in one.links for one in reports) for order in orders)
-        and Decimal(sum_reports(reports)["quantity"]) > Decimal(investor.block["quantity"])
-        and min(prices) <= Decimal(investor.block["price"]) <= max(prices)
-    ):
-        book.split_off(broker, next(one for one in broker.statements if one.source == own[0].source))
+    # Until the broker confirms funds, the report is its word on the block.
+    if not broker.lines:
+        return
+
+    reports = list(own)
+    for other in list_open(book, broker, orders, Role.BROKER):
+        if is_only_reported(other) and other.counterpart is None:
+            reports += (statement.stated for statement in other.statements)
+    if _is_booked_in_part(orders, reports, investor.block):
+        report = next(statement for statement in broker.statements if statement.source == own[0].source)
+        book.split_off(broker, report)
+
+
+def _is_booked_in_part(orders: Iterable[str], reports: Sequence[Header], block: Values) -> bool:
+    """Return whether each order has a report, and a part of what they report could give a block."""
+    if not all(any(order in report.links for report in reports) for order in orders):
+        return False
+    if Decimal(sum_reports(reports)["quantity"]) <= Decimal(block["quantity"]):
+        return False
+    prices = [Decimal(report.block["price"]) for report in reports if report.block]
+    return min(prices) <= Decimal(block["price"]) <= max(prices)
 
 
 def _add_earlier_numbers(book: Book, broker: TradeSide, investor: TradeSide | None) -> None:
@@ -358,26 +444,36 @@ def _merge_late_allocations(book: Book, new: TradeSide) -> None:
 
     They become the new side, which `Reporter.report_late_figures` then compares with the agreed trade.
     """
-    if new.role is not Role.INVESTOR or new.stored.statements:
+    is_new_allocation = new.role is Role.INVESTOR and not new.stored.statements
+    if not is_new_allocation:
         return
     orders = filter_orders(new.links)
-    alone = (one for one in list_open(book, new, orders, Role.INVESTOR) if one.counterpart is None)
-    pieces = [one for one in alone if one.get_figure("price") == new.get_figure("price")]
-    if len(pieces) <= 1 or new not in pieces or any(one.was_agreed or one.candidates for one in pieces):
+    alone = (side for side in list_open(book, new, orders, Role.INVESTOR) if side.counterpart is None)
+    pieces = [side for side in alone if side.get_figure("price") == new.get_figure("price")]
+    if len(pieces) <= 1 or new not in pieces:
         return
-    funds = {fund for one in pieces for fund in collect_quantities(one)}
-    cards = (
-        one
-        for one in look_up_orders(book, orders)
-        if (one.role, one.standing) == (Role.BROKER, Standing.AGREED)
-    )
-    agreed = (book.get(one.half) for one in cards)
-    if _make_one_block(pieces) and any(
-        one.counterpart is None and collect_quantities(one).keys() == funds for one in agreed
-    ):
-        for piece in (one for one in pieces if one is not new):
+    # One of them was a trade of its own, or fits open blocks of the broker.
+    if any(piece.was_agreed or piece.candidates for piece in pieces):
+        return
+    if not _make_affirmed_block(book, pieces, orders):
+        return
+
+    for piece in pieces:
+        if piece is not new:
             absorb_side(book, new, piece)
-        book.set_quantity(new, sum_funds(new))
+    book.set_quantity(new, sum_funds(new))
+
+
+def _make_affirmed_block(book: Book, allocations: Sequence[TradeSide], orders: Sequence[str]) -> bool:
+    """Return whether some allocations have exactly the funds of a block that affirmation alone has agreed."""
+    funds = {fund for allocation in allocations for fund in collect_quantities(allocation)}
+    cards = look_up_orders(book, orders)
+    if not _make_one_block(allocations):
+        return False
+    agreed = (
+        book.get(card.half) for card in cards if (card.role, card.standing) == (Role.BROKER, Standing.AGREED)
+    )
+    return any(broker.counterpart is None and collect_quantities(broker).keys() == funds for broker in agreed)
 
 
 def _join_confirmed_block(book: Book, side: TradeSide) -> None:

@@ -62,25 +62,39 @@ def release_reports(book: Book, context: Context) -> None:
 def _list_latest(book: Book, context: Context, before: Book, side: TradeSide) -> list[Statement]:
     """List a side's reports as the broker's requests and this entry leave them."""
     shared, submission = find_share(side), context.entry.submission
-    if shared is not None and any(find_share(book.find(one)) for one in shared.sides):
-        return []  # the order's other blocks still have it
-    sources = {one.source for one in list_reports(side.headers)}
-    reports = [one for one in side.statements if one.source in sources]
-    if shared is not None:
+    if shared is None:
+        sources = {header.source for header in list_reports(side.headers)}
+        reports = [statement for statement in side.statements if statement.source in sources]
+    elif any(find_share(book.find(name)) for name in shared.sides):
+        # The order's other blocks still have the report.
+        return []
+    else:
+        # The order's last block leaves the whole report, and not its own share.
         reports = [Statement(shared.latest, (), (), shared.settlement)]
-    changes = [(one.change.raw, one.change) for one in list_requests(before, side)]
-    entries = [(raw, one.messages) for raw, one in changes if one.by is Role.BROKER]
+
+    changes = [request.change for request in list_requests(before, side)]
+    entries = [(change.raw, change.messages) for change in changes if change.by is Role.BROKER]
     if submission.sender == book.broker:
         entries.append((submission.source, submission.messages))
     for raw, messages in entries:
-        withdrawn = list_withdrawn(messages)
-        reports = [one for one in reports if one.source.reference not in withdrawn]
-        if changes_report(book, messages) and isinstance(new := messages[0], ExecutionNotice):
-            source = Source(author=Role.BROKER, kind=new.kind, reference=new.reference, raw=raw)
-            reports = [*(one for one in reports if one.source != source), read_statement(new, source)]
-        elif changes_report(book, messages) and shared is not None:
-            reports = []
+        reports = _follow_entry(book, reports, raw, messages, is_shared=shared is not None)
     return reports
+
+
+def _follow_entry(
+    book: Book, reports: Sequence[Statement], raw: str, messages: Sequence[Message], *, is_shared: bool
+) -> list[Statement]:
+    """Return the reports that are in force after one entry of the broker."""
+    withdrawn = list_withdrawn(messages)
+    kept = [report for report in reports if report.source.reference not in withdrawn]
+    if not changes_report(book, messages):
+        return kept
+    # A correction counts once, although a share may know it already as the latest report.
+    if isinstance(new := messages[0], ExecutionNotice):
+        source = Source(author=Role.BROKER, kind=new.kind, reference=new.reference, raw=raw)
+        return [*(report for report in kept if report.source != source), read_statement(new, source)]
+    # A bust ends a shared report, whichever of its versions it names.
+    return [] if is_shared else kept
 
 
 def _is_in_trade(book: Book, report: Source) -> bool:
