@@ -34,7 +34,14 @@ from canonical.contracts.matching.v6.order_formats import OrderFormats, with_ord
 from canonical.contracts.matching.v6.parts import Part, Parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
-from canonical.contracts.matching.v6.storage import Header, Line, account_key, account_of, pack_figures
+from canonical.contracts.matching.v6.storage import (
+    Header,
+    Line,
+    Values,
+    account_key,
+    account_of,
+    pack_figures,
+)
 from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, list_stated_securities
 from canonical.message import CalculationRequest
 from canonical.problems import Problem, Rule
@@ -108,28 +115,22 @@ def _is_japanese(side: TradeSide) -> bool:
 
 
 def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
+    """Build the calculation's input; None unless there is a block, and funds that add up to it."""
+    # The block is the broker's and the funds are the investor's, unless only the other firm has stated them.
     stating = trade.broker if trade.broker.block is not None else trade.investor
     split = trade.investor if trade.investor.parts else trade.broker
-    block, bond, security = stating.block, trade.terms.bond, trade.security
-    if is_requested and stating.side is not None:
-        own = stating.side.block  # the funds so far, even if the broker has confirmed more
-        block = (own and block and own | {"price": block["price"]}) or own or block
-    if (
-        stating.side is None
-        or block is None
-        or not split.parts
-        or split.quantity != Decimal(block["quantity"])
-    ):
+    if stating.side is None:
         return None
-    terms = stating.side.terms
+    block = _read_requested_block(stating.side.block, stating.block) if is_requested else stating.block
+    if block is None or not split.parts or split.quantity != Decimal(block["quantity"]):
+        return None
+
+    terms, bond, security = stating.side.terms, trade.terms.bond, trade.security
+    # Interest accrues on a face amount, which a security that is traded per piece does not state.
+    if security and trade.terms.per_piece:
+        security = security.model_copy(update={"coupon": None})
     is_undisputed = all(side.terms.settlement_date == terms.settlement_date for side in trade.sides)
     formats = OrderFormats(trade)
-    pairs = trade.pair_parts() if formats.is_used else []
-    chosen = {
-        (part.account, part.figures): formats.choose(pair)
-        for pair in pairs
-        if (part := pair[split is trade.investor])
-    }
     return Deal(
         side=terms.side,
         trade_date=terms.trade_date,
@@ -139,18 +140,36 @@ def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
         price=Decimal(block["price"]),
         venue=(trade.terms if stating is trade.broker else terms).market,
         order_format=None if formats.is_used else terms.order_format,
-        portions=tuple(
-            _build_portion(
-                one, block["price"], chosen.get((one.account, one.figures)), is_bond=bond is not None
-            )
-            for one in flatten(split.parts)
-        ),
+        portions=_build_portions(trade, split, block["price"], formats),
         isin=terms.instrument.isin,
-        security=security.model_copy(update={"coupon": None})
-        if security and trade.terms.per_piece
-        else security,
+        security=security,
         face_amount=bond is not None,
         factor=bond.factor if bond is not None and bond.factor != 1 else None,
+    )
+
+
+def _read_requested_block(stated: Values | None, compared: Values | None) -> Values | None:
+    """Return the block for a request, which is about the funds so far even if the broker confirms more."""
+    # The compared block may be resized, but it has the booked price.
+    if stated and compared:
+        return stated | {"price": compared["price"]}
+    return stated or compared
+
+
+def _build_portions(
+    trade: Trade, split: Position, average: str, formats: OrderFormats
+) -> tuple[Portion, ...]:
+    """Build a portion for each of a party's parts, with the order format that selects its tariff."""
+    chosen = {}
+    if formats.is_used:
+        for ours, theirs in trade.pair_parts():
+            part = theirs if split is trade.investor else ours
+            if part is not None:
+                chosen[part.account, part.figures] = formats.choose((ours, theirs))
+    is_bond = trade.terms.bond is not None
+    return tuple(
+        _build_portion(part, average, chosen.get((part.account, part.figures)), is_bond=is_bond)
+        for part in flatten(split.parts)
     )
 
 

@@ -48,7 +48,7 @@ from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, flatten
 from canonical.contracts.matching.v6.record import build_record
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Reason
-from canonical.contracts.matching.v6.storage import Values, account_of
+from canonical.contracts.matching.v6.storage import Response, Values, account_of
 from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, pair_positions
 from canonical.diagnosis import Sides, diagnose
 from canonical.diagnosis.cause import Diagnosis
@@ -259,40 +259,59 @@ class _Comparer:
             yield Difference(field=PAID_AMOUNT, broker=broker[PAID_AMOUNT], investor="")
 
     def _compare_blocks(self, funds: tuple[FundState, ...]) -> BlockState:
+        """Derive the block's state from both sides' blocks, and the investor's response to the broker's."""
         broker, investor = self.broker, self.investor
         ours, theirs = self.trade.read_block(broker), self.trade.read_block(investor)
-        responses = [one for one in broker.side.responses if not one.lines][-1:] if broker.side else []
+        response = _find_block_response(broker.side)
         found: tuple[Difference, ...] = ()
-        if responses and not responses[0].agreed:
-            found = (Difference(field="response", broker="", investor=responses[0].reason),)
+        # A rejection is a break, whatever the figures are.
+        if response is not None and not response.agreed:
+            found = (Difference(field="response", broker="", investor=response.reason),)
         elif ours is not None and theirs is not None:
-            if ours["price"] != theirs["price"] and (
-                self._fits_derived(broker, ours, theirs) or self._fits_derived(investor, theirs, ours)
-            ):
-                theirs |= {"price": ours["price"]}
-            calculated = format_block(self.calculation.block) if self.calculation else {}
-            found = tuple(compare_block(ours, theirs, self.rules, calculated))
-            if self.formats.is_used:
-                found = (
-                    *(one for one in found if one.field != "order_format"),
-                    *self.formats.compare_blocks(),
-                )
-            found += tuple(self._compare_totals())
+            found = self._compare_block_values(ours, theirs)
+
+        # The investor answers the broker's block with its own, with a response, or by affirming all funds.
         is_affirmed = (
-            investor.side is None and broker.is_complete and all(one.status.is_matched for one in funds)
+            investor.side is None and broker.is_complete and all(fund.status.is_matched for fund in funds)
         )
-        status = derive_status(found, is_confirmed=bool(ours and (theirs or responses or is_affirmed)))
+        is_answered = theirs or response or is_affirmed
+        status = derive_status(found, is_confirmed=bool(ours and is_answered))
+        # An excess of funds leaves the block's status alone: it disqualifies the trade instead.
         if broker.is_overallocated or investor.is_overallocated:
-            totals = [plain(one.quantity) if one.parts else "" for one in (broker, investor)]
+            totals = [plain(party.quantity) if party.parts else "" for party in (broker, investor)]
             found += (Difference(field="funds_quantity", broker=totals[0], investor=totals[1]),)
-        headers = [one for side in self.trade.sides for one in side.headers]
-        sources = [one.source for one in headers if one.block] or [one.source for one in headers]
-        if broker.is_implied and not status.is_matched:
+        return BlockState(
+            status=status, differences=found, sources=self._list_block_sources(status, response)
+        )
+
+    def _compare_block_values(self, ours: Values, theirs: Values) -> tuple[Difference, ...]:
+        """Compare the broker's block with the investor's, and then the totals of their funds."""
+        # A price that was derived from amounts equals any other that gives those amounts.
+        if ours["price"] != theirs["price"]:
+            if self._fits_derived(self.broker, ours, theirs) or self._fits_derived(
+                self.investor, theirs, ours
+            ):
+                theirs = theirs | {"price": ours["price"]}
+        calculated = format_block(self.calculation.block) if self.calculation else {}
+        found = list(compare_block(ours, theirs, self.rules, calculated))
+        # Parts may have their own order formats, so the blocks' terms alone do not decide.
+        if self.formats.is_used:
+            found = [difference for difference in found if difference.field != "order_format"]
+            found += self.formats.compare_blocks()
+        return (*found, *self._compare_totals())
+
+    def _list_block_sources(self, status: Status, response: Response | None) -> tuple[Source, ...]:
+        """List the messages that the block's state answers: those with a block, or else all statements."""
+        headers = [header for side in self.trade.sides for header in side.headers]
+        with_block = [header for header in headers if header.block]
+        sources = [header.source for header in with_block or headers]
+        # The broker has sent no block, so it learns of a break through its confirmations.
+        if self.broker.is_implied and not status.is_matched:
             sources = [*self.trade.sides[0].sources, *sources]
         sources += _list_consents(self.trade)
-        return BlockState(
-            status=status, differences=found, sources=(*sources, *(one.source for one in responses))
-        )
+        if response is not None:
+            sources.append(response.source)
+        return tuple(sources)
 
     def _fits_derived(self, position: Position, block: Values, other: Values) -> bool:
         """Return whether a block's price comes from its parts' amounts, which the other's price gives too."""
@@ -372,6 +391,13 @@ class _Comparer:
         return ours and with_order_format(ours, broker or investor), theirs and with_order_format(
             theirs, investor or broker
         )
+
+
+def _find_block_response(broker: TradeSide | None) -> Response | None:
+    """Find the latest response to a broker's block, which names no lines."""
+    if broker is None:
+        return None
+    return next((response for response in reversed(broker.responses) if not response.lines), None)
 
 
 def _list_consents(trade: Trade) -> list[Source]:

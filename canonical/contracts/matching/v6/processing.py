@@ -306,19 +306,21 @@ class Processor:
         ]
 
     def _withdraw(self, record: MessageRecord, by: Source, field: str) -> None:
-        book, source = self._book, record.source
-        side = book.find(record.half)
-        if side is not None and field == "cancels" and is_spare(book, side, source):
-            book.register.retire(source)
+        """End a message and its effects on both sides. field: "cancels" or "replaces", as `by` names it."""
+        book, side = self._book, self._book.find(record.half)
+        if side is None:
+            book.register.retire(record.source)
+            return
+        # The trade does not rest on a spare message, so cancelling that needs no consent.
+        if field == "cancels" and is_spare(book, side, record.source):
+            book.register.retire(record.source)
             book.touch(side)
             return
-        if side is not None:
-            check_unshared(side, field, source)
-            _check_unlocked(side, field, source.reference)
-            source = side.resolve(source)
+        check_unshared(side, field, record.source)
+        _check_unlocked(side, field, record.source.reference)
+
+        source = side.resolve(record.source)
         book.register.retire(source)
-        if side is None:
-            return
         if (statement := side.find_statement(source)) is not None:
             self._withdrawn.append(statement.header)
             drop_details(book.state, side.id, statement.lines.values())
@@ -327,23 +329,26 @@ class Processor:
             is_redrafted = field == "replaces" and book.has(Feature.DRAFTS)
             if (statement.is_report or is_consent) and (side.phase is Phase.AMENDING or is_redrafted):
                 self._singles = map_singles(book, side, statement)
-        side.content.responses = tuple(one for one in side.responses if one.source != source)
-        # An affirmation or a consent also has an effect on its author's side.
-        for one in book.list_pair(side):
-            kept = tuple(each.revert(source) for each in one.statements if each.source != source)
-            if one.superseded is not None and one.superseded.consent == source:  # it is about the whole block
-                reports = list_reports(one.headers) if book.has(Feature.ORDER_TOTALS) else []
-                staying = [each.source for each in reports]
-                book.register.retire(
-                    *(each for each in one.sources if each not in staying), *one.restatements
-                )
-                kept = tuple(each for each in kept if each.source in staying)
-            if one is side or kept != one.statements:
-                book.restate(one, kept)
-                total_investor_block(book, one)
-                self._effects.withdrawn_by[one.id] = by
+        self._revert(side, source, by)
         if statement is not None:
             lapse_affirmed_lines(book, side, statement.lines.values())
+
+    def _revert(self, side: TradeSide, source: Source, by: Source) -> None:
+        """Take a message out of a side's trade, as a response, a statement and the cause of adjustments."""
+        book = self._book
+        side.content.responses = tuple(response for response in side.responses if response.source != source)
+        # An affirmation or a consent also has an effect on its author's side.
+        for party in book.list_pair(side):
+            kept = tuple(stated.revert(source) for stated in party.statements if stated.source != source)
+            # A consent is about the whole block, so only execution reports outlive it.
+            if party.superseded is not None and party.superseded.consent == source:
+                reports = _list_lasting_reports(book, party)
+                _retire_all_but(book, party, reports)
+                kept = tuple(stated for stated in kept if stated.source in reports)
+            if party is side or kept != party.statements:
+                book.restate(party, kept)
+                total_investor_block(book, party)
+                self._effects.withdrawn_by[party.id] = by
 
     def _cancel(self, message: Cancellation, by: Source) -> str:
         """Cancel the author's messages of every kind with a reference, or one fund of them."""
@@ -419,39 +424,45 @@ class Processor:
 
     def _cancel_remains(self, side: TradeSide) -> None:
         """Cancel what cannot stand alone: an adoption or consent, a second notice, or a busted trade."""
-        remaining = set(side.sources)
-        cancelled = [one for one in side.stored.statements if one.source not in remaining]
-        has_totals = self._book.has(Feature.ORDER_TOTALS)
-        withdrawn = self._withdrawn if has_totals else cancelled  # a draft may have changed others before
-        kinds, dependent = {one.source.kind for one in withdrawn}, {Kind.CALCULATION_REQUEST}
-        if side.phase is Phase.AMENDING and kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
-            dependent.add(Kind.EXECUTION_NOTICE)
-        if self._singles is not None and not any(one.is_report for one in side.statements):
-            dependent.add(Kind.CONFIRMATION)  # the single ones only repeat the cancelled report
+        book, remaining = self._book, set(side.sources)
+        cancelled = [header for header in side.stored.statements if header.source not in remaining]
+        # Only this submission counts, since a draft may have changed other messages before it.
+        withdrawn = self._withdrawn if book.has(Feature.ORDER_TOTALS) else cancelled
+        dependent_kinds = self._collect_dependent_kinds(side, withdrawn)
+        reports = _list_lasting_reports(book, side)
+
         is_busted = len(self._messages) == len(withdrawn) == 1 and is_bust(side, withdrawn[0])
-        is_kept = side.lines or side.id in self._effects.reconfirming
-        reports = [one.source for one in list_reports(side.headers)] if has_totals else []
-        is_spent = side.superseded is not None and not (is_kept or reports or has_own_block(side))
-        # With the cancellation of one fund, a node states the block that is left.
+        goes_on = bool(side.lines or side.id in self._effects.reconfirming or reports)
+        is_spent_consent = side.superseded is not None and not goes_on and not has_own_block(side)
         is_dependent = all(
-            one.kind in dependent
-            or (
-                one.kind is Kind.EXECUTION_NOTICE
-                and self._book.register.find(side.role, one.reference, Kind.CANCELLATION)
-            )
-            for one in side.sources
+            source.kind in dependent_kinds or _is_remainder(book, side, source) for source in side.sources
         )
-        if is_busted or is_spent or (cancelled and is_dependent):
-            self._effects.reports[side.id] = [one for one in side.statements if one.source in reports]
-            self._book.register.retire(
-                *(one for one in side.sources if one not in reports), *side.restatements
-            )
-            self._book.restate(side, ())
-        elif (is_kept or reports) and not side.lines:  # the whole block awaits new confirmations
+        if is_busted or is_spent_consent or (cancelled and is_dependent):
+            # The side ends. Its reports are set aside, for a new statement that may follow.
+            self._effects.reports[side.id] = [
+                report for report in side.statements if report.source in reports
+            ]
+            _retire_all_but(book, side, reports)
+            book.restate(side, ())
+        elif goes_on and not side.lines:
+            # The whole block awaits new confirmations.
             side.content.summed_quantity = None
-            self._book.restate(side, side.statements)
+            book.restate(side, side.statements)
         elif side.superseded is not None:
-            total_consented_block(self._book, side)
+            total_consented_block(book, side)
+
+    def _collect_dependent_kinds(self, side: TradeSide, withdrawn: Sequence[Header]) -> set[Kind]:
+        """Return the kinds of message that do not keep a side in force once some others are withdrawn."""
+        # An adoption only gives the amounts for what its author has stated.
+        dependent = {Kind.CALCULATION_REQUEST}
+        # The broker has cancelled an agreed block with its funds, which a second notice only repeats.
+        withdrawn_kinds = {header.source.kind for header in withdrawn}
+        if side.phase is Phase.AMENDING and withdrawn_kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
+            dependent.add(Kind.EXECUTION_NOTICE)
+        # The single confirmations only repeat the cancelled report.
+        if self._singles is not None and not any(statement.is_report for statement in side.statements):
+            dependent.add(Kind.CONFIRMATION)
+        return dependent
 
     def _request_calculation(self, message: CalculationRequest, source: Source, position: int) -> TradeSide:
         """Note a request for the shared calculation, or let it replace the author's own amounts."""
@@ -475,6 +486,24 @@ class Processor:
         book.register.retire(*(one.source for one in own.statements if one.has_amounts))
         book.restate(own, (*(one for one in own.statements if not one.has_amounts), adoption))
         return own
+
+
+def _list_lasting_reports(book: Book, side: TradeSide) -> list[Source]:
+    """List the execution reports that stay in force when the rest of a side ends (`ORDER_TOTALS`)."""
+    if not book.has(Feature.ORDER_TOTALS):
+        return []
+    return [report.source for report in list_reports(side.headers)]
+
+
+def _retire_all_but(book: Book, side: TradeSide, kept: Sequence[Source]) -> None:
+    book.register.retire(*(source for source in side.sources if source not in kept), *side.restatements)
+
+
+def _is_remainder(book: Book, side: TradeSide, source: Source) -> bool:
+    """Return whether a message is the block that is left, which a node adds to one fund's cancellation."""
+    if source.kind is not Kind.EXECUTION_NOTICE:
+        return False
+    return book.register.find(side.role, source.reference, Kind.CANCELLATION) is not None
 
 
 def _check_unlocked(side: TradeSide, field: str, reference: str) -> None:

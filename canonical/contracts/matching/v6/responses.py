@@ -65,6 +65,7 @@ from canonical.message import (
 )
 from canonical.problems import Rule
 from canonical.source import Source
+from canonical.trade import Terms
 
 ANSWERED_KINDS: Final = {
     Kind.AFFIRMATION: (Kind.CONFIRMATION,),
@@ -89,32 +90,66 @@ def apply_response(book: Book, context: Context, message: ResponseMessage, sourc
     accepts = is_acceptance(message)
     if isinstance(message, TrustBankAffirmation):
         _check_trust_bank(book, context, side, message.answers)
-    if answered is None:  # it only repeated funds of an agreed trade
-        if not side.is_locked or (isinstance(message, AllocationResponse) and not side.restatements):
-            raise _reject_unknown(message)
-        if not accepts:
-            raise reject("answers", message.answers, Rule.NOT_ALLOWED, NEEDS_CONSENT)
+    if answered is None:
+        _check_answer_to_repetition(side, message)
         return side
+
     selected = _select_lines(side, answered, message, number)
     reason = message.remarks or ("" if accepts else "refused")
     responses = [
-        Response(source=source, answers=one.source, lines=lines, agreed=accepts, reason=reason)
-        for one, lines in selected.items()
+        Response(source=source, answers=statement.source, lines=numbers, agreed=accepts, reason=reason)
+        for statement, numbers in selected.items()
     ]
     book.add_responses(side, responses)
+    # Only the investor's own affirmation changes its figures. The trust bank's, a subclass, does not.
     if type(message) is Affirmation and accepts:
-        lines = [one.lines[n] for one, numbers in selected.items() for n in numbers]
-        check_disclosed(book, side, lines, message.answers)
-        own = book.find(side.counterpart)
-        if own is None and (side.block or book.has(Feature.LINES)) and not side.is_locked:
-            _check_not_doubled(book, side, message.answers)
-            side = join_allocation(book, side)
-            own = book.find(side.counterpart)
-        if own is not None and not side.is_locked and not is_awaiting_trust_bank(book, side):
-            takes_block = message.account is None and number is None and _is_all_affirmed(side, own)
-            takes_block = takes_block and not (is_part_of_order(book, side) or awaits_funds(book, side, own))
-            accept_figures(book, own, side, lines, source, takes_block=takes_block)
+        lines = [statement.lines[n] for statement, numbers in selected.items() for n in numbers]
+        is_whole = message.account is None and number is None
+        return _affirm(book, side, lines, message.answers, source, is_whole=is_whole)
     return side
+
+
+def _check_answer_to_repetition(side: TradeSide, message: ResponseMessage) -> None:
+    """Check a response to a message that is no statement, as it only repeated funds of an agreed trade."""
+    if not side.is_locked:
+        raise _reject_unknown(message)
+    # An allocation repeats a trade only by restating its author's consent.
+    if isinstance(message, AllocationResponse) and not side.restatements:
+        raise _reject_unknown(message)
+    # An acceptance changes nothing, but a rejection would undo the agreement.
+    if not is_acceptance(message):
+        raise reject("answers", message.answers, Rule.NOT_ALLOWED, NEEDS_CONSENT)
+
+
+def _affirm(
+    book: Book, broker: TradeSide, lines: list[Line], reference: str, by: Source, *, is_whole: bool
+) -> TradeSide:
+    """Let the investor take some affirmed lines, and return the side that now has them. Raises RejectedError.
+
+    is_whole: the affirmation is of the whole message `reference`, and not of one fund or line.
+    """
+    check_disclosed(book, broker, lines, reference)
+    investor = book.find(broker.counterpart)
+    # Without an allocation, the affirmation alone may agree the trade.
+    if investor is None and (broker.block or book.has(Feature.LINES)) and not broker.is_locked:
+        _check_not_doubled(book, broker, reference)
+        broker = join_allocation(book, broker)
+        investor = book.find(broker.counterpart)
+    if investor is None:
+        return broker
+    # Figures on which the two sides agree already stay as they are.
+    if broker.is_locked or is_awaiting_trust_bank(book, broker):
+        return broker
+
+    # The broker's block is taken too, unless it is a whole order's, or a total that is still growing.
+    takes_block = (
+        is_whole
+        and _is_all_affirmed(broker, investor)
+        and not is_part_of_order(book, broker)
+        and not awaits_funds(book, broker, investor)
+    )
+    accept_figures(book, investor, broker, lines, by, takes_block=takes_block)
+    return broker
 
 
 def _check_not_doubled(book: Book, side: TradeSide, reference: str) -> None:
@@ -185,20 +220,36 @@ def _select_lines(
     if isinstance(message, TrustBankAffirmation) and message.parts is not None:
         return {answered: _select_parts(answered, message, set(message.parts))}
     named = message.refused_accounts if isinstance(message, AllocationResponse) else (message.account,)
-    accounts = {account_key(one) for one in named if one is not None}
-    cited = [get_part_key(line) for n, line in enumerate(answered.stated_lines, 1) if n == number]
-    selected: Selection = {}
-    for one in side.statements:
-        # An answer to a report also answers the single confirmations that stand for its lines.
-        if one is answered or (answered.is_report and one.is_single):
-            meant = (n for n, line in one.lines.items() if not accounts or line.account in accounts)
-            if numbers := tuple(n for n in meant if number is None or get_part_key(one.lines[n]) in cited):
-                selected[one] = numbers
-    if not selected and isinstance(message, Affirmation) and message.account is not None:
-        text = "the message that you answer has no such fund: use the account code from that message"
-        raise reject("account", message.account.code, Rule.UNKNOWN_ACCOUNT, text)
-    if not selected or not accounts <= {one.lines[n].account for one, own in selected.items() for n in own}:
+    accounts = {account_key(account) for account in named if account is not None}
+
+    selected = _select_named(side, answered, accounts, number)
+    if not selected:
+        if isinstance(message, Affirmation) and message.account is not None:
+            text = "the message that you answer has no such fund: use the account code from that message"
+            raise reject("account", message.account.code, Rule.UNKNOWN_ACCOUNT, text)
         raise _reject_unknown(message)
+    # A response that names several funds applies to all of them or to none.
+    known = {statement.lines[n].account for statement, numbers in selected.items() for n in numbers}
+    if not accounts <= known:
+        raise _reject_unknown(message)
+    return selected
+
+
+def _select_named(side: TradeSide, answered: Statement, accounts: set[str], number: int | None) -> Selection:
+    """Select a statement's lines in force. Accounts and a line's number, if given, each narrow the choice."""
+    cited = [get_part_key(line) for n, line in enumerate(answered.stated_lines, 1) if n == number]
+
+    def is_meant(line: Line) -> bool:
+        if accounts and line.account not in accounts:
+            return False
+        return number is None or get_part_key(line) in cited
+
+    selected: Selection = {}
+    for statement in side.statements:
+        # An answer to a report also answers the single confirmations that stand for its lines.
+        if statement is answered or (answered.is_report and statement.is_single):
+            if numbers := tuple(n for n, line in statement.lines.items() if is_meant(line)):
+                selected[statement] = numbers
     return selected
 
 
@@ -228,43 +279,57 @@ def accept_figures(
     book: Book, investor: TradeSide, broker: TradeSide, lines: list[Line], by: Source, *, takes_block: bool
 ) -> None:
     """Let affirmed figures apply instead of the investor's own. takes_block: also terms and block."""
-    counts = Counter(line.account for line in broker.lines)
-    by_price = {get_part_key(line): line for line in lines}
-    by_account = {line.account: line for line in lines}
-    general = reduce(
-        overlay_conditions, (one.settlement.conditions for one in broker.statements if one.settlement), None
-    )
-    statements = []
-    for one in investor.statements:
-        own_counts, figures = Counter(line.account for line in one.lines.values()), []
-        for number, line in one.lines.items():
-            if (theirs := by_account.get(line.account)) and max(
-                counts[line.account], own_counts[line.account]
-            ) > 1:
-                theirs = by_price.get(get_part_key(line))
-            if theirs and (values := _accept_line(line, theirs, general)) != line.figures.values:
-                figures.append((number, values))
-        terms, block = one.header.terms, one.header.block
+    affirmed, statements = _AffirmedLines(broker, lines), []
+    for statement in investor.statements:
+        figures = affirmed.list_changes(statement)
+        terms, block, is_changed = None, None, bool(figures)
         if takes_block:
-            terms = read_booked_terms(book, broker, investor).model_copy(
-                update={"matching_model": terms.matching_model, "security_terms": terms.security_terms}
-            )
-            if book.has(Feature.PART_TARIFFS):  # OrderFormats lets an affirmed one prevail, part by part
-                terms = terms.model_copy(update={"order_format": one.header.terms.order_format})
-            block = block and (read_booked_block(book, broker, broker.block) or block)
-        adjustment = Adjustment(
-            reason=Reason.AFFIRMED,
-            by=by,
-            figures=tuple(figures),
-            terms=terms if takes_block else None,
-            block=block if takes_block else None,
-        )
-        is_changed = figures or (terms, block) != (one.header.terms, one.header.block)
-        statements.append(one.adjust(adjustment) if is_changed else one)
+            header = statement.header
+            terms = _accept_terms(book, broker, investor, header.terms)
+            # A statement without a block gains none, and keeps its own if the broker states none.
+            block = header.block and (read_booked_block(book, broker, broker.block) or header.block)
+            is_changed |= (terms, block) != (header.terms, header.block)
+        adjustment = Adjustment(reason=Reason.AFFIRMED, by=by, figures=figures, terms=terms, block=block)
+        statements.append(statement.adjust(adjustment) if is_changed else statement)
     if takes_block and broker.block is not None:
         investor.content.summed_quantity = None
     book.restate(investor, statements)
     total_investor_block(book, investor)
+
+
+class _AffirmedLines:
+    """Some affirmed lines of a broker's side, found by the investor's lines that they overrule."""
+
+    def __init__(self, broker: TradeSide, lines: list[Line]) -> None:
+        self._counts = Counter(line.account for line in broker.lines)
+        self._by_price = {get_part_key(line): line for line in lines}
+        self._by_account = {line.account: line for line in lines}
+        conditions = (stated.settlement.conditions for stated in broker.statements if stated.settlement)
+        self._general = reduce(overlay_conditions, conditions, None)
+
+    def list_changes(self, statement: Statement) -> tuple[tuple[int, Values], ...]:
+        """List the lines of an investor's statement that change, by number, with their new values."""
+        own_counts, changes = Counter(line.account for line in statement.lines.values()), []
+        for number, line in statement.lines.items():
+            affirmed = self._by_account.get(line.account)
+            # If either firm has the fund in several parts, only the price tells which one is affirmed.
+            if affirmed and max(self._counts[line.account], own_counts[line.account]) > 1:
+                affirmed = self._by_price.get(get_part_key(line))
+            if affirmed is None:
+                continue
+            values = _accept_line(line, affirmed, self._general)
+            if values != line.figures.values:
+                changes.append((number, values))
+        return tuple(changes)
+
+
+def _accept_terms(book: Book, broker: TradeSide, investor: TradeSide, own: Terms) -> Terms:
+    """Return the broker's terms, with those of the investor's that an affirmation does not overrule."""
+    kept: dict[str, object] = {"matching_model": own.matching_model, "security_terms": own.security_terms}
+    # OrderFormats lets an affirmed order format prevail, part by part.
+    if book.has(Feature.PART_TARIFFS):
+        kept["order_format"] = own.order_format
+    return read_booked_terms(book, broker, investor).model_copy(update=kept)
 
 
 def _accept_line(own: Line, affirmed: Line, general: Conditions | None) -> Values:

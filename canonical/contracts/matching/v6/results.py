@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
+from canonical.agreed.record import AgreedTrade
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
 from canonical.contracts.matching.v6.affirmed import find_affirmed_lines
 from canonical.contracts.matching.v6.book import Book
@@ -179,41 +180,56 @@ class Reporter:
         )
 
     def _report_trade(self, side: TradeSide, last: LastReport | None) -> Iterator[Result]:
-        trade, record = read_trade(self.book, self.context, side), None
-        if side.is_locked:
-            found = assess_locked(trade)
-            if any(one.holds for fund in found.funds for one in fund.differences):
-                preserve_revision(trade)
-        else:
-            if trade.id in self.effects.amendments:
-                trade = drop_needless_adoptions(trade)
-            trade = follow_corrected_rules(trade)
-            found, record = assess_open(trade, self.effects.amendments.get(trade.id))
+        """Move a trade to its next phase. Report its state if that is new, and then its change requests."""
+        trade, found, record = self._assess_changed(side)
         advance_trade(trade, side, found)
         side.is_orphaned = False
         if side.phase is Phase.CHANGE_REQUESTED:
             found.status, found.waiting = TradeStatus.CHANGE_REQUESTED, None
         report, cancellations = _summarize(found, side), self._list_cancellations(self.book.list_pair(side))
         self.book.state.put(report_key(trade.id), report)
+
         changes = self.effects.changes.get(trade.id, [])
-        if (
-            record is not None
-            or trade.id in self.effects.amendments
-            or (not changes and (report != last or cancellations))
-        ):
+        is_revised = record is not None or trade.id in self.effects.amendments
+        # The result about a request has the trade's status too, so only a revision needs one beside it.
+        if is_revised or (not changes and (report != last or cancellations)):
             funds = found.funds
+            # Until its two sides agree, a trade is reported with only the funds that have changed.
             if last is not None and not side.is_locked and found.waiting is None:
                 digests = zip(funds, report.funds.items(), strict=True)
                 funds = tuple(fund for fund, (key, value) in digests if last.funds.get(key) != value)
             funds = self._add_cancelled_funds(trade, funds)
-            yield add_details(
-                trade, _build_result(trade, found, funds, cancellations=cancellations, agreed=record)
-            )
+            result = _build_result(trade, found, funds, cancellations=cancellations, agreed=record)
+            yield add_details(trade, result)
         for number, (change, state) in enumerate(changes):
-            # Readers take a trade's status from the result without a subject, so the last must be one.
-            is_last = number == len(changes) - 1 and (not number or self.book.has(Feature.DRAFTS))
-            subject = "" if is_last and trade.id not in self.effects.amendments else f"/change/{number}"
+            subject = self._name_change_result(trade, number, len(changes))
             yield add_details(trade, _build_change_result(trade, found, change, state, subject))
+
+    def _assess_changed(self, side: TradeSide) -> tuple[Trade, Comparison, AgreedTrade | None]:
+        """Return a changed side's trade, the finding on it, and the record if a revision begins."""
+        trade = read_trade(self.book, self.context, side)
+        if side.is_locked:
+            found = assess_locked(trade)
+            # With a tolerated difference, the statements may no longer give the amounts that were agreed.
+            if any(difference.holds for fund in found.funds for difference in fund.differences):
+                preserve_revision(trade)
+            return trade, found, None
+        if trade.id in self.effects.amendments:
+            trade = drop_needless_adoptions(trade)
+        trade = follow_corrected_rules(trade)
+        found, record = assess_open(trade, self.effects.amendments.get(trade.id))
+        return trade, found, record
+
+    def _name_change_result(self, trade: Trade, number: int, count: int) -> str:
+        """Return the subject of the result about one of `count` requests.
+
+        Readers take a trade's status from the result without a subject. That is the amendment's own, or else
+        the last request's. Before `DRAFTS`, several requests all have a subject.
+        """
+        is_last = number == count - 1 and (count == 1 or self.book.has(Feature.DRAFTS))
+        if is_last and trade.id not in self.effects.amendments:
+            return ""
+        return f"/change/{number}"
 
     def _add_cancelled_funds(self, trade: Trade, funds: tuple[FundState, ...]) -> tuple[FundState, ...]:
         """Answer a cancellation for each fund that its author no longer names."""

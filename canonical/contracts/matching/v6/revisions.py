@@ -49,25 +49,45 @@ def assess_open(trade: Trade, amended: set[str] | None) -> tuple[Comparison, Agr
     record, matched = found.record, None
     if record is not None and (last is not None or is_tripartite):
         matched = digest_of_bytes("\n".join(map(_describe, record.funds)).encode())
-    if record is not None and last is not None:
-        if last.awaited == matched:
-            record = None
-        else:
-            record = _keep_unamended(record, last, amended) if amended is not None else record
-            _lapse_affirmations(trade, record, last)
+        if last is not None:
+            record = _revise(trade, record, last, matched, amended)
+
     found = include_trust_bank(trade, found)
-    if found.waiting is None and found.status is not TradeStatus.MATCH_AGREED:
+    is_agreed, awaits_trust_bank = found.status is TradeStatus.MATCH_AGREED, found.waiting is not None
+    # Even if the two sides match, no revision begins against the trust bank's rejection.
+    if not (is_agreed or awaits_trust_bank):
         record = None
-    is_binding = found.waiting is not None and amended is not None
-    if (last is not None or found.waiting) and (latest := record or last):
-        awaited = matched if found.waiting else None
-        state.put(key, Revision(funds=latest.funds, awaited=awaited, is_binding=is_binding or None))
-    if (found.status is TradeStatus.MATCH_AGREED or is_binding) and trade.security is not None:
-        for side in trade.sides:
-            state.put(security_key(side.id), AgreedSecurity(terms=trade.security))
-    if found.status is TradeStatus.MATCH_AGREED or is_binding:
-        trade.book.keep_rules(trade.sides[0], trade.rules_position)
+    # An amendment binds both firms while it waits, whereas a first revision leaves the trade open.
+    is_binding = awaits_trust_bank and amended is not None
+    if latest := record or last:
+        if awaits_trust_bank:
+            state.put(key, Revision(funds=latest.funds, awaited=matched, is_binding=is_binding or None))
+        elif last is not None:
+            state.put(key, Revision(funds=latest.funds))
+    if is_agreed or is_binding:
+        _keep_basis(trade)
     return found, record
+
+
+def _revise(
+    trade: Trade, record: AgreedTrade, last: Revision, matched: str, amended: set[str] | None
+) -> AgreedTrade | None:
+    """Return the record that follows a revision, if any. matched: the digest of the record's figures."""
+    # The revision that awaits the trust bank has these very figures.
+    if last.awaited == matched:
+        return None
+    if amended is not None:
+        record = _keep_unamended(record, last, amended)
+    _lapse_affirmations(trade, record, last)
+    return record
+
+
+def _keep_basis(trade: Trade) -> None:
+    """Store the master data and rules under which a trade is agreed, so that later ones do not change it."""
+    if trade.security is not None:
+        for side in trade.sides:
+            trade.book.state.put(security_key(side.id), AgreedSecurity(terms=trade.security))
+    trade.book.keep_rules(trade.sides[0], trade.rules_position)
 
 
 def _describe(fund: AgreedFund) -> str:

@@ -157,27 +157,44 @@ class Trade:
     def _align_blocks(self) -> Allocated | None:
         """Derive the blocks of parties that send their funds one by one."""
         broker, investor = self.broker, self.investor
+        # Nobody states a block, so the affirmed confirmations make it.
         if broker.block is None and investor.side is None and self.book.has(Feature.LINES):
             broker.block = _total_affirmed(broker)
         if broker.side is None or investor.side is None or investor.block is None:
             return None
-        stated = Decimal(investor.block["quantity"])
+        # A running total is no block while further funds are to follow.
         if awaits_funds(self.book, broker.side, investor.side):
             broker.block = None
-        if broker.block is None and broker.quantity == stated:
-            broker.block, broker.is_implied = imply_block(broker.parts, broker.quantity, investor.block), True
+        self._align_broker_block(broker.side, investor.block)
+        return self._align_investor_block(investor.side, investor.block)
+
+    def _align_broker_block(self, side: TradeSide, investor_block: Values) -> None:
+        """Give the broker the block that its funds imply, with those that are stepped out."""
+        broker = self.broker
+        fills_block = broker.quantity == Decimal(investor_block["quantity"])
+        if broker.block is None and fills_block:
+            broker.block = imply_block(broker.parts, broker.quantity, investor_block)
+            broker.is_implied = True
         elif broker.block and broker.is_overallocated and self.stepped_out:
+            # A block that totals only the funds which this broker settles is not exceeded by the others.
             is_own_total = sum_quantities(broker.parts) == Decimal(broker.block["quantity"])
-            if (is_own_total and broker.quantity == stated) or sends_singly(self.book, broker.side):
+            if (is_own_total and fills_block) or sends_singly(self.book, side):
                 broker.block = resize_block(broker.block, plain(broker.quantity))
+
+    def _align_investor_block(self, side: TradeSide, block: Values) -> Allocated | None:
+        """Size the investor's block for comparison. Return how much is allocated, if more may follow."""
+        broker, investor = self.broker, self.investor
         whole = Decimal(broker.block["quantity"]) if broker.block else broker.quantity
         if not investor.quantity:
             return None
-        if whole != stated:
-            if investor.quantity < whole and not _may_grow(self.book, investor.side):
+        is_short = investor.quantity < whole
+        if whole != Decimal(block["quantity"]):
+            # No fund will follow, so the block is compared as it is stated.
+            if is_short and not _may_grow(self.book, side):
                 return None
-            investor.block = resize_block(investor.block, plain(max(investor.quantity, whole)))
-        return Allocated(quantity=investor.quantity, block=whole) if investor.quantity < whole else None
+            # Missing funds are no difference yet, but an excess stays one.
+            investor.block = resize_block(block, plain(max(investor.quantity, whole)))
+        return Allocated(quantity=investor.quantity, block=whole) if is_short else None
 
     def pair_parts(self) -> list[PartPair]:
         """Pair the broker's parts with the investor's, in the order in which the investor names the funds."""
