@@ -48,24 +48,40 @@ def status_of(result: Result, role: Role, funds: list[FundState], *, whole: bool
         return AnswerStatus.CALCULATED
     if result.change is not None and (status := _of_change(result.change, role)) is not None:
         return status
+    # Only the counterparty has cancelled, so this side's message stands alone again.
     if result.status is TradeStatus.CANCELLED and role is not result.cancelled_by:
         return AnswerStatus.UNMATCHED
     if result.status in (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED, TradeStatus.UNMATCHED):
         return _TRADE_ANSWER[result.status]
-    if whole and result.block.status is ComponentStatus.MISMATCHED:
+    return _of_block(result, funds) if whole else _of_funds(funds)
+
+
+def _of_block(result: Result, funds: list[FundState]) -> AnswerStatus:
+    """Return the status of a message about the block, which is matched only once the trade is agreed."""
+    if result.block.status is ComponentStatus.MISMATCHED:
         return AnswerStatus.MISMATCHED
     statuses = {fund.status for fund in funds}
     if ComponentStatus.MISMATCHED in statuses:
-        is_refused = whole and all(map(_is_refused_with_all, funds))
+        # The rejection of a whole allocation is recorded on each fund, but is about the block.
+        is_refused = all(map(_is_refused_with_all, funds))
         return AnswerStatus.MISMATCHED if is_refused else AnswerStatus.FUNDS_MISMATCHED
-    if whole and result.block.status is ComponentStatus.WITHIN_TOLERANCE:
-        statuses.add(ComponentStatus.WITHIN_TOLERANCE)
-    if whole and result.status is not TradeStatus.MATCH_AGREED:
+    if result.status is not TradeStatus.MATCH_AGREED:
         return _TRADE_ANSWER.get(result.status, AnswerStatus.FUNDS_MISMATCHED)
-    if not whole and not (statuses and all(status.is_matched for status in statuses)):
+    if ComponentStatus.WITHIN_TOLERANCE in statuses | {result.block.status}:
+        return AnswerStatus.WITHIN_TOLERANCE
+    return AnswerStatus.MATCHED
+
+
+def _of_funds(funds: list[FundState]) -> AnswerStatus:
+    """Return the status of a message about some funds, which is that of the worst."""
+    statuses = {fund.status for fund in funds}
+    if ComponentStatus.MISMATCHED in statuses:
+        return AnswerStatus.FUNDS_MISMATCHED
+    if not statuses or not all(status.is_matched for status in statuses):
         return AnswerStatus.PENDING
-    is_equal = ComponentStatus.WITHIN_TOLERANCE not in statuses
-    return AnswerStatus.MATCHED if is_equal else AnswerStatus.WITHIN_TOLERANCE
+    if ComponentStatus.WITHIN_TOLERANCE in statuses:
+        return AnswerStatus.WITHIN_TOLERANCE
+    return AnswerStatus.MATCHED
 
 
 def _is_refused_with_all(fund: FundState) -> bool:

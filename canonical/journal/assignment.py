@@ -132,24 +132,38 @@ class Assignment:
         """Assign the lines that the matching has left open or has dropped."""
         # Equal amounts go first, so that two trades that differ only in their charges keep their own lines.
         for needs_amount in (True, False):
-            for fund in (one for one in present if one.key not in self.backing):
-                lines = (one for one in self._iter_free(fund) if one.ended_by is None)
-                fitting = (one for one in lines if not needs_amount or self.has_amount(one.line, fund))
-                if line := next(fitting, None):
+            for fund in self._iter_unbacked(present):
+                if line := self._find_in_force(fund, needs_amount=needs_amount):
                     self.backing[fund.key] = self._assign([line], fund)
-        self._assign_totals(one for one in present if one.key not in self.backing)
+        self._assign_totals(self._iter_unbacked(present))
 
         # A line whose figures were agreed and then changed has ended by its author's consent.
         for fund, until in former:
-            if not any(self.is_equal(one, fund) for one in self.list_owned(fund)):
-                self._assign([one for one in self._iter_free(fund) if one.entry.position < until][:1], fund)
+            if not any(self.is_equal(stated, fund) for stated in self.list_owned(fund)):
+                earlier = [stated for stated in self._iter_free(fund) if stated.entry.position < until]
+                self._assign(earlier[:1], fund)
         # A withdrawn line speaks against one equal trade, and not against the others.
-        for fund in (one for one in present if one.key not in self.backing):
-            self._assign(list(self._iter_free(fund))[-1:], fund)
-        # A confirmation that only repeats a report's line is no further line.
-        for fund, _ in _iter_funds(dict.fromkeys(one.trade for one in self.lines if one.trade)):
-            if fund.trade.replies:
-                repeats = [one for one in self._iter_free(fund) if one.entry.source in fund.trade.replies]
+        for fund in self._iter_unbacked(present):
+            withdrawn = list(self._iter_free(fund))
+            self._assign(withdrawn[-1:], fund)
+        self._assign_repetitions()
+
+    def _iter_unbacked(self, funds: Iterable[TradeFund]) -> Iterator[TradeFund]:
+        return (fund for fund in funds if fund.key not in self.backing)
+
+    def _find_in_force(self, fund: TradeFund, *, needs_amount: bool) -> StatedLine | None:
+        """Find the first free line with a fund's figures that its author has not ended."""
+        for stated in self._iter_free(fund):
+            if stated.ended_by is None and (not needs_amount or self.has_amount(stated.line, fund)):
+                return stated
+        return None
+
+    def _assign_repetitions(self) -> None:
+        """Assign the confirmations that only repeat a report's line, and so are no further lines."""
+        trades = dict.fromkeys(stated.trade for stated in self.lines if stated.trade)
+        for fund, _ in _iter_funds(trades):
+            if replies := fund.trade.replies:
+                repeats = [stated for stated in self._iter_free(fund) if stated.entry.source in replies]
                 self._assign(repeats, fund)
 
     def _assign_totals(self, funds: Iterable[TradeFund]) -> None:

@@ -22,32 +22,67 @@ class Shortfall(NamedTuple):
 def find_shortfalls(deal: Deal, trade: Trade) -> Iterator[Shortfall]:
     """Yield the changed reports that concern an agreed trade, unless the others cover it."""
     subject = trade.revisions[-1].subject
-    reports = [one for one in deal.reports if one.statement.subject == subject]
-    if all(one.ended_by is None or one.is_apart(trade) for one in reports):
+    reports = [report for report in deal.reports if report.statement.subject == subject]
+    # The broker has changed no report that could be this trade's.
+    if all(report.ended_by is None or report.is_apart(trade) for report in reports):
         return
-    trades = [one for one in deal.trades.values() if one.is_agreed and one.revisions[-1].subject == subject]
+    trades = [
+        other for other in deal.trades.values() if other.is_agreed and other.revisions[-1].subject == subject
+    ]
 
-    is_linked = any(one.is_linked(trade) for one in reports)
-    reports, trades = (_select_linked if is_linked else _select_unlinked)(trade, reports, trades)
+    is_linked = any(report.is_linked(trade) for report in reports)
+    if is_linked:
+        reports, trades = _select_linked(trade, reports, trades)
+    else:
+        reports, trades = _select_unlinked(trade, reports, trades)
+    # A report in force equals the trade.
     if trade not in trades:
         return
-    own, others = total_trade(trade), [total_trade(one) for one in trades if one is not trade]
-    # Once the reports have covered the trade, any later amendment has had the broker's consent.
-    changed_at = max(((one.ended_by or one.entry).position for one in reports), default=0)
-    totals = [_total_revision(one) for one in trade.list_since(changed_at)]
-    versions = [(one, add_lines([one, *others])) for one in totals]
-    absorbed = _list_absorbed(deal.reports)
+    own, versions = total_trade(trade), _list_versions(trade, trades, reports)
 
-    for report in reports:
-        by = report.ended_by
-        if by is None or report.entry.position in absorbed:
-            continue
-        # A block's notice only repeats its executions, so it cannot stand in for one.
-        peers = [one for one in reports if one.statement.is_execution or not report.statement.is_execution]
-        left = [one.line for one in peers if one.ended_by is None]
+    for report, by in _iter_changed(deal, reports):
+        peers = _list_peers(report, reports)
         is_concerned = report.is_linked(trade) if is_linked else _was_booked(report, by, peers, own)
-        if is_concerned and not any(_is_covered(report.line, left, *one) for one in versions):
-            yield Shortfall(report, by, add_lines(left) if left else None)
+        if is_concerned:
+            yield from _check_cover(report, by, peers, versions)
+
+
+def _list_versions(
+    trade: Trade, trades: Sequence[Trade], reports: Sequence[StatedLine]
+) -> list[tuple[Line, Line]]:
+    """List a trade's totals since the reports last changed: each alone, and with the other trades.
+
+    Once the reports have covered one of them, any later amendment has had the broker's consent.
+    """
+    others = [total_trade(other) for other in trades if other is not trade]
+    changed_at = max(((report.ended_by or report.entry).position for report in reports), default=0)
+    totals = [_total_revision(revision) for revision in trade.list_since(changed_at)]
+    return [(own, add_lines([own, *others])) for own in totals]
+
+
+def _iter_changed(deal: Deal, reports: Sequence[StatedLine]) -> Iterator[tuple[StatedLine, Entry]]:
+    """Yield the reports that have ended and do not live on in funds, each with its bust or correction."""
+    absorbed = _list_absorbed(deal.reports)
+    for report in reports:
+        if report.ended_by is not None and report.entry.position not in absorbed:
+            yield report, report.ended_by
+
+
+def _list_peers(changed: StatedLine, reports: Sequence[StatedLine]) -> Sequence[StatedLine]:
+    """List the reports that count together with a changed one."""
+    # A block's notice only repeats its executions, so it cannot stand in for one.
+    if changed.statement.is_execution:
+        return [report for report in reports if report.statement.is_execution]
+    return reports
+
+
+def _check_cover(
+    changed: StatedLine, by: Entry, peers: Sequence[StatedLine], versions: Sequence[tuple[Line, Line]]
+) -> Iterator[Shortfall]:
+    """Yield a changed report's shortfall, unless its peers in force cover a version of the trade."""
+    left = [report.line for report in peers if report.ended_by is None]
+    if not any(_is_covered(changed.line, left, own, booked) for own, booked in versions):
+        yield Shortfall(changed, by, add_lines(left) if left else None)
 
 
 def total_trade(trade: Trade) -> Line:
