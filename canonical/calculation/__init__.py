@@ -9,4 +9,11 @@
     arithmetic       the individual steps, exact
 
 The diagnosis of a difference repeats the individual steps with other rules.
+
+This question has one mechanism. Extend it, and add no second one.
+
+Which tariff applies?
+    `arithmetic.select_tariff` chooses it for each part, with the order format
+    (canonical.contracts.matching.v6.order_formats) of either party. canonical.release.recalculation applies
+    other rules to an agreed trade.
 """

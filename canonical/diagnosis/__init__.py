@@ -2,15 +2,26 @@
 
     diagnosis = diagnose(Sides(broker, investor, funds, rules, remainder))      None where nothing differs
 
-    sides            what the two sides say, as it comes in
-    cause            what a diagnosis says, as data
-    differing        where they differ
-    stating          what is said and not computed: terms, dates, funds, quantities, prices
-    chain            what is computed: gross, commission, consumption tax, fees, accrued interest, net, and
-                     the settlement amount
-    search           how conventions are tried, and which are believed
+In the order of a diagnosis:
+    sides, differing            both sides' statements, and the fields in which they differ
+    stating                     the stated fields: terms, dates, funds, quantities and prices
+    settling, quantity, price   the usual causes for a settlement date, a quantity and a price
+    chain                       the computed fields, step by step
+    search                      how conventions are tried, and which are believed
+    telling, cause              group the funds that have one cause; the diagnosis as data
 
-What a cause is in words is no part of it: english and japanese beside it make them when somebody is told.
+The steps of the chain:
+    gross                       quantity times price
+    charging, implied_rate      the conventions of all charges, and the rate that a charge implies
+    commission, tariffs         the commission, by variants of the tariff
+    consumption_tax             the tax's base, rate and level
+    fees, fee_variants          other fees, by variants of their rules
+    accrued, net, conversion    accrued interest, the net amount and the settlement amount
+
+The wording, which is no part of a diagnosis, and is made when it is reported:
+    phrasebook                  chooses the sentence
+    english, japanese, written  the words of each language, and their shared formatting
+
 The work is bounded: so many funds are looked at (sides.py) and so many conventions tried for a field of a
 side (search.py). The same input gives the same diagnosis everywhere; exchanged sides give the mirrored one.
 """

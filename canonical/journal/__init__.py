@@ -11,4 +11,11 @@ that it has paired, and lets an affirmation prevail. The journal has every messa
     consents    its part about affirmed amendments and rebookings
     reports     its part about execution reports
     differences the figure to show for a conflict
+
+This question has one mechanism. Extend it, and add no second one.
+
+Does a firm's own message contradict an agreed trade?
+    One pure rule (`conflicts`) over the deal's journal (node.core.store.journal_table). The hold
+    (node.pipeline.settlement.conflicts), the answers (node.pipeline.contracts.conflict_answers) and Today
+    (node.reporting.breaks.conflict_items) read it.
 """

@@ -4,6 +4,59 @@ Only the module of the typed command is imported, because importing all takes a 
 
 Exit codes for all commands: 0 done, 1 done with findings that need attention, 2 not done because of a bad
 argument, setting or file, explained in one sentence on standard error. `yakujo run` has two more.
+
+The frame:
+    command_list, command_groups                   the table of commands, and the help of its groups; start
+                                                   here
+    options, host_role                             shared arguments and loaders; the refusal of a command on a
+                                                   standby
+    command_server, served_command,                run read-only commands in copies of a process that has
+    forked_process                                 their code loaded
+    loaded_code, sandbox_view                      detect that this process has other code or files than its
+                                                   client
+    fitted_console, prose, line_wrapping           fit text to the terminal
+    plain_table, progress_bar, market_clock        print tables, progress and times
+
+Setting up a node and a network:
+    init, check, install, run, reload              create, check, install, run and reload a node
+    assemble, sign                                 build and sign the founders' network file
+    invite, votes, members                         invite, admit, remove and list members
+    propose, decisions, governance_submit          start, approve and submit decisions
+    apply, change_review, calendar, securities     `data`: change master data, after showing the effect
+    keys, keys_own, keys_api, page                 keys, grants and API tokens; the page's users
+
+Connecting a firm:
+    client_add, table_interview, client_rehearsal  `client add`, its questions and its rehearsal
+    client_sign, client                            the firm signs, and the provider activates
+    identity, delegate, document, move             `firm`: its identity key, providers and agreements, and its
+                                                   move to another node
+    statement_files, submit, fund_grant            write and submit a firm's signed statements and grants
+    rules, rules_tables, ssi_import                two firms' rules; a file of SSIs
+    map, map_output, map_translation               draft, try and test mappings
+    fix, fix_sessions, fix_learn_output, alliance  FIX sessions; files from SWIFT Alliance
+    practise, replay, shadow, shadow_output        try a client against a practice counterparty, its past
+                                                   messages or another system
+
+The daily work:
+    status, alarm, retry                           the node's health; a test alarm; work that was set aside
+    trades, today, why, trade_texts                `trade list`, `trade breaks` and `trade explain`
+    trace, trace_summary, trace_detail             `trade history`, short and long
+    stats, stats_output, stats_touches             `trade stats`
+    refused, resend                                list a client's rejections; deliver its answers again
+    instructing, cancelled                         `settlement`: stop or resume instructions; record a
+                                                   cancellation
+
+Evidence and repair:
+    prove, verify, verified_terms                  export and check proofs
+    audit, scrub                                   replay the archive; check it for corruption
+    backup, restore, recover, quarantine           take backups, replace a store, recover a node, and end its
+                                                   quarantine
+    standby, relocate, rebuild                     the second host; the ledger's replicas and a new generation
+                                                   of its stream
+    downgrade                                      converts the store for an earlier release
+
+Trials:
+    demo, bench, drill                             a sample day, benchmarks and injected faults
 """
 
 import sys

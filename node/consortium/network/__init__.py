@@ -11,4 +11,10 @@ genesis, and every change is a governance act. A block is validated against the 
 
 A proposal is identified by its digest, so nobody has to keep a file that collects signatures. An act stands
 alone in its block, which keeps its proof short.
+
+This question has one mechanism. Extend it, and add no second one.
+
+Who counts towards a majority, and who runs a node?
+    The network's `members` count (`network_file`); its `nodes` also include added ones. The state
+    (node.consortium.network_state.state) has `provider_of`.
 """

@@ -10,4 +10,10 @@ case_trades   builds made-up trades in the firm's markets
 cases         plays the go-live cases, and the styles of a counterparty
 rehearse      the whole rehearsal, with the terms that it proposes
 report_files  the printable report, and its summary for the activation
+
+This question has one mechanism. Extend it, and add no second one.
+
+Is a new firm ready, and on which terms?
+    The rehearsal runs its samples. node.operations.enrolment.terms puts the proposed cures into both signing
+    requests.
 """

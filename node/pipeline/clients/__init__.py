@@ -1,13 +1,34 @@
 """Clients: their settings and mappings, parsing of their messages, read permissions and rejections.
 
-client, canonical_client          a client with its format and mappings, or one that needs none
-table_client                      a client that sends tables in its own layout
-settings_files, exposed_clients   clients' configuration files; clients that strangers could log on as
-links                             the transports that carry clients' bytes
-message_parser                    bytes to messages
-native_fields                     finds the native field behind a canonical one
-permissions                       who may read which data of an institution
-trust_bank                        what a trust bank may send
-direct_replies                    builds rejections
-orders                            rejects orders
+The clients of a node:
+    client, canonical_client          a client with its format and mappings, or one that needs none
+    table_client                      a client that sends tables in its own layout
+    staff, action_origins             a firm's staff as a virtual client, and the origins of their messages
+    served_clients                    all clients, in a form for worker processes
+    links                             the transports that carry clients' bytes
+    settings_files, exposed_clients   clients' configuration files; clients that strangers could log on as
+    settings_digests, header_bics,    compare two hosts' settings; check written BICs; load OpenPGP keys
+    keyrings
+
+Reading a message:
+    network_reports                   authenticates files from SWIFT Alliance, and picks out the network's
+                                      reports
+    message_parser                    bytes to messages
+    statement_lines, open_orders      the lines of a custodian's statement; the order format of an unfinished
+                                      order
+    fingerprints                      identify a message as it was sent, to recognise its resend
+
+Rejecting a message:
+    own_parties, departed_firms       a message for another firm; a counterparty that has left
+    trust_bank                        what a trust bank may send
+    orders                            rejects orders
+    direct_replies                    builds rejections
+    native_fields                     finds the native field behind a canonical one
+    rejected_outlines, rejection_log  record a rejected message's readable values, and the rejection
+
+A firm's files and users:
+    stored_upload, table_answers,     its uploads, its answers about its link's files, and its blotters
+    blotter_folder
+    people_records, people_changes    the ledger's records about its users, and the state of each change
+    permissions                       who may read which data of an institution
 """

@@ -1,21 +1,35 @@
 """Run the matching versions ("contracts") of canonical/contracts on clients' submissions.
 
-matcher                           validates submissions and passes them to the matching version
-submissions                       stores submissions and their outcomes
-finality, attestation             hold a result back until both parties' nodes have signed the same
-late_cancellations                answers the cancellation of a cancelled trade as done
-outcome_reporter, late_outcomes   queue the answers, copies and instructions for a result; update late ones
-attester                          signs this node's results for the parties that it acts for
-entry_judgements                  preserves the status of trades that depended on a destroyed day
-copies                            decides which counterparty messages each party may see
-advice                            adds advice to answers: the likely trade, or what to send instead
-resend_answer                     answers a resent message with its current status
-open_change, in_force             pending changes of agreed trades; messages that are in force
-versions, identity                the matching version for an entry; the digest that identifies it
-deferral, matching_status         entries that wait for a missing matching version, or behind a failed entry
-colliding_ids                     keeps apart two relationships' halves that have the same id
-records                           the state of all trades
-determinism                       checks that a matching version gives the same results at every node
+Choosing the version:
+    versions, identity               the matching version for an entry; the digest that identifies it
+    determinism                      checks that a matching version gives the same results at every node
+    deferral, matching_status        entries that wait for a missing matching version, or behind a failed
+                                     entry
+
+Matching:
+    matcher                          validates submissions and passes them to the matching version
+    records                          the state of all trades
+    colliding_ids                    keeps apart two relationships' halves that have the same id
+    submissions                      stores submissions and their outcomes
+    agreed_records                   the agreed record that is stored with a result
+    entry_judgements                 preserves the status of trades that depended on a destroyed day
+
+Making a result final:
+    attester                         signs this node's results for the parties that it acts for
+    finality, attestation            hold a result back until both parties' nodes have signed the same
+
+Reporting it:
+    outcome_reporter, late_outcomes  queue the answers, copies and instructions for a result; update late ones
+    open_change, in_force            pending changes of agreed trades; messages that are in force
+    conflict_answers                 corrects answers that the matching's status alone would make untrue
+    late_cancellations               answers the cancellation of a cancelled trade as done
+    advice                           adds advice to answers: the likely trade, or what to send instead
+    ambiguous_matches,               advice for a trade that fits several, or may be meant as a correction
+    likely_corrections
+    copies                           decides which counterparty messages each party may see
+    rebooked_copies                  copies a rebooking as a correction
+    resend_answer                    answers a resent message with its current status
+    rejected_resends                 writes anew what a client has rejected
 
 A FIX allocation report is both a notice and a confirmation, and its sender takes "accepted" to cover both. So
 one raw message is one entry. With smaller entries a crash could leave half of it; with larger ones a bad row

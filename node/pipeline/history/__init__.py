@@ -1,20 +1,43 @@
 """Queries on earlier messages and their results.
 
-message_state               each client message's sender and state: pending, on the ledger, or answered
+A message and its state:
+    message_state           each client message's sender and state: pending, on the ledger, or answered
                             locally
-references                  resolves a reference to the state and the successor of its message
-trade_outline               the readable values of a message, by which its trade is recognised
-same_trade                  whether a later message states the trade of a rejected or waiting one
-after_restore               which deliveries a restored node repeats
-index_by_reference          an institution's earlier submissions, by reference
-pending_submissions         submissions that wait in the outbox, by reference or link
-sides                       the matching state of each side of a trade
-trade_results               a trade's results, and the one that gives its current state
-cancelled_trades            a cancelled trade's last statements
-delayed_corrections         corrections that an unknown code has delayed, until they are decided
-generations                 UTIs and instruction references after the ledger was rebuilt
-short_references            resolves short aliases of long references
-withdrawal_copies           the references of the cancellations with which copies of replacements begin
-partial_messages            messages that cover only some funds of a trade
-find_earlier_fund_message   earlier messages that already cover a fund
+    received_messages,      recognise a resend by its fingerprint, also after its day was destroyed
+    destroyed_messages
+    waiting_messages        messages that wait for an unknown code
+    delayed_corrections     corrections that an unknown code has delayed, until they are decided
+    trade_outline           the readable values of a message, by which its trade is recognised
+    same_trade              whether a later message states the trade of a rejected or waiting one
+    pending_submissions     submissions that wait in the outbox, by reference or link
+
+References:
+    references              resolves a reference to the state and the successor of its message
+    by_reference, versions  a firm's earlier submissions by reference; the versions of one trade
+    own_references          a party's own reference for a trade
+    short_references        resolves short aliases of long references
+    withdrawal_copies       the references of the cancellations with which copies of replacements begin
+    generated_references    the references of confirmations that a node writes for a trust bank
+
+Trades:
+    sides                   the matching state of each side of a trade
+    partial_messages        messages that cover only some funds of a trade
+    earlier_fund_messages   earlier messages that already cover a fund
+    trade_results           a trade's results, and the one that gives its current state
+    agreed_trades, drafts   the agreed records, and the firms' pending changes to them
+    cancelled_trades        a cancelled trade's last statements
+
+After a restore:
+    after_restore           which deliveries a restored node repeats
+    client_starts           the ledger position at which each client was added
+    generations             UTIs and instruction references after the ledger was rebuilt
+
+Each of these questions has one mechanism. Extend it, and add no second one.
+
+Which message does a reference name?
+    `references` resolves it, and the table in node.pipeline.inbound.decisions says what follows.
+Has a rejected or waiting trade been sent again?
+    `same_trade` compares its outline (`trade_outline`) with a later message.
+    node.reporting.breaks.resubmissions ends one queue item for each resend, and
+    node.pipeline.inbound.unknown_codes.restatements keeps a new code from booking both.
 """

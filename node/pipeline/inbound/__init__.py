@@ -1,18 +1,47 @@
 """Inbound client messages: received, assembled, parsed, rewritten, and then submitted or rejected.
 
-intake           takes stored bytes to the outbox or to a rejection
-turns            chooses whose messages are read next; backlog says whose are still unread
-awaited_grants   says whose messages stay unread until a new node has the firm's SSIs
-processor        stores parsed messages; failed_messages sets aside those that raise an exception
-parse_worker     parses in a separate process; parse_worker_proxy calls it; see also fast_path
-long_arrivals    arrivals with many messages, a slice in each turn
-large_files      files with very many rows, a section at a time
-decisions        what a new message, resend, replacement or cancellation does in each state
-resends          recognises and answers resent messages, before all other steps
-replayed_messages  holds what a link replays after a recovery, if its first verdict is lost
-part_assembly    assembles trades that arrive as several messages; multipart tracks their parts
-single_funds     parts that replace or add one fund; part_records and part_replies serve the assembly
-unknown_codes    messages that wait for an unknown fund or security
-steps            rewrites that interpret a message in the light of earlier ones
-client_changes   adds, changes and removes clients while the node runs
+Receiving:
+    decrypting_intake                 decrypts and verifies OpenPGP files, and unpacks zip files
+    shared_link                       routes the messages of a custodian that serves several firms
+    large_files                       files with very many rows, a section at a time
+    intake                            takes stored bytes to the outbox or to a rejection
+    client_changes                    adds, changes and removes clients while the node runs
+
+Parsing:
+    turns, backlog                    whose messages are read next, and whose are still unread
+    awaited_grants                    says whose messages stay unread until a new node has the firm's SSIs
+    parse_worker, parse_worker_proxy  the process that parses, and its caller
+    fast_path                         messages that reach the ledger unchanged
+    long_arrivals                     arrivals with many messages, a slice in each turn
+
+Deciding and storing:
+    processor                         stores parsed messages
+    resends                           recognises and answers resent messages, before all other steps
+    replayed_messages                 holds what a link replays after a recovery, if its first verdict is lost
+    destroyed_resends                 holds a resend whose first verdict was destroyed with its day
+    decisions                         what a new message, resend, replacement or cancellation does in each
+                                      state
+    part_assembly, multipart          assemble trades that arrive as several messages, and track their parts
+    part_records, part_replies        the assembly's records, and its replies to single parts
+    single_funds                      parts that replace or add one fund
+    stored_sources                    gives a table's trades the sources under which the store knows them
+    keyed_changes, stopped_rows       apply rows that have keys, or say which of them are stopped
+    steps                             rewrites that interpret a message in the light of earlier ones
+
+Messages that have stopped:
+    unknown_codes                     messages that wait for an unknown fund or security
+    failed_messages                   sets aside those that raise an exception, and reads stopped ones again
+    restated_deals                    what the firm has stated since, which a second reading could double
+
+Each of these questions has one mechanism. Extend it, and add no second one.
+
+Which firm is a shared custodian's message for?
+    One file loads as a client for each firm. `shared_link` routes each message before it is stored, and the
+    link keeps the rest.
+Whose work comes next?
+    `turns` chooses the arrivals and node.pipeline.publishing.block_shares the outbox's rows, by the estimates
+    in node.pipeline.publishing.workload.
+What has a firm sent that matching has not seen?
+    Its `backlog`, for breaks and reminders. node.web.action_handlers.earlier_messages says which
+    actions wait for it.
 """

@@ -21,4 +21,10 @@ one preview at a time, and nothing else meanwhile. It makes none while over 200 
   the second of two possible duplicates is held. It skips a trade whose effect changes with the ticks. A trade
   is not ticked if the counterparty's figures break the rules, or if the action changes a fund that has
   settled, even in part.
+
+This question has one mechanism. Extend it, and add no second one.
+
+What would an action do?
+    `dry_run` runs the pipeline and rolls back; node.web.action_handlers.previews repeats it at the
+    click.
 """

@@ -12,4 +12,11 @@ replication          on the active host: copies arrivals, deliveries' state and 
 standby_updates      on the standby, and in a recovery: applies those copies
 recovery_state       whether a recovery is in progress, and whether its records are complete
 replicated_files     finds and writes the changes of files
+
+Each of these questions has one mechanism. Extend it, and add no second one.
+
+What had a lost host told its clients?
+    `replication` records it on the ledger, and `standby_updates` applies it on a standby and in a recovery.
+Do other members understand a record?
+    They announce `capabilities`.
 """

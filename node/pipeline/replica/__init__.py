@@ -15,4 +15,10 @@ recovery_end                            ends a recovery as a takeover
 assembly                                wires these together, for a node and for audits
 divergence                              finds where another node's ledger begins to differ
 reminders                               submits reminders when a deadline has passed
+
+This question has one mechanism. Extend it, and add no second one.
+
+What goes with a destroyed day?
+    `day_shredder` purges its trades, `destroyed_arrivals` the firm's other messages, and
+    node.daemon.day_cleanup its files.
 """

@@ -11,4 +11,9 @@ shares          how far the sides' funds cover the block
 pairing         why a side is unpaired: near matches, corrections and duplicates
 waiting_corrections  the unknown codes that delay a trade's corrections
 dry_run         runs the matching on the state, and stores nothing
+
+This question has one mechanism. Extend it, and add no second one.
+
+What is a trade's state?
+    `trade_summary` reads it. node.reporting.breaks.outcome adds its verdict, and which instructions are live.
 """

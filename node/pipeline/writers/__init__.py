@@ -8,4 +8,9 @@ native_copies, native_settlement         adjust a copy to its standard, and add 
 firm_names                               names a guest by its name or its sponsor's code
 client_dialect                           gives answers and copies the client's own codes and statuses
 answer_prices                            gives prices the client's own unit
+
+This question has one mechanism. Extend it, and add no second one.
+
+Which codes does a client read?
+    `client_dialect` chooses them.
 """

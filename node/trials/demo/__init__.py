@@ -5,6 +5,35 @@
 Nothing is mocked: three daemons with a nats-server each, quickfix on both ends of each FIX session, files in
 folders, an MQTT broker. The messages and their expected answers are generated in advance from a seed. A trust
 bank receives drop copies. Earlier days are played first, with the daemons' clock set back.
+
+The scenario:
+    market, instruments, dates, english_names  firms, funds, securities and business days
+    random_trades, figures                     each side's figures, and their expected differences
+    stories, faults                            what both sides send and expect; the injected errors
+    scenario, scenario_builder                 the whole day as data, and its generation
+    earlier_days, colleagues,                  the script of earlier days, with users' actions and custodians'
+    custodian_reports                          reports
+
+The firms' systems:
+    native_messages                            writes a side's figures in its firm's format
+    fix_messages, mt_messages, iso_messages    the standard formats
+    csv_messages, fixed_width_messages,        the other formats
+    json_messages
+    clients, api_client, mqtt_client,          clients on FIX, folders, the API, MQTT and SFTP
+    sftp_client
+    guest, custodians                          the broker's guest; the custodians, with the checks of their
+                                               instructions
+
+The run:
+    runner                                     starts, plays and stops everything; start here
+    program, provider_setup, providers         each provider's executable, folder and daemon
+    replay                                     plays the earlier days
+    stall_watch, errors                        abort a run that makes no progress
+
+The checks:
+    answers, answer_checker, drop_copies       parse what clients receive, and compare it with the scenario
+    ledger_view, secrecy                       compare the nodes' stores; search a disk for others' plaintext
+    report, tables                             the final report, and its display
 """
 
 import asyncio

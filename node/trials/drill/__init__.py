@@ -3,6 +3,33 @@
     report = run_drill(DrillOptions("kills", seed=7))
 
 Each drill starts three service providers as the demo does, with real daemons, nats-servers and FIX engines.
+
+The frame:
+    network, trade_lifecycle                  the providers, and firms that agree, amend and cancel trades
+    nats_access, namespaces, rabbitmq         direct access to a nats-server; simulated hosts; a local AMQP
+                                              broker
+    invariants, custodian_files               check the stores and the custodians' files afterwards
+    phases, report                            latencies by phase, and the report
+
+Processes and connections fail:
+    kills, pauses, partitions                 processes are killed or paused, or hosts are cut off
+    custodians                                each instruction must arrive once despite kills
+    catch_up, waits, two_providers            a node is down: it catches up, results become provisional, or a
+                                              firm changes provider
+    failover, failover_hosts, failover_peers  a standby takes over from a destroyed host
+
+Storage fails:
+    bit_flip, disk_space, stores              a flipped bit, a full disk, and a damaged or lost store
+    recoveries, recovery_network, incidents   one disaster recovery after another
+
+A member misbehaves:
+    clock, contracts, malice                  a wrong clock, a differing result, and malicious blocks
+    secret                                    a provider that serves neither side must have none of a trade's
+                                              data
+
+Upgrades under load:
+    upgrade                                   to the next matching version
+    program_upgrade, release_setup            from another release, and back
 """
 
 from collections.abc import Awaitable, Callable

@@ -1,6 +1,31 @@
 """The node's HTTP API: clients submit messages, fetch their answers and run queries.
 
-`service` runs the server, `routes` has the read endpoints, and `document` describes all as OpenAPI.
+The server:
+    service, routes                              run the server; list all operations, with the handlers of
+                                                 those that only read
+    operation, parameters                        declare an operation and its parameters
+    document, schemas, reference_page            describe all as OpenAPI, and as a web page
+    query_slots, query_runner                    give clients' queries fair turns, off the event loop
+    query_worker, processes                      run a query with a time limit, in a thread or a process
+
+Messages and trades:
+    mailbox, submissions, events                 take submissions, report their state, and deliver or stream
+                                                 answers
+    trades, trade_models, third_party_trades     trades as the parties and third parties see them
+    today, trade_explanation                     a day's open trades; the explanation of one
+    actions, bulk_actions, notes                 act on one trade or many, and write notes
+
+The work queue, which the page and commands share:
+    work_queue, queue_sources                    assemble it from the table of its sources
+    queue_approvals, queue_rules, queue_uploads  items for approvals, rule changes and unsent uploads
+    queue_notes                                  the items' reminders and assignees
+    cure_offers, data_offers                     offer each cause's cure once
+
+A firm's data and reports:
+    funds, guests, people, rules                 its funds, guests, users and agreed rules
+    ssis, ssi_review                             its SSIs, and the effect of a change
+    statistics, touches                          scorecards, and the straight-through rate
+    exports, audit                               exports for fund accounting; the audit trail
 
 The API is a link like any other. Canonical messages take the same route and durable queue as files, so they
 need neither a mapping nor an endpoint for each step. A submission is parsed twice: a rejection is returned at

@@ -1,25 +1,52 @@
 """The code of matching/6 and later versions, whose guarantees are in docs/auditors/matching.md.
 
-The modules, in the order of an entry:
+An entry arrives:
+    contract, context                   the entry point; the entry's market, clock and rules
+    admission, needless                 who may send what; messages about ended ones
+    processing, effects                 apply each message, and collect what it has done
+    responses, acceptance, lapses       affirmations and rejections; a broker's acceptance as its
+                                        confirmation; responses that are overtaken
+    reminders, rematch, erasure         a deadline; newly signed rules; destroyed messages
 
-    contract, admission, needless        the entry points; who may send what; messages about ended ones
-    processing, effects, lapses          the effect of each message
-    drafts, draft_claims, attribution    which messages ask to change an agreed trade
-    draft_trial, draft_outcomes, twins   what both firms' drafts make of it
-    changes, consent, supersession       carrying a change out; the statement that a consent makes
-    grouping, pairing, single_funds      which messages make one side, and which sides make one trade
-    lines, line_singles, affirmed        regrouping open sides by their equal lines
-    executions, orders, booking          execution reports: of several orders, and as they are booked
-    order_totals, order_changes          an order's blocks against its report; later reports
-    trade, calculation                   the trade as derived from both sides; the shared calculation
-    comparison, fields, details          statuses and differences
-    record, consistency, revisions       the agreed record, its invariants, and the trust bank's affirmation
-    results, disclosure                  what the parties are sent
-    reminders, rematch                   the entries that a node submits: at a deadline, and for new rules
+Its statements join a side:
+    grouping, references                find the side, also after a replacement
+    single_funds, attribution           build blocks from messages about one fund; find the trade of each
+    repetition                          counts a fund once that a broker confirms twice
 
-All of them use `lifecycle` (the transition table) and the state: `book`, `side`, `statement`, `draft`,
-`links` and `figures`. Only `storage` imports versions 1 to 5. `features` lists where the versions differ,
-and the folder `earlier` has what only 6 and 7 run.
+Sides become a trade:
+    pairing                             pairs by reference, else by economics
+    lines, line_sets, line_index,       regroup open sides by their equal lines
+    line_singles
+    affirmed, running_totals            confirmations that are affirmed singly, without an allocation
+
+Execution reports:
+    executions, booking, orders         read them, as they are booked, and of several orders
+    order_totals, order_shares,         an order's blocks against its report; each block's share; blocks that
+    unnamed_blocks                      name no order
+    order_changes, released_reports     later reports; those of a cancelled trade
+
+An agreed trade changes:
+    drafts, draft_claims, pending       which messages ask to change it
+    draft_trial, draft_outcomes, twins  what both firms' drafts make of it, also among equal trades
+    changes, single_changes             carry a change out, also of a single fund
+    consent, implied_consent            the statement that a consent makes, and the report that it covers
+    restatement, supersession           messages that only restate a consent, or that change it
+    kept_rules                          moves the trade to corrected rules
+
+The trade is compared and reported:
+    parts, trade                        derive each side's parts, and the trade from both sides
+    calculation, order_formats          the shared calculation, and each part's order format for its tariff
+    comparison, fields, details         statuses and differences
+    record, consistency, revisions      the agreed record, its invariants, and when it gets a new revision
+    trust_bank                          the trust bank's affirmation
+    results, disclosure                 what the parties are sent, and which amounts are withheld
+
+All steps use:
+    lifecycle                           the transition table
+    book, side, statement, draft,       the state
+    links, figures
+    storage                             its stored form; no other module imports versions 1 to 5
+    features, earlier                   where the versions differ; what only 6 and 7 run
 
 Each module's docstring specifies its decisions under matching/8, in these words:
 
@@ -32,4 +59,12 @@ Each module's docstring specifies its decisions under matching/8, in these words
     notice            the broker's statement of the block
     report            an execution report (FIX 8, AE), or an allocation report with all funds (FIX AS)
     draft             a party's pending requests about an agreed trade
+
+Each of these questions has one mechanism. Extend it, and add no second one.
+
+Do an order's blocks fit its execution report?
+    `order_totals` compares them, and gives each its share.
+Which changes to an agreed trade are pending?
+    Each firm's draft. One table (`draft_outcomes`) decides what becomes of both, and
+    node.pipeline.history.drafts reads them for the node.
 """

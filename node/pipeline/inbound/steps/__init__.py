@@ -1,20 +1,40 @@
 """Rewrites that interpret a client's message in the light of earlier messages.
 
-rewrites                  runs all rewrites in order
-link_changes              applies the rows of a client's table to the trades that it sent before
-repeated_amendments       recognises an outdated amendment from the ledger
-counterparty              finds the counterparty of a message that names none
-own_fund                  resolves an asset manager's own name for a fund
-block_names               links blocks that both parties name alike; detects funds added to an allocation
-block_totals              sums funds that are confirmed one by one without a total
-implied_block             derives the block of a broker that sends no execution notice
-part_answers              reads the answer to one fund's copy of a change request as the answer to it
-withdrawal_answers        reads the answer to the cancellation with which the copy of a replacement begins
-affirmable                resolves the lines that a trust bank affirms; rejects a consent that leaves none
-consent                   combines fund-by-fund consent to a change
-agreed_block              restates the block along with a consent
-correction_blockers       explains why a message cannot be corrected now, and what to do first
-correction                corrections of rejected messages, or of one fund of a message
-earlier_names             keeps a replaced message's references that the counterparty still uses
-cumulative_reports        cumulative execution reports, each replacing the previous one
+Start here:
+    rewrites                runs all rewrites in order
+
+Trades that were sent before:
+    link_changes            applies the rows of a client's table to the trades that it sent before
+    reuploads               submits a trade that comes again under its reference as its next version
+    repeated_amendments     recognises an outdated amendment from the ledger
+    repeated_confirmation   rejects a confirmation that repeats an agreed fund with another settlement date
+
+Parties and blocks:
+    counterparty            finds the counterparty of a message that names none
+    own_fund                resolves an asset manager's own name for a fund
+    block_names             links blocks that both parties name alike; detects funds added to an allocation
+    unnamed_advice          keeps an advice that names no block with the confirmations that name one
+    block_totals            sums funds that are confirmed one by one without a total
+    implied_block           derives the block of a broker that sends no execution notice
+
+Affirmations and consents:
+    part_answers            reads the answer to one fund's copy of a change request as the answer to it
+    withdrawal_answers      reads the answer to the cancellation with which the copy of a replacement begins
+    affirmable              resolves the lines that a trust bank affirms; rejects a consent that leaves none
+    consent                 combines fund-by-fund consent to a change
+    agreed_block            restates the block along with a consent
+    acceptances             marks whether an affirmation or consent is a decision
+
+Corrections and later reports:
+    correction_blockers     explains why a message cannot be corrected now, and what to do first
+    correction              corrections of rejected messages, or of one fund of a message
+    cancelled_corrections   reads the cancellation of a correction as the sender's format means it
+    earlier_names           keeps a replaced message's references that the counterparty still uses
+    cumulative_reports      cumulative execution reports, each replacing the previous one
+    earlier_formats         takes the order format from an order's earlier reports
+
+Settlement details:
+    stated_places           tells the counterparty's place of settlement from the sender's
+    ssi_defaults,           fill in details from the sender's SSIs; mark those that contradict them
+    unapproved_details
 """
