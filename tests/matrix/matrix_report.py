@@ -15,6 +15,7 @@ KNOWN_FILE = Path(__file__).with_name("known_cells.toml")
 KNOWN_HEADER = """\
 # The cells in which a sound trade needs a person, by verdict and cause. `scripts/matrix --write-known`
 # rewrites this file, and keeps each group's `note`. It lists no cell with wrong money or a silent fault.
+# Each note says why, and begins with "By design: " or "Open gap: ". The notes are model-written.
 """
 HARMLESS = ("holds", "queued", "missing")
 CAUSE_CHARACTERS = 90

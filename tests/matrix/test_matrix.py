@@ -1,11 +1,12 @@
 """Firms of all house styles trade with each other. `scripts/matrix` plays single cells."""
 
+import tomllib
 from dataclasses import replace
 
 import pytest
 from matrix_firms import list_pairs
 from matrix_player import play_cells
-from matrix_report import Outcome, format_report, list_surprises, list_unsafe, write_known
+from matrix_report import KNOWN_FILE, Outcome, format_report, list_surprises, list_unsafe, write_known
 from matrix_styles import choose_few, list_added, list_shared, parse_cell
 
 # Each firm's set-up takes as long as twenty cells, so the gate has two providers for only some firms.
@@ -40,6 +41,12 @@ def test_a_seeded_part_at_two_providers():
 @pytest.mark.parametrize("list_cells", [list_shared, list_added], ids=["shared", "added"])
 def test_every_triple(list_cells):
     check_cells(list_cells())
+
+
+def test_each_known_group_says_why_it_needs_a_person():
+    groups = tomllib.loads(KNOWN_FILE.read_text(encoding="utf-8"))["group"]
+    openings = ("By design: ", "Open gap: ")
+    assert [group["cause"] for group in groups if not group.get("note", "").startswith(openings)] == []
 
 
 def build_outcome(cell, verdict):
