@@ -1,6 +1,6 @@
 """Identify unlabelled numeric columns and their notation by how they add up to the net amount."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from itertools import permutations
 from typing import Final
@@ -59,29 +59,57 @@ def prove_amount_columns(
     free: Sequence[SampleColumn], read: Sequence[tuple[str, SampleColumn]]
 ) -> dict[str, str]:
     """Return the meanings, by place, that the sums of all rows give columns such as "Amount" and "Fees"."""
-    found, proved = dict(read), dict[str, str]()
-    free = [one for one in free if any(parse_numbers(one))]
-    totals = [one for one in free if _has_only(one, f"{AMOUNT_WORDS} local")]
-    parts = [
-        (to, one)
-        for to, words in _VAGUE.items()
-        for one in free
-        if one not in totals and _has_only(one, words) and (to == _OTHER_FEE or to not in found)
-    ]
-    has_charges = any(to in CHARGES for to, _ in (*read, *parts))
+    found = dict(read)
+    filled = [column for column in free if any(parse_numbers(column))]
+    totals = [column for column in filled if _has_only(column, f"{AMOUNT_WORDS} local")]
+    parts = list(_iter_supposed_parts([column for column in filled if column not in totals], found))
+    proved_totals = _prove_totals(totals, read, parts)
+    found |= proved_totals
+    proved = {column.place: meaning for meaning, column in proved_totals.items()}
+    # Only a net amount that adds up with all the supposed parts proves them.
+    if NET not in found or not _is_balanced([*read, *parts, (NET, found[NET])], NET):
+        return proved
+    has_commission = COMMISSION in found or COMMISSION in dict(parts)
+    for meaning, column in parts:
+        may_be_commission = meaning == _OTHER_FEE and not has_commission
+        if not may_be_commission:
+            proved[column.place] = meaning
+    return proved
+
+
+def _iter_supposed_parts(
+    free: Sequence[SampleColumn], found: Mapping[str, SampleColumn]
+) -> Iterator[tuple[str, SampleColumn]]:
+    """Yield the columns whose vague headings suggest a charge or interest, each with that meaning."""
+    for meaning, words in _VAGUE.items():
+        # A table has one commission and one accrued interest, but any number of fees.
+        if meaning == _OTHER_FEE or meaning not in found:
+            yield from ((meaning, column) for column in free if _has_only(column, words))
+
+
+def _prove_totals(
+    totals: Sequence[SampleColumn],
+    read: Sequence[tuple[str, SampleColumn]],
+    parts: Sequence[tuple[str, SampleColumn]],
+) -> dict[str, SampleColumn]:
+    """Find the gross and the net amount among columns such as "Amount", unless they are read already."""
+    proved = dict[str, SampleColumn]()
+    figures = [*read, *parts]
+    has_charges = any(meaning in CHARGES for meaning, _ in figures)
     for column in totals:
-        fitting = {to for to in (GROSS, NET) if _is_balanced([*read, *parts, (to, column)], to)}
+        fitting = {
+            meaning for meaning in (GROSS, NET) if _is_balanced([*figures, (meaning, column)], meaning)
+        }
         if not fitting and _is_balanced([*read, (NET, column)], NET):
             fitting = {NET}  # the unread fees are part of the commission
-        if GROSS in fitting and GROSS in proved.values():
+        if GROSS in fitting and GROSS in proved:
             continue  # it may be the gross amount again, in the account's currency
-        fitting -= found.keys()
-        if len(fitting) == 1 or (fitting and not has_charges):
-            proved[column.place] = to = GROSS if GROSS in fitting else NET
-            found[to] = column
-    if NET in found and _is_balanced([*read, *parts, (NET, found[NET])], NET):
-        has_commission = COMMISSION in found or COMMISSION in dict(parts)  # else a fee may be the commission
-        proved |= {one.place: to for to, one in parts if to != _OTHER_FEE or has_commission}
+        fitting -= {*dict(read), *proved}
+        if len(fitting) == 1:
+            proved[fitting.pop()] = column
+        elif fitting and not has_charges:
+            # Both fit. With a column of charges that would prove neither: a later file may fill it.
+            proved[GROSS] = column
     return proved
 
 

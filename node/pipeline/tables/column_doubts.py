@@ -108,27 +108,41 @@ def find_column_doubts(
     columns: Sequence[SampleColumn], meanings: Mapping[str, str], is_fund: Callable[[str], object]
 ) -> dict[str, str]:
     """Return the reason for each column that a person must assign, by place. meanings: by place too."""
-    filled = [one for one in columns if not all(map(is_blank, one.values))]
-    unread = [one for one in filled if meanings.get(one.place, IGNORED) == IGNORED]
-    read = [(_get_family(meanings[one.place]), one) for one in filled if one not in unread]
-    doubts = {
-        one.place: f"may state {topic}, and is not read"
-        for one in unread
-        if (topic := _find_topic(one, read, is_fund))
-    }
+    filled = [column for column in columns if not all(map(is_blank, column.values))]
+    unread = [column for column in filled if meanings.get(column.place, IGNORED) == IGNORED]
+    read = [(_get_family(meanings[column.place]), column) for column in filled if column not in unread]
+    doubts = dict[str, str]()
+    for column in unread:
+        if topic := _find_topic(column, read, is_fund):
+            doubts[column.place] = f"may state {topic}, and is not read"
     for family, column in read:
-        others = (to for to, one in read if one is not column)
-        is_alone = not any(to == family or (family, to) == (SECURITY, SECURITY_NAME) for to in others)
-        words = list_qualifiers(column.name, family)
-        is_opaque = words == expand_words(column.name)
-        if words and not (is_opaque and is_alone and family in _LOOKED_UP):
+        if rivals := list(_list_rivals(column, family, unread)):
+            doubts[column.place] = f"is read as {family}, but '{rivals[-1].name}' says otherwise"
+        elif _may_be_running_total(column, family, filled):
+            doubts[column.place] = "may be a running total, so that an order's fills would count twice"
+        elif words := _list_doubtful_words(column, family, read):
             doubts[column.place] = f"is read as {family}, but '{' '.join(words)}' may make it something else"
-        if family.endswith("quantity") and has_word(column.name, _RUNNING_WORDS):
-            if any(has_word(one.name, _FILL_WORDS) for one in filled):
-                doubts[column.place] = "may be a running total, so that an order's fills would count twice"
-        for rival in _list_rivals(column, family, unread):
-            doubts[column.place] = f"is read as {family}, but '{rival.name}' says otherwise"
     return doubts
+
+
+def _may_be_running_total(column: SampleColumn, family: str, filled: Sequence[SampleColumn]) -> bool:
+    """Tell whether a quantity such as CumQty stands in a table that seems to have a row for each fill."""
+    is_cumulative = family.endswith("quantity") and has_word(column.name, _RUNNING_WORDS)
+    return is_cumulative and any(has_word(other.name, _FILL_WORDS) for other in filled)
+
+
+def _list_doubtful_words(
+    column: SampleColumn, family: str, read: Sequence[tuple[str, SampleColumn]]
+) -> list[str]:
+    """List the words of a read column's heading that may give it another meaning."""
+    words = list_qualifiers(column.name, family)
+    alike = (SECURITY, SECURITY_NAME) if family == SECURITY else (family,)
+    is_alone = not any(meaning in alike for meaning, other in read if other is not column)
+    is_opaque = words == expand_words(column.name)
+    # A wholly unknown heading is no doubt about the only column of its kind, if its values are looked up.
+    if is_opaque and is_alone and family in _LOOKED_UP:
+        return []
+    return words
 
 
 def _get_family(meaning: str) -> str:
@@ -161,40 +175,69 @@ def _list_rivals(column: SampleColumn, family: str, unread: Sequence[SampleColum
 def _find_topic(
     column: SampleColumn, read: Sequence[tuple[str, SampleColumn]], is_fund: Callable[[str], object]
 ) -> str:
-    """Return what an unread column may say about its trade; empty if nothing."""
-    values = {one for one in column.values if not is_blank(one) and not _NO.fullmatch(one)}
-    if not values or has_word(column.name, PEOPLE) or any(_repeats(column, one) for _, one in read):
+    """Return the first thing that an unread column may say about its trade; empty if nothing."""
+    values = {text for text in column.values if not is_blank(text) and not _NO.fullmatch(text)}
+    # Denials, people's names and a copy of a read column say nothing new.
+    if not values or has_word(column.name, PEOPLE) or any(_repeats(column, other) for _, other in read):
         return ""
-    families = {to for to, _ in read}
-    has_isin = any(to == SECURITY and all(map(is_isin, one.values)) for to, one in read)
-    is_placed = (has_isin and CURRENCY in families) or any(
-        to == MARKET and all(map(list_countries, one.values)) for to, one in read
-    )
-    names_market = has_word(column.name, _MARKET_WORDS) and not _mostly(column, is_number)
-    names_code = _get_family(find_meaning(column.name)) == SECURITY and not is_named(column.name, VAGUE_NAMES)
-    names_party = COUNTERPARTY not in families and bool(
-        has_word(column.name, _PARTY_WORDS)
-        and not find_meaning(column.name)
-        and not is_identifier_name(column.name)
-    )
+    has_isin = any(family == SECURITY and all(map(is_isin, other.values)) for family, other in read)
     topics = {
         "the side": all(map(states_side, values)),
-        "the fund": (find_meaning(column.name) == _ACCOUNT or not _mostly(column, is_number))
-        and _mostly(column, is_fund),
-        "the counterparty": names_party
-        or any(
-            {find_meaning(column.name), find_meaning(one.name)} == {"broker", COUNTERPARTY} for _, one in read
-        ),
+        "the fund": _may_state_fund(column, is_fund),
+        "the counterparty": _may_state_counterparty(column, read),
         "a settlement detail that differs from the SSI": is_settlement_detail(column),
         "the class of shares": not has_isin and any(map(_OTHER_CLASS.search, (column.name, *values))),
         "a currency": _mostly(column, FITS[CURRENCY]),
-        "a security": _mostly(column, is_isin)
-        or (not has_isin and (names_code or _mostly(column, _is_code))),
-        "the market": not is_placed and (names_market or _mostly(column, _is_place)),
-        "the product": has_word(column.name, _CONTRACT_WORDS)
-        or any(read_product(one) == "derivative" or (read_product(one) and not has_isin) for one in values),
+        "a security": _may_state_security(column, has_isin=has_isin),
+        "the market": _may_state_market(column, read, has_isin=has_isin),
+        "the product": _may_state_product(column.name, values, has_isin=has_isin),
     }
     return next((topic for topic, is_stated in topics.items() if is_stated), "")
+
+
+def _may_state_fund(column: SampleColumn, is_fund: Callable[[str], object]) -> bool:
+    # Numbers can equal fund codes by chance, so they count only under an account's heading.
+    if find_meaning(column.name) != _ACCOUNT and _mostly(column, is_number):
+        return False
+    return _mostly(column, is_fund)
+
+
+def _may_state_counterparty(column: SampleColumn, read: Sequence[tuple[str, SampleColumn]]) -> bool:
+    if meaning := find_meaning(column.name):
+        # A table with both "Broker" and "Counterparty" does not show which of them confirms the trade.
+        return any({meaning, find_meaning(other.name)} == {"broker", COUNTERPARTY} for _, other in read)
+    if COUNTERPARTY in dict(read):
+        return False
+    return has_word(column.name, _PARTY_WORDS) and not is_identifier_name(column.name)
+
+
+def _may_state_security(column: SampleColumn, *, has_isin: bool) -> bool:
+    if _mostly(column, is_isin):
+        return True
+    if has_isin:  # it identifies the security without any further code
+        return False
+    names_code = _get_family(find_meaning(column.name)) == SECURITY and not is_named(column.name, VAGUE_NAMES)
+    return names_code or _mostly(column, _is_code)
+
+
+def _may_state_market(
+    column: SampleColumn, read: Sequence[tuple[str, SampleColumn]], *, has_isin: bool
+) -> bool:
+    # An ISIN with a currency has placed the trade already, and so has a read column of known markets.
+    if has_isin and CURRENCY in dict(read):
+        return False
+    if any(family == MARKET and all(map(list_countries, other.values)) for family, other in read):
+        return False
+    names_market = has_word(column.name, _MARKET_WORDS) and not _mostly(column, is_number)
+    return names_market or _mostly(column, _is_place)
+
+
+def _may_state_product(heading: str, values: set[str], *, has_isin: bool) -> bool:
+    if has_word(heading, _CONTRACT_WORDS):
+        return True
+    products = map(read_product, values)
+    # An ISIN settles the kind of a security, but a derivative's row may have that of its underlying.
+    return "derivative" in products if has_isin else any(products)
 
 
 def may_name_counterparty(heading: str, values: Sequence[str]) -> bool:

@@ -1,7 +1,7 @@
 """Guess the canonical meaning of a sample's columns from their names and values."""
 
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
 from functools import lru_cache, partial
 
@@ -179,25 +179,43 @@ _BY_VALUE = (
 
 
 def guess_columns(columns: Sequence[SampleColumn]) -> list[ColumnGuess]:
-    """Guess each column's meaning; omit columns with no evidence."""
+    """Guess each column's meaning; omit columns with no evidence.
+
+    The recogniser goes first. The form of the values, cancelling words and sums then fill its gaps in turn.
+    """
     found = recognise_trade_columns(columns, _fits_name)
-    taken = {guess.column.place for guess in found.values()}
-    for to, fits, what in _BY_VALUE:
-        like = [c for c in columns if c.place not in taken and any(c.values)]
-        like = [column for column in like if mostly_fits(column, fits, _FITTING_MIN) and _may_be(column, to)]
-        if to == _SETTLEMENT and _TRADED in found:
-            like = [column for column in like if _is_never_before(column, found[_TRADED].column)]
-        if like and to not in found:
-            found[to] = ColumnGuess(like[0], to, f"its values are {what}", fits is not is_date)
-            taken.add(like[0].place)
-    if ACTION not in found and (telling := next((c for c in columns if _cancels_some(c, taken)), None)):
-        found[ACTION] = ColumnGuess(telling, ACTION, "some of its values mean a cancellation", is_sure=False)
-        taken.add(telling.place)
-    free = [c for c in columns if c.place not in taken and any(c.values) and _all(c, is_number)]
-    free = [column for column in free if _may_be(column, _GROSS)]
-    for to, guess in guess_by_arithmetic(free[:_SUMMED_MAX], found).items():
-        found.setdefault(to, guess)
+    for meaning, fits, description in _BY_VALUE:
+        if meaning not in found and (column := _find_by_values(columns, found, meaning, fits)):
+            is_sure = fits is not is_date  # a date does not show of what it is the date
+            found[meaning] = ColumnGuess(column, meaning, f"its values are {description}", is_sure)
+    if ACTION not in found and (status := next(filter(_cancels_some, _list_free(columns, found)), None)):
+        found[ACTION] = ColumnGuess(status, ACTION, "some of its values mean a cancellation", is_sure=False)
+    figures = [
+        column for column in _list_free(columns, found) if _all(column, is_number) and _may_be(column, _GROSS)
+    ]
+    for meaning, guess in guess_by_arithmetic(figures[:_SUMMED_MAX], found).items():
+        found.setdefault(meaning, guess)
     return sorted(found.values(), key=lambda guess: columns.index(guess.column))
+
+
+def _list_free(columns: Sequence[SampleColumn], found: Mapping[str, ColumnGuess]) -> list[SampleColumn]:
+    """List the columns that have values, and no meaning yet."""
+    taken = {guess.column.place for guess in found.values()}
+    return [column for column in columns if column.place not in taken and any(column.values)]
+
+
+def _find_by_values(
+    columns: Sequence[SampleColumn], found: Mapping[str, ColumnGuess], to: str, fits: Callable[[str], bool]
+) -> SampleColumn | None:
+    """Return the first free column whose values fit a meaning, and whose name allows it."""
+    for column in _list_free(columns, found):
+        if not mostly_fits(column, fits, _FITTING_MIN) or not _may_be(column, to):
+            continue
+        # No trade settles before its trade date.
+        if to == _SETTLEMENT and _TRADED in found and not _is_never_before(column, found[_TRADED].column):
+            continue
+        return column
+    return None
 
 
 def recognise_trade_columns(
@@ -238,10 +256,10 @@ def _score_isins(column: SampleColumn) -> float:
     return CONCLUSIVE if measure_share(column, is_isin) == 1 else 0
 
 
-def _cancels_some(column: SampleColumn, taken: Collection[str]) -> bool:
-    """Return whether an unassigned column is a status that marks some records as cancelled."""
-    is_free = column.place not in taken and max(map(len, column.values), default=0) <= _ACTION_CHARACTERS_MAX
-    return is_free and any(map(is_cancelled, column.values))
+def _cancels_some(column: SampleColumn) -> bool:
+    """Return whether a column is a status that marks some records as cancelled."""
+    has_codes = max(map(len, column.values), default=0) <= _ACTION_CHARACTERS_MAX
+    return has_codes and any(map(is_cancelled, column.values))
 
 
 def _fits_name(column: SampleColumn, to: str) -> bool:
@@ -270,29 +288,40 @@ def is_blank(text: str) -> bool:
 
 def _may_be(column: SampleColumn, to: str) -> bool:
     """Return whether a column's name allows a meaning: an order's date or limit is not the trade's."""
-    if to == _SETTLEMENT and has_word(column.name, "order execution exec filled placed"):
-        return False
     if to in (_TRADED, _SETTLEMENT):
-        return not (is_named(column.name, OTHER_DATES) or has_word(column.name, "amount price 金額"))
+        return _may_be_date(column.name, to)
     if to in (ACTION, VENUE):
         return _all(column, lambda text: is_blank(text) or FITS[to](text))
     if to in (*SECURITY_FACTS, SETTLEMENT_CURRENCY):
-        is_text = mostly_fits(column, FITS[to]) and measure_share(column, states_side) < 1
-        if to == PRODUCT and is_named(column.name, "product 商品"):  # it may hold the security's name
-            is_text = _all(column, lambda text: bool(read_product(text)) or " " not in text)
-        return is_text and is_named(column.name, NAMES[to])
-    if (to.startswith(SECURITY) and has_word(column.name, _OTHER_SECURITY)) or (
-        to == "reference" and normalize_name(column.name).endswith(("exchange", "market", "price", "rate"))
-    ):
+        return _has_descriptive_text(column, to) and is_named(column.name, NAMES[to])
+    # "Underlying ISIN" is another security's.
+    if to.startswith(SECURITY) and has_word(column.name, _OTHER_SECURITY):
+        return False
+    # "Reference Price" is no trade's number.
+    if to == "reference" and normalize_name(column.name).endswith(("exchange", "market", "price", "rate")):
         return False
     if to == SECURITY and measure_share(column, _FEE.fullmatch) == 1:  # "SEC" is also a fee
         return False
-    if has_word(column.name, PEOPLE):
+    if has_word(column.name, PEOPLE):  # a column about a person has none of the trade's terms
         return to == "remarks"
-    if FITS.get(to) is not is_number:
-        return True
-    is_rate = to != _PRICE and find_hints(column.name).is_percent
-    return not is_rate and not has_word(column.name, OTHER_FIGURES)
+    if FITS.get(to) is is_number:
+        is_rate = to != _PRICE and find_hints(column.name).is_percent  # a bond's price is in percent
+        return not is_rate and not has_word(column.name, OTHER_FIGURES)
+    return True
+
+
+def _may_be_date(heading: str, to: str) -> bool:
+    # The day of an order or its execution may be the trade date, but not the settlement date.
+    if to == _SETTLEMENT and has_word(heading, "order execution exec filled placed"):
+        return False
+    return not is_named(heading, OTHER_DATES) and not has_word(heading, "amount price 金額")
+
+
+def _has_descriptive_text(column: SampleColumn, to: str) -> bool:
+    """Return whether a column's values may describe a security or name a currency, unlike a side."""
+    if to == PRODUCT and is_named(column.name, "product 商品"):  # it may hold the security's name
+        return _all(column, lambda text: bool(read_product(text)) or " " not in text)
+    return mostly_fits(column, FITS[to]) and measure_share(column, states_side) < 1
 
 
 def has_word(name: str, words: str) -> bool:

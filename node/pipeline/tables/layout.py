@@ -274,49 +274,55 @@ class Layout:
         return found if len(found) == len(columns) else {}
 
     def _ask_meanings(self) -> dict[int, str]:
-        def question(column: TableColumn, proposed: str = "") -> Question:
-            asked = Question(
-                "column",
-                self.table.get_heading(column.index),
-                options,
-                Scope.COLUMN,
-                proposed,
-                evidence=str(column.index),
-            )
-            unused = replace(asked, evidence=f"{column.index} unused")  # asked again once it has figures
-            is_idle = has_no_effect(column.name, column.values) or (
-                is_copy(column, columns) and (proposed == IGNORED or bool(self.form.known_answer(unused)))
-            )
-            return unused if is_idle and not self.form.known_answer(asked) else asked
-
-        common = tuple(Option(meaning, label_of(meaning)) for meaning in MEANINGS)
-        funds = self.known.funds if self.known.own.role is Role.INVESTOR else ()
-        options: tuple[Option, ...] = ()
+        """Return each column's meaning by its index; empty while it has neither answer nor proposal."""
         columns = self.table.columns
-        chosen = {one.index: self.form.known_answer(question(one)) for one in columns}
-        is_settled = all(chosen.values()) and not self.form.outdated
-        proposed = (
-            chosen
-            if is_settled
-            else propose_open_columns(
+        chosen = {
+            column.index: self.form.known_answer(self._build_column_question(column)) for column in columns
+        }
+        if all(chosen.values()) and not self.form.outdated:
+            proposed = chosen
+        else:
+            proposed = propose_open_columns(
                 self.table, self.known, self.contract, chosen, is_sample=self.form.is_reviewed
             )
-        )
+        common = tuple(Option(meaning, label_of(meaning)) for meaning in MEANINGS)
+        funds = self.known.funds if self.known.own.role is Role.INVESTOR else ()
         found = {}
         for column in columns:
             likely = {chosen[column.index], proposed[column.index]}
-            offered = (
-                code for code in funds if len(funds) <= _FUND_OPTIONS_MAX or QUANTITY_OF + code in likely
-            )
-            options = (*common, *(Option(QUANTITY_OF + code, "means_quantity_of", code) for code in offered))
-            asked = question(column, proposed[column.index])
-            is_doubtful = asked.key in self.form.outdated and self.form.saved[asked.key] != asked.proposed
-            # Beside a column of sides, a link asks about the code: STO is "storno" as well as "sell to open".
-            if self.form.is_attended or SIDE not in chosen.values():
-                is_doubtful |= chosen[column.index] == ACTION and any(map(states_side, column.values))
-            asked = replace(asked, proposed="") if is_doubtful else asked
-            found[column.index] = self._ask_meaning(column, asked, is_doubtful=is_doubtful)
+            options = (*common, *_list_fund_options(funds, likely))
+            question = self._build_column_question(column, options, proposed[column.index])
+            is_doubtful = self._is_answer_doubtful(column, question, chosen)
+            if is_doubtful:
+                question = replace(question, proposed="")
+            found[column.index] = self._ask_meaning(column, question, is_doubtful=is_doubtful)
         return found
+
+    def _build_column_question(
+        self, column: TableColumn, options: Sequence[Option] = (), proposed: str = ""
+    ) -> Question:
+        """Build the question about a meaning. An idle column has its own, and is asked again once in use."""
+        heading = self.table.get_heading(column.index)
+        usual = Question("column", heading, options, Scope.COLUMN, proposed, evidence=str(column.index))
+        unused = replace(usual, evidence=f"{column.index} unused")
+        if self.form.known_answer(usual):
+            return usual
+        if has_no_effect(column.name, column.values):
+            return unused
+        # A copy of another column is skipped only while it is one.
+        if is_copy(column, self.table.columns) and (proposed == IGNORED or self.form.known_answer(unused)):
+            return unused
+        return usual
+
+    def _is_answer_doubtful(self, column: TableColumn, question: Question, chosen: Mapping[int, str]) -> bool:
+        """Tell whether a column's saved meaning must be chosen again. chosen: all known answers."""
+        # An outdated answer may be a preselected guess, so it counts only if today's proposal agrees.
+        if question.key in self.form.outdated and self.form.saved[question.key] != question.proposed:
+            return True
+        # Beside a column of sides, a link asks about the code: STO is "storno" as well as "sell to open".
+        if not self.form.is_attended and SIDE in chosen.values():
+            return False
+        return chosen[column.index] == ACTION and any(map(states_side, column.values))
 
     def _ask_meaning(self, column: TableColumn, question: Question, *, is_doubtful: bool) -> str:
         """Ask for a column's meaning. On a link, a document's unknown path stops only its own records."""
@@ -539,3 +545,10 @@ def list_headings(table: Table) -> list[str]:
 def _mostly_dates(values: Sequence[str]) -> bool:
     filled = [value for value in values if value]
     return 2 * sum(map(is_date, filled)) > len(filled)
+
+
+def _list_fund_options(funds: Collection[str], likely: Collection[str]) -> list[Option]:
+    """List the answers that make a column one fund's quantities; of very many funds, only the likely ones."""
+    if len(funds) > _FUND_OPTIONS_MAX:
+        funds = [code for code in funds if QUANTITY_OF + code in likely]
+    return [Option(QUANTITY_OF + code, "means_quantity_of", code) for code in funds]

@@ -111,25 +111,48 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
     """Return a meaning for each column, by its index; an empty one where the person has to choose."""
     named, found, worded = _guess(columns, known)
     doubts = find_column_doubts(named, found, known.fund).keys() - _list_qualified_sides(named, found)
-    used = [one for one in columns if is_numeric(found.get(str(one.index), ""))]
-    copies = {str(one.index) for one in columns if is_copy(one, used)}
-    certain = {
-        one.place: found.get(one.place, IGNORED)
-        if one.place not in doubts and _is_certain(one, named, found, copies)
-        else ""
-        for one in named
-    } | worded
-    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
-    free = [one for one in named if not certain[one.place] and one.place not in doubts]
-    certain |= prove_amount_columns(free, read)
-    read = [(certain[one.place], one) for one in named if is_numeric(certain[one.place])]
-    certain |= {one.place: NET for to, one in read if to == GROSS and is_net_amount(one, read)}
-    if false_keys := [one for one in named if _only_follows_security(one, named, certain)]:
-        rivals = (one for one in named if certain[one.place] == IGNORED and may_identify_trade(one))
-        certain |= {one.place: "" for one in (*false_keys, *rivals)}
-    orders = [one for one in named if certain[one.place] == ORDER]
-    certain |= {one.place: UNOWNED_ORDER for one in orders if not names_client(one.name)}
-    return {int(place): meaning for place, meaning in certain.items()}
+    figures = [column for column in columns if is_numeric(found.get(str(column.index), ""))]
+    copies = {str(column.index) for column in columns if is_copy(column, figures)}
+    proposed = dict[str, str]()
+    for column in named:
+        is_certain = column.place not in doubts and _is_certain(column, named, found, copies)
+        proposed[column.place] = found.get(column.place, IGNORED) if is_certain else ""
+    proposed |= worded
+    _apply_sums(named, proposed, doubts)
+    _withdraw_false_keys(named, proposed)
+    for column in named:
+        # An order's number may be either firm's, unless its heading says that it is the client's.
+        if proposed[column.place] == ORDER and not names_client(column.name):
+            proposed[column.place] = UNOWNED_ORDER
+    return {int(place): meaning for place, meaning in proposed.items()}
+
+
+def _apply_sums(columns: Sequence[SampleColumn], proposed: dict[str, str], doubts: set[str]) -> None:
+    """Propose the open amounts that the rows' sums prove, and correct a gross amount that is the net."""
+    free = [column for column in columns if not proposed[column.place] and column.place not in doubts]
+    proposed.update(prove_amount_columns(free, _list_figures(columns, proposed)))
+    figures = _list_figures(columns, proposed)
+    for meaning, column in figures:
+        if meaning == GROSS and is_net_amount(column, figures):
+            proposed[column.place] = NET
+
+
+def _list_figures(
+    columns: Sequence[SampleColumn], proposed: dict[str, str]
+) -> list[tuple[str, SampleColumn]]:
+    return [(proposed[column.place], column) for column in columns if is_numeric(proposed[column.place])]
+
+
+def _withdraw_false_keys(columns: Sequence[SampleColumn], proposed: dict[str, str]) -> None:
+    """Leave open a key that seems to number securities, and the unread columns that may be the true key."""
+    false_keys = [column for column in columns if _only_follows_security(column, columns, proposed)]
+    if not false_keys:
+        return
+    rivals = [
+        column for column in columns if proposed[column.place] == IGNORED and may_identify_trade(column)
+    ]
+    for column in (*false_keys, *rivals):
+        proposed[column.place] = ""
 
 
 def _only_follows_security(key: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str]) -> bool:
@@ -160,28 +183,46 @@ def _guess(
     columns: Sequence[TableColumn], known: MasterDataLookup
 ) -> tuple[list[SampleColumn], dict[str, str], dict[str, str]]:
     """Return the columns, their likeliest meanings by place, and those that a heading's words prove."""
-    named = [SampleColumn(str(one.index), _best_name(one), _with_points(one.values)) for one in columns]
-    named = _drop_prefix(named)
-    found = dict(_by_own_names(named, known)) | _find_conversion(named)
-    found |= {
-        one.place: IGNORED for one in named if one.name == SHEET_COLUMN or is_named(one.name, FUND_NAMES)
-    }
-    formats = [one for one in named if is_order_format_column(one.name, one.values)]
-    formats.sort(key=lambda one: not is_order_format_column(one.name, ()))  # a plain heading goes first
-    found |= {one.place: ORDER_FORMAT for one in formats[:1]}
-    rest = [one for one in named if one.place not in found]
-    found |= _recognise(rest, set(found.values()), known)
-    by_words = recognise_by_words([one for one in named if one.place not in found], found)
-    worded = {one.place: to for one, to in by_words if _fits(one, to)}
-    found |= worded
-    found |= dict(
-        _by_values([one for one in named if not is_named(one.name, *NAMES.values())], named, found, known)
+    named = _drop_prefix(
+        [
+            SampleColumn(str(column.index), _best_name(column), _with_points(column.values))
+            for column in columns
+        ]
     )
-    if not any(meaning == ACCOUNT or meaning.startswith(QUANTITY_OF) for meaning in found.values()):
-        names = [one.place for one in named if one.name == SHEET_COLUMN or is_named(one.name, FUND_NAMES)]
-        found |= dict.fromkeys(names[:1], ACCOUNT)
+    fund_names = [
+        column.place for column in named if column.name == SHEET_COLUMN or is_named(column.name, FUND_NAMES)
+    ]
+    found = dict(_by_own_names(named, known)) | _find_conversion(named)
+    found |= dict.fromkeys(fund_names, IGNORED)
+    found |= _find_order_format(named)
+
+    # Each step takes what the one before has left: known headings, a heading's single words, then values.
+    found |= _recognise(_list_unassigned(named, found), set(found.values()), known)
+    by_words = recognise_by_words(_list_unassigned(named, found), found)
+    worded = {column.place: meaning for column, meaning in by_words if _fits(column, meaning)}
+    found |= worded
+    unknown = [column for column in named if not is_named(column.name, *NAMES.values())]
+    found |= dict(_by_values(unknown, named, found, known))
+
+    # The name of a fund or of a sheet identifies the fund only if no other column does.
+    has_funds = any(meaning == ACCOUNT or meaning.startswith(QUANTITY_OF) for meaning in found.values())
+    if fund_names and not has_funds:
+        found[fund_names[0]] = ACCOUNT
     _settle_quantities(found)
     return named, found, worded
+
+
+def _list_unassigned(columns: Sequence[SampleColumn], found: dict[str, str]) -> list[SampleColumn]:
+    return [column for column in columns if column.place not in found]
+
+
+def _find_order_format(columns: Sequence[SampleColumn]) -> dict[str, str]:
+    """Recognise one column of order formats. A heading that suffices without its values goes first."""
+    fitting = [column for column in columns if is_order_format_column(column.name, column.values)]
+    if not fitting:
+        return {}
+    best = next((column for column in fitting if is_order_format_column(column.name, ())), fitting[0])
+    return {best.place: ORDER_FORMAT}
 
 
 def _drop_prefix(columns: list[SampleColumn]) -> list[SampleColumn]:
@@ -383,28 +424,57 @@ def _is_certain(
     column: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str], copies: set[str]
 ) -> bool:
     """Tell whether a meaning may be preselected. Figures, dates and currencies need a wholly known name."""
-    meaning, named = found.get(column.place), find_meaning(column.name)
+    meaning = found.get(column.place)
+    # The table has no column of sides so far, and this may be it.
     if meaning in (None, ACTION) and SIDE not in found.values() and _may_be_side(column):
         return False
     if meaning is None:
-        if REFERENCE not in found.values() and may_identify_trade(column) and not _is_row_counter(column):
-            return False
-        if CURRENCY in found.values() and _mostly(column, FITS[CURRENCY]):
-            return any(one.values == column.values for one in every if one.place in found)
-        is_worked_out = COMMISSION in found.values() and is_named(column.name, COMMISSION_RATES)
-        return is_worked_out or column.place in copies or not _may_matter(column)
-    funds = (one.values for one in every if found.get(one.place) == ACCOUNT)
-    if meaning == QUANTITY and len(set(zip(column.values, *funds, strict=True))) > len(set(column.values)):
-        unknown = (one for one in every if one.place not in found and _may_matter(one))
-        may_be_split = named == BLOCK_QUANTITY or any(_mostly(one, looks_numeric) for one in unknown)
-        if may_be_split and BLOCK_QUANTITY not in found.values():
-            return False  # the block's quantity may stand in each fund's row
+        return _may_stay_unread(column, every, found, copies)
+    if meaning == QUANTITY and _may_be_block_quantity(column, every, found):
+        return False
+    # A fund's code is name enough for its quantities, and so is "Total" for the block's.
     if meaning.startswith(QUANTITY_OF) or (meaning == BLOCK_QUANTITY and is_named(column.name, *TOTAL_NAMES)):
         return True
-    needs_name = is_numeric(meaning) or meaning in (CURRENCY, TRADE_DATE, SETTLEMENT_DATE)
-    needs_name |= meaning == REMARKS and _may_matter(column)
-    adds_up = NET in found.values() and not any(one.name for one in every)  # a table without a header
-    return not needs_name or bool(named) or adds_up
+    if find_meaning(column.name):
+        return True
+    # A table without a header has a net amount only if its figures add up.
+    if NET in found.values() and not any(other.name for other in every):
+        return True
+    if meaning == REMARKS:  # a figure would be lost in them
+        return not _may_matter(column)
+    return not is_numeric(meaning) and meaning not in (CURRENCY, TRADE_DATE, SETTLEMENT_DATE)
+
+
+def _may_stay_unread(
+    column: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str], copies: set[str]
+) -> bool:
+    """Tell whether a column without a meaning may be skipped without a question."""
+    # The column may have the trades' numbers, which the table otherwise lacks.
+    if REFERENCE not in found.values() and may_identify_trade(column) and not _is_row_counter(column):
+        return False
+    # A second column of currencies is harmless only if it repeats a recognised one.
+    if CURRENCY in found.values() and _mostly(column, FITS[CURRENCY]):
+        return any(other.values == column.values for other in every if other.place in found)
+    # A commission rate adds nothing to the commission that was calculated from it.
+    if COMMISSION in found.values() and is_named(column.name, COMMISSION_RATES):
+        return True
+    return column.place in copies or not _may_matter(column)
+
+
+def _may_be_block_quantity(
+    column: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str]
+) -> bool:
+    """Tell whether a supposed quantity of a fund may be the block's, repeated in each fund's row."""
+    funds = (other.values for other in every if found.get(other.place) == ACCOUNT)
+    repeats_across_funds = len(set(zip(column.values, *funds, strict=True))) > len(set(column.values))
+    if not repeats_across_funds or BLOCK_QUANTITY in found.values():
+        return False
+    if find_meaning(column.name) == BLOCK_QUANTITY:
+        return True
+    # An unknown column of numbers may hold the funds' true shares.
+    return any(
+        _may_matter(other) and _mostly(other, looks_numeric) for other in _list_unassigned(every, found)
+    )
 
 
 def _may_be_side(column: SampleColumn) -> bool:

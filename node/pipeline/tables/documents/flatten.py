@@ -86,29 +86,39 @@ class _Flattener:
         """Return the rows of an element on the way to the records, with its values in each."""
         if depth == len(self._path):
             return self._read_record(element, self._name)
-        prefix = "".join(f"/{one}" for one in self._path[:depth])
-        rows, values, children = list[_FlatRow](), _Values(list), element.children
-        if self._is_bare_record(element, prefix, depth):
-            own = [one for one in children if f"{prefix}/{one.name}" not in self._sampled]
-            rows = self._read_record(Element("", "", own, element.line), self._name)
-            children = [one for one in children if f"{prefix}/{one.name}" in self._sampled]
+        prefix = "".join(f"/{step}" for step in self._path[:depth])
+        rows, children = self._take_bare_record(element, prefix, depth)
+        envelope = _Values(list)
         if element.text:
-            values[prefix or "/"].append(element)
+            envelope[prefix or "/"].append(element)
         for child in children:
-            child.line = child.line or (element.line if child.is_listed else 0)  # JSON's values have none
+            if child.is_listed and not child.line:  # JSON's values have none
+                child.line = element.line
             path = f"{prefix}/{child.name}"
+            is_plain_value = not child.is_listed and not child.children
             if child.name == self._path[depth]:
                 rows += self.read_level(child, depth + 1)
-            elif path in self._rule.envelope or not (child.is_listed or child.children):
-                self._collect(child, path, path, values, None)
+            elif is_plain_value or path in self._rule.envelope:
+                self._collect(child, path, path, envelope, None)
             else:
+                # An unknown list or structure may hold trades, such as cancellations, so it makes rows too.
                 rows += self._read_other_records(child, child.name)
-        cells = self._build_cells(values)
+        cells = self._build_cells(envelope)
         # An account without trades is no record, but {"action": "CANCEL", "id": "T1"} is one.
-        if not rows and any(self._may_cite_trade(*one) for one in cells.items() if one[1].text):
+        if not rows and any(self._may_cite_trade(path, cell) for path, cell in cells.items() if cell.text):
             rows = self._read_record(Element("", line=element.line), self._name, is_needed=True)
         self._share(cells, rows)
         return rows
+
+    def _take_bare_record(
+        self, element: Element, prefix: str, depth: int
+    ) -> tuple[list[_FlatRow], Sequence[Element]]:
+        """Return the rows of a trade that stands in the place of its envelope, and the remaining children."""
+        if not self._is_bare_record(element, prefix, depth):
+            return [], element.children
+        of_trade = [child for child in element.children if f"{prefix}/{child.name}" not in self._sampled]
+        of_envelope = [child for child in element.children if f"{prefix}/{child.name}" in self._sampled]
+        return self._read_record(Element("", "", of_trade, element.line), self._name), of_envelope
 
     def _is_bare_record(self, element: Element, prefix: str, depth: int) -> bool:
         """Tell whether a trade's own values stand where its envelope is expected."""
