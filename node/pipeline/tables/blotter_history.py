@@ -26,8 +26,9 @@ from node.pipeline.tables.meanings import (
     TRADE_DATE,
     is_quantity,
 )
+from node.pipeline.tables.quantity_signs import REVERSES
 from node.pipeline.tables.questions import Question, options_of
-from node.pipeline.tables.rows import REVERSES, Row
+from node.pipeline.tables.rows import Row
 from node.pipeline.tables.unread import AMEND, CANCEL
 
 _QUESTION: Final = Question("cancelled_rows", "", options_of("cancelled_rows", "void", REVERSES))

@@ -35,29 +35,47 @@ def ask_price_unit(layout: Layout, values: Mapping[str, Any], cell: GridCell) ->
     """Return the factor for a row's price. Percent belongs to the security: a column may also hold shares."""
     index, isin = layout.columns[PRICE][0], values.get(SECURITY, "")
     factor, kind = layout.units[index].factor, layout.known.kind_of(isin)
-    if factor not in (1, PERCENT) or (factor == PERCENT and layout.hints(index).is_percent) or not isin:
+    # A unit such as "per 1,000", or a percent that the heading states, holds for the whole column.
+    if factor not in (1, PERCENT) or (factor == PERCENT and layout.hints(index).is_percent):
         return factor
+    if not isin:  # there is no security to ask about
+        return factor
+    # Bonds are usually quoted in percent. One answer covers all that the master data knows as bonds.
     if kind is not None and kind.is_bond and factor == 1:
         return Decimal(layout.form.ask(Question("bond_price_unit", "", _UNITS, Scope.LAYOUT, str(PERCENT))))
+    if kind is not None:
+        return factor
+    return _ask_unit_of_unknown_kind(layout, values, cell, factor)
+
+
+def _ask_unit_of_unknown_kind(
+    layout: Layout, values: Mapping[str, Any], cell: GridCell, factor: Decimal
+) -> Decimal:
+    """Return the price's factor for a security that may be a share or a bond. factor: the column's."""
+    isin, securities = values[SECURITY], layout.known.directory.securities
     is_in_32nds = read_thirty_seconds(cell.text) is not None
-    securities = layout.known.directory.securities
     is_in_units = securities.find_quantity_type(isin) is QuantityType.UNITS
     is_debt = not is_in_units and may_be_debt(securities, isin, StatedFacts())
-    if kind is not None or not (is_debt or layout.suggests_bonds or factor == PERCENT or is_in_32nds):
+    may_be_bond = is_debt or layout.suggests_bonds or factor == PERCENT or is_in_32nds
+    if not may_be_bond:
         return factor
+
     product = values.get(QUANTITY, values.get(BLOCK_QUANTITY, 0)) * values[PRICE]
-    is_shown = is_hundredth(values.get(GROSS, values.get(NET, 0)), product)
-    may_be_pence = values.get(CURRENCY) in QUOTED_IN_MINOR_UNITS and not values.get(ACCRUED)
-    proposed = str(PERCENT) if is_in_32nds or (is_shown and not may_be_pence) else ""
+    proposed = str(PERCENT) if _amount_shows_percent(product, values) or is_in_32nds else ""
     question = Question("price_unit", layout.known.describe_security(isin), _UNITS, proposed=proposed)
     # A blotter instructs nothing. Elsewhere the amount decides if only a heading has suggested a bond.
-    is_like_share = layout.contract.knows_sample and not (is_debt or values.get(ACCRUED) or factor == PERCENT)
-    may_infer = (layout.contract.is_blotter or is_like_share) and not (
-        proposed or layout.form.known_answer(question)
-    )
-    if may_infer and _is_gross_amount(product, values):
-        return Decimal(1)
+    is_like_bond = is_debt or values.get(ACCRUED) or factor == PERCENT
+    may_infer = layout.contract.is_blotter or (layout.contract.knows_sample and not is_like_bond)
+    if may_infer and not proposed and not layout.form.known_answer(question):
+        if _is_gross_amount(product, values):
+            return Decimal(1)
     return Decimal(layout.form.ask(question) or 1)
+
+
+def _amount_shows_percent(product: Decimal, values: Mapping[str, Any]) -> bool:
+    """Tell whether a row's amount is a hundredth of quantity x price, and pence cannot explain that."""
+    may_be_pence = values.get(CURRENCY) in QUOTED_IN_MINOR_UNITS and not values.get(ACCRUED)
+    return is_hundredth(values.get(GROSS, values.get(NET, 0)), product) and not may_be_pence
 
 
 def _is_gross_amount(product: Decimal, values: Mapping[str, Any]) -> bool:

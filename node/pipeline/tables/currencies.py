@@ -44,38 +44,68 @@ def currency_of(layout: Layout, row: GridRow, isin: str, listed: str) -> str | F
     A row that states none has `listed`, its security's, or else is asked about.
     """
     stated = [(index, _major(layout, index, code)) for index, code in _stated_in(layout, row)]
-    titles = {note.hints.currency: note.text for note in layout.notes if note.hints.currency}
     exact = [(index, code) for index, code in stated if code not in (DOLLAR, SEVERAL)]
     for index, code in exact:
         if code not in MINOR_UNITS:
             return Finding("pence" if code in MINOR_PRICE_UNITS else "unknown_currency", row.line, index)
+
     is_stated_minor = _states_minor_unit(layout, row)
-    in_minor_unit = is_stated_minor or layout.units[layout.columns[PRICE][0]].is_minor
-    of_price = (code for index, code in _stated_in(layout, row) if layout.meanings[index] == PRICE)
-    if (PENCE in titles and not exact and not in_minor_unit) or (
-        is_stated_minor and any(code in MINOR_UNITS for code in of_price)
-    ):
+    # The row says both pence and pounds of its price, which may thus be a hundred times too large.
+    if is_stated_minor and _price_has_major_unit(layout, row):
         return Finding("pence", row.line, layout.column(PRICE))
-    if in_minor_unit:
-        titles = {MINOR_PRICE_UNITS.get(code, code): text for code, text in titles.items()}
-    currency = exact[0][1] if exact else ""
-    if not currency:
-        marks = {*titles, *(code for _, code in stated)}
-        if SETTLEMENT_AMOUNT not in layout.columns and settlement_currency_of(layout, row) not in (
-            "",
-            listed,
-        ):
+    in_minor_unit = is_stated_minor or layout.units[layout.columns[PRICE][0]].is_minor
+    titles = _read_titles(layout, in_minor_unit=in_minor_unit)
+
+    if exact:
+        _, currency = exact[0]
+        _confirm_against_titles(layout, currency, titles)
+    elif PENCE in titles and not in_minor_unit:
+        # A title says pence and the row names no currency, yet its price would not be divided.
+        return Finding("pence", row.line, layout.column(PRICE))
+    else:
+        if _states_other_currency(layout, row, listed):
             listed = ""  # the row's only currency may be that of its price
+        marks = {*titles, *(code for _, code in stated)}
         currency = _choose(layout, marks, next(iter(titles.values()), ""), isin, listed)
-    elif titles and currency not in titles:
+
+    for index, code in stated:
+        if currency and not _allows_currency(code, currency):
+            return Finding("two_currencies", row.line, index, {"first": currency, "second": code})
+    return currency
+
+
+def _price_has_major_unit(layout: Layout, row: GridRow) -> bool:
+    """Tell whether the price's own cell, format or header names a currency, such as GBP."""
+    return any(
+        layout.meanings[index] == PRICE and code in MINOR_UNITS for index, code in _stated_in(layout, row)
+    )
+
+
+def _read_titles(layout: Layout, *, in_minor_unit: bool) -> dict[str, str]:
+    """Return the titles by the currency that they state. If the price is read as pence, pence mean GBP."""
+    titles = {note.hints.currency: note.text for note in layout.notes if note.hints.currency}
+    if in_minor_unit:
+        return {MINOR_PRICE_UNITS.get(code, code): text for code, text in titles.items()}
+    return titles
+
+
+def _confirm_against_titles(layout: Layout, currency: str, titles: dict[str, str]) -> None:
+    """Ask the person to confirm a row's own currency, if the titles state only others."""
+    if titles and currency not in titles:
         options = (Option(currency, "answer_currency_of_rows", currency),)
         example = shortened(next(iter(titles.values())))
         evidence = " ".join(sorted(titles))
         layout.form.ask(Question("currency_conflict", currency, options, example=example, evidence=evidence))
-    for index, code in stated:
-        if currency and code not in (currency, SEVERAL) and not (code == DOLLAR and currency[2] == "D"):
-            return Finding("two_currencies", row.line, index, {"first": currency, "second": code})
-    return currency
+
+
+def _states_other_currency(layout: Layout, row: GridRow, listed: str) -> bool:
+    """Tell whether a row settles in another currency than its listing's, without a converted amount."""
+    return SETTLEMENT_AMOUNT not in layout.columns and settlement_currency_of(layout, row) not in ("", listed)
+
+
+def _allows_currency(mark: str, currency: str) -> bool:
+    """Tell whether a code or sign fits a currency. A bare $ fits USD, HKD and other codes that end in D."""
+    return mark in (currency, SEVERAL) or (mark == DOLLAR and currency[2] == "D")
 
 
 def find_stated_currency(layout: Layout, row: GridRow) -> str:

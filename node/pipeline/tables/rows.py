@@ -8,7 +8,13 @@ from decimal import Decimal
 from functools import cached_property
 from typing import Any, Final
 
-from adapters.formats.delimited.cell_values import is_blank, read_number, read_thirty_seconds, read_timestamp
+from adapters.formats.delimited.cell_values import (
+    Number,
+    is_blank,
+    read_number,
+    read_thirty_seconds,
+    read_timestamp,
+)
 from adapters.formats.delimited.column_names import LONDON_CODES, is_named
 from adapters.formats.delimited.grid import GridCell, GridRow
 from adapters.formats.delimited.hints import find_cancel_word, find_format_hints, is_ordinary_status
@@ -64,7 +70,6 @@ from node.pipeline.tables.meanings import (
     DAYS_ACCRUED,
     FACTOR,
     FEES,
-    NET,
     OPPOSITE,
     ORDER,
     PRICE,
@@ -83,9 +88,10 @@ from node.pipeline.tables.meanings import (
     is_numeric,
     is_quantity,
 )
+from node.pipeline.tables.quantity_signs import REVERSES, ask_side_of_minus
 from node.pipeline.tables.questions import Option, Question, options_of
 from node.pipeline.tables.terms import FileTerms
-from node.pipeline.tables.units import OF_BLOCK, PERCENT
+from node.pipeline.tables.units import OF_BLOCK, PERCENT, Unit
 from node.pipeline.tables.unread import (
     AMEND,
     CANCEL,
@@ -100,7 +106,6 @@ from node.pipeline.terms.market_dates import find_market_date
 from node.pipeline.terms.security_lookup import note_listing
 
 NEW: Final = "new"
-REVERSES: Final = "reverses"
 _ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
 _FUND_CODE: Final = re.compile(r"[A-Z_-]*[0-9][0-9A-Z_-]*")  # a mistyped code is an error, and no name
 _CAUSES: Final = {
@@ -156,6 +161,7 @@ class RowReader:
 
     def __init__(self, layout: Layout) -> None:
         self._layout, self._known, self._form = layout, layout.known, layout.form
+        self._side_of_minus = ask_side_of_minus(layout)
         self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus or layout.quantity_sides))
 
     def read(self, source: GridRow, action: str = "") -> Row:
@@ -314,33 +320,23 @@ class RowReader:
         }
 
     def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
+        """Return a figure times its unit; None if it is absent or faulty. `_scale_price` scales a price."""
         cell = row.source.cells[index]
         unit = self._layout.find_unit(index, cell)
         if meaning == PRICE and (price := read_thirty_seconds(cell.text)):
             return price
-        if is_blank(cell.text):
+        if is_blank(cell.text):  # a dash states an amount of zero, but an empty cell states nothing
             return Decimal(0) if cell.text and meaning in AMOUNTS else None
         number = read_number(cell, self._layout.decimal_mark)
-        is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS) and unit.basis in ("", OF_BLOCK)
-        is_fraction = number is not None and (
-            number.is_percent or _shows_percent(cell)
-        )  # 5% is stored as 0.05
-        takes_percent = unit.factor == PERCENT and not unit.is_minor
-        if cell.error or number is None or (number.currency and is_quantity(meaning)):
-            code = "unreliable" if cell.error else "bad_number"
-        elif (meaning == DAYS_ACCRUED and number.value % 1) or (
-            meaning == PRICE and _MAY_BE_32NDS.search(cell.text)
-        ):
-            code = "bad_number"
-        elif cell.merged_from and is_of_fund:
-            code = "merged_amount"
-        elif is_fraction and not takes_percent and unit.basis != OF_BLOCK:
-            code = "percentage"
-        else:
-            value = number.value.scaleb(2 * is_fraction)
-            return value if meaning == PRICE else value * unit.factor
-        row.errors.append(Finding(code, row.line, index))
-        return None
+        if cell.error or number is None:
+            row.errors.append(Finding("unreliable" if cell.error else "bad_number", row.line, index))
+            return None
+        is_fraction = number.is_percent or _shows_percent(cell)  # 5% is stored as 0.05
+        if fault := _find_number_fault(cell, number, meaning, unit, is_fraction=is_fraction):
+            row.errors.append(Finding(fault, row.line, index))
+            return None
+        value = number.value.scaleb(2 if is_fraction else 0)
+        return value if meaning == PRICE else value * unit.factor
 
     def _read_side(self, text: str) -> str:
         if side := SIDES.get(text.upper()):
@@ -378,27 +374,41 @@ class RowReader:
 
     def _read_security(self, row: Row) -> str | Finding:
         """Identify the security by all its codes, and check its names. Return the row's currency."""
-        columns, cells = self._layout.columns, row.source.cells
-        codes = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index].text)]
-        names = [(index, cells[index].text) for index in columns.get(SECURITY_NAME, ()) if cells[index].text]
-        if not codes and names:
-            codes = [names.pop(0)[0]]
         facts = self._read_facts(row)
-        read = {index: self._known.read_code(cells[index].text, facts) for index in codes}
-        names += [(index, name) for index, (_, name) in read.items() if name]
+        codes, names = self._read_codes_and_names(row, facts)
         stated = {
             code._replace(market="GB") if index in self._london_columns else code: index
-            for index, (code, _) in read.items()
+            for index, code in codes.items()
         }
-        if self._layout.suggests_bonds and not facts.product and any(one.scheme == ISIN for one in stated):
+        if self._layout.suggests_bonds and not facts.product and any(code.scheme == ISIN for code in stated):
             facts = facts._replace(product="bond")  # a ticker beside the ISIN may be the issuer's
-        named = facts._replace(name=names[0][1]) if names else None
-        if named and resolve_security(self._known.directory.securities, list(stated), named).isin:
-            facts = named  # a name that fits no candidate is asked about below
+        if names:
+            # The first name may choose among the codes' candidates. One that fits none is checked below.
+            named = facts._replace(name=names[0][1])
+            if resolve_security(self._known.directory.securities, list(stated), named).isin:
+                facts = named
         currency = self._resolve_codes(row, stated, facts)
-        for index, name in names if SECURITY in row.values else ():
-            self._check_name(row, index, name, [code for code, _ in read.values()])
+        if SECURITY in row.values:
+            for index, name in names:
+                self._check_name(row, index, name, list(codes.values()))
         return currency
+
+    def _read_codes_and_names(
+        self, row: Row, facts: StatedFacts
+    ) -> tuple[dict[int, StatedCode], list[tuple[int, str]]]:
+        """Return the codes and the names of a row's security, with their columns. A cell may have both."""
+        columns, cells = self._layout.columns, row.source.cells
+        code_columns = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index].text)]
+        name_columns = [index for index in columns.get(SECURITY_NAME, ()) if cells[index].text]
+        if name_columns and not code_columns:  # the first name must then identify the security
+            code_columns = [name_columns.pop(0)]
+        codes = dict[int, StatedCode]()
+        names = [(index, cells[index].text) for index in name_columns]
+        for index in code_columns:
+            codes[index], name = self._known.read_code(cells[index].text, facts)
+            if name:
+                names.append((index, name))
+        return codes, names
 
     def _check_name(self, row: Row, index: int, name: str, codes: Sequence[StatedCode]) -> None:
         """Reject the name of another security, and ask about one that leaves the codes in doubt."""
@@ -474,47 +484,6 @@ class RowReader:
             code, row.line, index, {"security": self._known.describe_security(row.values[SECURITY])}
         )
 
-    @cached_property
-    def _side_of_minus(self) -> str:
-        """The side that a negative quantity means, or REVERSES; empty where the layout has none."""
-        layout = self._layout
-        columns = [index for index, meaning in layout.meanings.items() if is_quantity(meaning)]
-        cells = ((row.line, row.cells[index]) for row in layout.table.trade_rows for index in columns)
-        numbers = ((line, cell.text, read_number(cell, layout.decimal_mark)) for line, cell in cells)
-        negative = {line: text for line, text, number in numbers if number and number.value < 0}
-        example = next(iter(negative.values()), "")
-        proposed = "sell" if example and self._are_sales_negative(columns[0]) else ""
-        reverses = [REVERSES] if layout.contract.is_blotter and SIDE in layout.columns else []
-        options = options_of("minus", "sell", "buy", *reverses, SKIP)
-        question = Question("minus", "", options, proposed=proposed, example=example)
-        if not example and (
-            SIDE in layout.columns or layout.quantity_sides or not self._form.known_answer(question)
-        ):
-            return ""
-        is_of_rows = SIDE in layout.columns and not self._form.is_attended
-        answer = self._form.ask_for_rows(question, negative if is_of_rows else [None])
-        answer = answer or (SKIP if is_of_rows else "sell")
-        return "" if answer == SKIP else answer
-
-    def _are_sales_negative(self, quantity: int) -> bool:
-        """Tell whether exactly the sales have a minus. A lone sale with a negative net may be a reversal."""
-        layout, side = self._layout, self._layout.column(SIDE)
-        if side is None or layout.reverses_side:
-            return False
-        rows = [row.cells for row in layout.table.trade_rows]
-        codes = infer_side_codes(
-            SampleColumn("", "", tuple(filter(states_side, (row[side].text for row in rows))))
-        )
-        numbers = ((row[side].text, read_number(row[quantity], layout.decimal_mark)) for row in rows)
-        pairs = {
-            (codes.get(text), one.value < 0)
-            for text, one in numbers
-            if one and one.value and states_side(text)
-        }
-        return pairs == {("sell", True), ("buy", False)} or (
-            pairs == {("sell", True)} and NET in layout.positive_meanings
-        )
-
     def _apply_signs(self, row: Row) -> None:
         """Take the side from the sign of the quantities, or check it against them, and drop the signs."""
         minus = self._side_of_minus
@@ -536,3 +505,22 @@ class RowReader:
 
 def _shows_percent(cell: GridCell) -> bool:
     return bool(cell.number_format) and find_format_hints(cell.number_format).is_percent
+
+
+def _find_number_fault(cell: GridCell, number: Number, meaning: str, unit: Unit, *, is_fraction: bool) -> str:
+    """Return the code of the finding about a readable number that does not suit its column; else empty."""
+    if number.currency and is_quantity(meaning):  # it may be an amount to invest
+        return "bad_number"
+    if meaning == DAYS_ACCRUED and number.value % 1:
+        return "bad_number"
+    if meaning == PRICE and _MAY_BE_32NDS.search(cell.text):
+        return "bad_number"
+    # A cell that is merged across funds does not say whether its figure is each fund's, or their sum.
+    is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS) and unit.basis in ("", OF_BLOCK)
+    if cell.merged_from and is_of_fund:
+        return "merged_amount"
+    # A percentage needs a column in percent, or of ratios. Pence have the same factor, but are neither.
+    takes_percent = (unit.factor == PERCENT and not unit.is_minor) or unit.basis == OF_BLOCK
+    if is_fraction and not takes_percent:
+        return "percentage"
+    return ""

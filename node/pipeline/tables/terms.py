@@ -126,28 +126,46 @@ class FileTerms:
         return found
 
     def _missing_terms(self) -> Iterator[tuple[str, Question]]:
-        layout, notes = self._layout, self._layout.notes
+        """Yield the question for each needed term that has no column, and no single value in the titles."""
+        layout = self._layout
         missing = {name for name, stated in self._stated.items() if len(stated) != 1} - {*layout.columns}
         if TRADE_DATE in missing:
-            days = {layout.read_date(text) for note in notes for text in note.other_dates} - {None}
-            proposed = str(days.pop()) if len(days) == 1 else ""
-            yield TRADE_DATE, Question("trade_date", "", (), Scope.FILE, proposed)
-        is_mentioned = any(note.dates(SETTLEMENT_DATE) or note.settlement_days is not None for note in notes)
-        is_unknown = self._form.is_attended and not self._known.finds_settlement
-        if SETTLEMENT_DATE in missing and (is_mentioned or is_unknown) and not layout.contract.is_blotter:
+            yield TRADE_DATE, Question("trade_date", "", (), Scope.FILE, self._propose_trade_date())
+        if SETTLEMENT_DATE in missing and self._needs_settlement_date():
             yield SETTLEMENT_DATE, Question("settlement_date", "", (), Scope.FILE)
-        is_being_asked = any(question.topic == "party" for question in self._form.open)
         party = Question("counterparty", "", self._partners, Scope.FILE)
-        is_implied = len(self._partners) == 1 and not self._form.known_answer(party)
-        if COUNTERPARTY in missing and not is_implied and not is_being_asked:
+        if COUNTERPARTY in missing and self._needs_counterparty(party):
             yield COUNTERPARTY, party
         if ACCOUNT in missing:
             funds = tuple(Option(code, "", code) for code in self._known.funds)
-            funds = (Option(ALL_FUNDS, "answer_fund_all"), *funds) if layout.contract.is_blotter else funds
-            yield (
-                ACCOUNT,
-                Question("fund", "", funds, Scope.FILE, self._known.own_fund(layout.table.grid.sheet)),
-            )
+            if layout.contract.is_blotter:  # it may list whole blocks
+                funds = (Option(ALL_FUNDS, "answer_fund_all"), *funds)
+            fund_of_sheet = self._known.own_fund(layout.table.grid.sheet)
+            yield ACCOUNT, Question("fund", "", funds, Scope.FILE, fund_of_sheet)
+
+    def _propose_trade_date(self) -> str:
+        """Return the titles' only date, apart from the settlement's and the report's; else empty."""
+        layout = self._layout
+        days = {layout.read_date(text) for note in layout.notes for text in note.other_dates} - {None}
+        return str(days.pop()) if len(days) == 1 else ""
+
+    def _needs_settlement_date(self) -> bool:
+        if self._layout.contract.is_blotter:  # it instructs nothing
+            return False
+        # A title speaks of settlement, so the usual cycle may not apply.
+        if any(
+            note.dates(SETTLEMENT_DATE) or note.settlement_days is not None for note in self._layout.notes
+        ):
+            return True
+        return self._form.is_attended and not self._known.finds_settlement
+
+    def _needs_counterparty(self, question: Question) -> bool:
+        # The answer about a firm's name in the titles will settle it.
+        if any(asked.topic == "party" for asked in self._form.open):
+            return False
+        # The firm's only counterparty is implied, unless there is an answer, which may name another.
+        is_implied = len(self._partners) == 1 and not self._form.known_answer(question)
+        return not is_implied
 
 
 def _settles_sooner(values: dict[str, Any], days: int) -> bool:

@@ -9,7 +9,7 @@ amount, a percentage or a charge for each share.
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from functools import cached_property
@@ -129,33 +129,52 @@ class UnitFinder:
         # A charge beside a list of funds may be the block's or a rate, even if each sample has one fund.
         if index in self.table.of_block and meaning in (*CHARGES, ACCRUED) and self._find_largest(index):
             found.add(label, "")
-        repeating = (
-            [] if found.units or index in self.table.of_fund else self._list_doubtful_rows(form, index)
-        )
-        if repeating:
-            found.add(label, "")
+        # Where no text bears on the unit, the figures themselves may raise a doubt.
+        doubtful_lines = list[int]()
+        if not found.units and index not in self.table.of_fund:
+            doubtful_lines = self._list_doubtful_rows(form, index)
         is_rate = meaning == COMMISSION and self._looks_like_rate(index)
-        if is_rate and not found.units:
+        if doubtful_lines:
+            found.add(label, "")
+        elif is_rate and not found.units:
             found.add("< 1", "")
+
+        question = self._build_question(index, label, found)
+        other_units = form.known_for_column(question.topic, index) - {AS_WRITTEN, question.proposed}
+        if other_units:  # the column had them under other text, or in another market
+            question = replace(question, proposed="")
+        question = self._limit_reach(form, question, index, found, is_rate=is_rate)
+
+        if doubtful_lines and not other_units and not is_rate:
+            # Only those rows are in doubt, so a link still accepts the others.
+            answer = form.ask_for_rows(question, doubtful_lines)
+        else:
+            answer = form.ask(question, is_implied=question.proposed == AS_WRITTEN)
+        if answer == MINOR and meaning == PRICE:
+            return Unit(is_minor=True)
+        return parse_unit(answer or AS_WRITTEN)
+
+    def _build_question(self, index: int, label: str, found: _Evidence) -> Question:
+        """Build the question about a unit. The texts' unit is proposed if the column can have it."""
+        meaning = self.meanings[index]
         topic, options = _list_options(meaning)
-        if self.states_pence(index):
-            options = [one for one in options if one.value.startswith((MINOR, OTHER))]
-        proposed = found.proposal if any(one.value == found.proposal for one in options) else ""
-        if others := form.known_for_column(topic, index) - {AS_WRITTEN, proposed}:
-            proposed = ""  # the column had another unit, under other text or in another market
+        if self.states_pence(index):  # no answer may turn them into pounds
+            options = [option for option in options if option.value.startswith((MINOR, OTHER))]
+        is_offered = any(option.value == found.proposal for option in options)
+        proposed = found.proposal if is_offered else ""
         name = self.table.get_heading(index) or column_letter(index)
         example = " · ".join(shortened(text) for text in found.units if text not in (name, label))
         evidence = f"{meaning} {sorted(map(without_dates, found.units))}"
-        question = Question(topic, name, options, Scope.UNIT, proposed, example, f"{evidence} []", index)
-        if not (found.units and self._holds_in_all_markets(form, question, is_rate=is_rate)):
-            question = replace(question, evidence=f"{evidence} {self._list_reach(index, found)}")
-        if repeating and not others and not is_rate:
-            answer = form.ask_for_rows(question, repeating) or AS_WRITTEN
-        else:
-            answer = form.ask(question, is_implied=proposed == AS_WRITTEN) or AS_WRITTEN
-        if answer == MINOR and meaning == PRICE:
-            return Unit(is_minor=True)
-        return parse_unit(answer)
+        return Question(topic, name, options, Scope.UNIT, proposed, example, evidence, index)
+
+    def _limit_reach(
+        self, form: Questionnaire, question: Question, index: int, found: _Evidence, *, is_rate: bool
+    ) -> Question:
+        """Add an answer's reach to the question's key, so that a file beyond it is asked about again."""
+        unlimited = replace(question, evidence=f"{question.evidence} []")
+        if found.units and self._holds_in_all_markets(form, unlimited, is_rate=is_rate):
+            return unlimited
+        return replace(question, evidence=f"{question.evidence} {self._list_reach(index, found)}")
 
     def _holds_in_all_markets(self, form: Questionnaire, question: Question, *, is_rate: bool) -> bool:
         """Tell whether a net amount checks the answer, or the answer is that the heading states no unit."""
@@ -255,62 +274,82 @@ class UnitFinder:
 
     def _amounts_show_pence(self) -> bool:
         """Tell whether each amount of a share in pounds or the like is a hundredth of quantity x price."""
-        wanted = ((QUANTITY, BLOCK_QUANTITY), (PRICE,), (GROSS, NET))
-        columns = [index for one in wanted if (index := self._column(*one)) is not None]
-        if len(columns) < len(wanted):
+        quantity_at = self._column(QUANTITY, BLOCK_QUANTITY)
+        price_at, amount_at = self._column(PRICE), self._column(GROSS, NET)
+        if quantity_at is None or price_at is None or amount_at is None:
             return False
-        _, of_price, of_amount = (find_header_hints(self.table.names[at]).currency for at in columns)
-        codes = [at for to in (SECURITY, SECURITY_NAME) for at, own in self.meanings.items() if own == to]
-        shown, stating = set[bool](), self._column(CURRENCY)
+        rows = list(self._iter_shares_quoted_in_pence(price_at, amount_at))
+        for row in rows:
+            numbers = (read_number(row.cells[at], POINT) for at in (quantity_at, price_at, amount_at))
+            quantity, price, amount = (number.value if number else Decimal(0) for number in numbers)
+            if is_hundredth(amount, quantity * price):
+                continue
+            # Large charges or a decimal comma can hide the ratio. The row must then add up to the cent.
+            if not any(is_row_balanced(row, self.meanings, mark, 100) for mark in (POINT, COMMA)):
+                return False
+        return bool(rows)
+
+    def _iter_shares_quoted_in_pence(self, price_at: int, amount_at: int) -> Iterator[GridRow]:
+        """Yield the rows in a currency such as GBP whose security is known to be no bond."""
+        of_price = find_header_hints(self.table.names[price_at]).currency
+        of_amount = find_header_hints(self.table.names[amount_at]).currency
+        of_headings = "" if of_price else of_amount  # a price with its own currency has stated its unit
+        currency_at = self._column(CURRENCY)
+        codes = [*self._list_columns(SECURITY), *self._list_columns(SECURITY_NAME)]
         for row in self.table.trade_rows:
-            currency = row.cells[stating].text if stating is not None else "" if of_price else of_amount
+            currency = of_headings if currency_at is None else row.cells[currency_at].text
             if currency not in QUOTED_IN_MINOR_UNITS:
                 continue
             isins = (self.known.security(row.cells[at].text, currency) for at in codes)
             kind = self.known.kind_of(next(filter(None, isins), ""))
-            if kind is not None and not kind.is_bond:
-                numbers = (read_number(row.cells[at], POINT) for at in columns)
-                quantity, price, amount = (one.value if one else Decimal(0) for one in numbers)
-                sums = (is_row_balanced(row, self.meanings, mark, 100) for mark in (POINT, COMMA))
-                shown.add(is_hundredth(amount, quantity * price) or (False not in shown and any(sums)))
-        return shown == {True}
+            if kind is not None and not kind.is_bond:  # a bond's percent gives a hundredth too
+                yield row
+
+    def _list_columns(self, *meanings: str) -> list[int]:
+        return [index for index, meaning in self.meanings.items() if meaning in meanings]
 
     def _list_doubtful_rows(self, form: Questionnaire, index: int) -> list[int]:
         """List the lines where unequal funds of one trade have the same charge, which may be the trade's.
 
         A net amount settles that. On a link, so does a trade whose funds have different charges.
         """
-        quantity, has = self._column(QUANTITY), set(self.meanings.values())
-        if (
-            quantity is None
-            or NET in has
-            or ACCOUNT not in has
-            or self.meanings[index] not in (*CHARGES, ACCRUED)
-        ):
+        quantity_at, present = self._column(QUANTITY), set(self.meanings.values())
+        if self.meanings[index] not in (*CHARGES, ACCRUED) or NET in present:
             return []
-        key = [
-            at
-            for at, one in self.meanings.items()
-            if one in (REFERENCE, ACTION, SECURITY, SECURITY_NAME, PRICE)
-        ]
-        groups = defaultdict[tuple[str, ...], list[GridRow]](list)
-        plain = (one for one in self.table.trade_rows if not one.cells[index].unit)
-        for row in (
-            one for one in plain if looks_numeric(text := one.cells[index].text) and re.search("[1-9]", text)
-        ):
-            groups[tuple(row.cells[at].text for at in (*key, index))].append(row)
-        is_proved = REFERENCE in has and len({one[:-1] for one in groups}) < len(groups)
+        if quantity_at is None or ACCOUNT not in present:  # the table has no row for each fund
+            return []
+        groups = self._group_by_trade_and_charge(index)
+        trades = {trade for trade, _ in groups}
+        # Only a number shows that two rows with different charges are one trade.
+        is_proved = REFERENCE in present and len(trades) < len(groups)
+        if not form.is_attended and self._confirm_per_fund(form, index, is_proved=is_proved):
+            return []
+        share_columns = [quantity_at, *self._list_columns(ACCOUNT)]
+        lines = list[int]()
+        for rows in groups.values():
+            are_unequal = all(len({row.cells[at].text for row in rows}) > 1 for at in share_columns)
+            if are_unequal:
+                lines += (row.line for row in rows)
+        return lines
+
+    def _group_by_trade_and_charge(self, index: int) -> dict[tuple[tuple[str, ...], str], list[GridRow]]:
+        """Group the rows whose charge in a column is not zero, and states no unit of its own."""
+        trade_columns = self._list_columns(REFERENCE, ACTION, SECURITY, SECURITY_NAME, PRICE)
+        groups = defaultdict[tuple[tuple[str, ...], str], list[GridRow]](list)
+        for row in self.table.trade_rows:
+            charge = row.cells[index]
+            if not charge.unit and looks_numeric(charge.text) and re.search("[1-9]", charge.text):
+                trade = tuple(row.cells[at].text for at in trade_columns)
+                groups[trade, charge.text].append(row)
+        return groups
+
+    def _confirm_per_fund(self, form: Questionnaire, index: int, *, is_proved: bool) -> bool:
+        """Tell whether this file or a saved answer makes a charge each fund's own, and record that."""
         name = self.table.get_heading(index) or column_letter(index)
         question = Question("per_row", name, options_of("unit", "per_fund"), proposed="per_fund")
-        if not form.is_attended and (is_proved or form.known_answer(question)) and form.ask(question):
-            return []
-        varying = [at for at, one in self.meanings.items() if one == ACCOUNT or at == quantity]
-        unequal = (
-            rows
-            for rows in groups.values()
-            if all(len({one.cells[at].text for one in rows}) > 1 for at in varying)
-        )
-        return [row.line for rows in unequal for row in rows]
+        if not is_proved and not form.known_answer(question):
+            return False
+        return bool(form.ask(question))
 
 
 def parse_unit(answer: str) -> Unit:
