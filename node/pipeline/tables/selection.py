@@ -255,21 +255,7 @@ def _names_trade(layout: Layout, cells: list[GridCell]) -> bool:
 
 def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow, declared: Mapping[int, str]) -> str:
     """Ask about a row that may not be meant as a new trade; return the answer, or nothing if it is plain."""
-    # On a link, a status has a saved answer, and a single row can have none.
-    statuses = (
-        ()
-        if layout.form.is_attended and not layout.contract.is_blotter
-        else [at for at in layout.status_columns if layout.meanings[at] == IGNORED]
-    )
-    skipped = {*statuses, *declared, *layout.columns.get(ACTION, ())}
-    if layout.contract.knows_sample:  # their words are asked about as statuses
-        skipped.update(at for at, _, _ in iter_unread_cells(layout, filled))
-    words = {
-        at: find_cancel_word(cell.text)
-        for at, cell in enumerate(row.cells)
-        if cell.text and at not in skipped
-    }
-    word = next((one for at, one in words.items() if one and not is_own_code(layout, row, at)), "")
+    word = _find_voiding_word(layout, filled, row, declared)
     is_struck = any(cell.is_struck and cell.text for cell in row.cells)
     is_sparse = len(texts_of(row)) <= len(layout.meanings) * TOTAL_FILLED_MAX
     if word:
@@ -284,6 +270,23 @@ def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow, declared: Mapp
         return ""
     example = f"{word}: {_show(filled)}" if word else _show(filled)
     return layout.form.ask(Question(topic, str(row.line), options, Scope.FILE, example=example)) or SKIP
+
+
+def _find_voiding_word(layout: Layout, filled: GridRow, row: GridRow, declared: Mapping[int, str]) -> str:
+    """Return a row's first word such as "cancelled" in a column that no other question covers."""
+    covered = {*declared, *layout.columns.get(ACTION, ())}
+    # On a link or in a blotter, a status has a saved answer, and a single row can have none.
+    if not layout.form.is_attended or layout.contract.is_blotter:
+        covered.update(index for index in layout.status_columns if layout.meanings[index] == IGNORED)
+    if layout.contract.knows_sample:  # the words in unread cells are asked about as statuses
+        covered.update(index for index, _, _ in iter_unread_cells(layout, filled))
+    for index, cell in enumerate(row.cells):
+        if not cell.text or index in covered:
+            continue
+        word = find_cancel_word(cell.text)
+        if word and not is_own_code(layout, row, index):  # a ticker may look like such a word
+            return word
+    return ""
 
 
 def _show(row: GridRow) -> str:

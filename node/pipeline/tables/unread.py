@@ -147,30 +147,44 @@ def find_any_value_question(layout: Layout, index: int) -> Question | None:
 def ask_about_status(layout: Layout, row: GridRow, declared: Iterable[str]) -> set[str]:
     """Add to `declared` what the statuses in unread cells make of a row: SEND, SKIP, AMEND or CANCEL."""
     answers = set(declared)
-    cells = sorted(iter_unread_cells(layout, row), key=lambda cell: bool(_REASON.fullmatch(cell[1])))
-    for index, name, text in cells:
+    reasons_last = sorted(iter_unread_cells(layout, row), key=lambda cell: bool(_REASON.fullmatch(cell[1])))
+    for index, name, text in reasons_last:
         # "Error" or "duplicate" only says why the trade is cancelled.
-        is_cause = CANCEL in answers and _REASON.fullmatch(name) and _FLAG.fullmatch(text)
-        if is_cause or find_any_value_question(layout, index):
+        if CANCEL in answers and _REASON.fullmatch(name) and _FLAG.fullmatch(text):
             continue
-        is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
-        is_code = _may_be_flag(name, text) or (is_status and text.upper() not in SIDES)
-        is_word = find_status_word(text) or (layout.contract.knows_sample and _has_change_word(text))
-        if not (is_word or (is_code and not _COMMISSION_BASIS.search(name))):
+        if find_any_value_question(layout, index):  # its answer is among the declared ones
             continue
-        is_denied = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", name))
-        is_label = is_named(name, _ACCOUNT_KINDS) and _ORDINARY_ACCOUNT.fullmatch(text)
-        question = build_status_question(
-            name_column(layout.table, index),
-            text,
-            SEND if is_ordinary_status(text) or is_denied or is_label else "",
-        )
+        if not _may_be_status(layout, index, name, text):
+            continue
+        proposed = SEND if _is_harmless_status(name, text) else ""
+        question = build_status_question(name_column(layout.table, index), text, proposed)
         action = read_action_word(text) if _OWN_STATUS.fullmatch(name) else ""
         if action in (AMEND, CANCEL) and layout.takes_plain_word(question):
+            # A plain word under the trade's own status has only one meaning.
             answers.add(action)
         elif not _is_descriptive(layout, row, index, question) and not is_own_code(layout, row, index):
-            answers.add(layout.form.ask(question, is_implied=bool(question.proposed)))
+            answers.add(layout.form.ask(question, is_implied=bool(proposed)))
     return answers
+
+
+def _may_be_status(layout: Layout, index: int, heading: str, text: str) -> bool:
+    """Tell whether an unread cell has a word or a code that may say what its row does."""
+    if find_status_word(text) or (layout.contract.knows_sample and _has_change_word(text)):
+        return True
+    is_code = _may_be_flag(heading, text) or (_is_status_column(layout, index) and text.upper() not in SIDES)
+    # A code under "Commission Type" states a unit, which is left to `check_unread_cells`.
+    return is_code and not _COMMISSION_BASIS.search(heading)
+
+
+def _is_status_column(layout: Layout, index: int) -> bool:
+    return index in layout.status_columns or layout.meanings[index] == PRODUCT
+
+
+def _is_harmless_status(heading: str, text: str) -> bool:
+    """Tell whether a cell is like "Filled", "N" under "Is Cancelled", or "Margin" under "Account Type"."""
+    denies_cancellation = text.upper() in _DENIALS and is_cancelled(_ASKS_WHETHER.sub("", heading))
+    is_account_kind = is_named(heading, _ACCOUNT_KINDS) and _ORDINARY_ACCOUNT.fullmatch(text)
+    return bool(is_ordinary_status(text) or denies_cancellation or is_account_kind)
 
 
 def _has_change_word(text: str) -> bool:
@@ -186,36 +200,39 @@ def _has_change_word(text: str) -> bool:
 def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question) -> bool:
     """Tell whether a code on a link needs no answer, although it may look like a status."""
     contract, name, text = layout.contract, _get_label(layout, index), row.cells[index].text
-    is_status = index in layout.status_columns or layout.meanings[index] == PRODUCT
-    start = f"status:{name_column(layout.table, index)}:"
-    answers = (one for key, one in layout.form.saved.items() if key.startswith(start))
-    # If one code of a column acts, the others may too.
-    if not layout.takes_plain_word(question) or any(one != SEND for one in answers):
+    is_status = _is_status_column(layout, index)
+    if not layout.takes_plain_word(question):
         return False
+    # If one code of a column acts, the others may too.
+    prefix = f"status:{name_column(layout.table, index)}:"
+    if any(answer != SEND for key, answer in layout.form.saved.items() if key.startswith(prefix)):
+        return False
+    # Without a record of the sample, nothing shows which values are usual. Only a harmless code passes.
     if not contract.knows_sample:
         is_ignored = name.casefold() in contract.ignored_columns and not is_status
         return is_ignored and bool(_HARMLESS_CODE.fullmatch(text))
-    # A word speaks for itself, and so does X under a heading such as Flag.
-    is_flag = _FLAG.fullmatch(text) and not _HARMLESS_CODE.fullmatch(text)
-    if (
-        find_status_word(text)
-        or _has_change_word(text)
-        or (is_flag and (is_status or text[_CODE_LETTERS_MAX:]))
-    ):
-        return False
-    # The heading says that the column decides what a row does.
-    words = " ".join(split_words(name))
-    if (
-        _OWN_STATUS.fullmatch(name)
-        or _ROW_KIND.fullmatch(name)
-        or find_cancel_word(words)
-        or find_status_word(words)
-    ):
+    if _states_status(text, is_status_column=is_status) or _is_deciding_heading(name):
         return False
     # A row that is no trade can be left out by its kind.
     if is_status and lacks_terms(layout, row):
         return False
     return not contract.is_new_value(layout.headings[index], text)
+
+
+def _states_status(text: str, *, is_status_column: bool) -> bool:
+    """Tell whether a cell speaks for itself. A word does, and so does X under a heading such as Flag."""
+    if find_status_word(text) or _has_change_word(text):
+        return True
+    if not _FLAG.fullmatch(text) or _HARMLESS_CODE.fullmatch(text):
+        return False
+    return is_status_column or len(text) > _CODE_LETTERS_MAX
+
+
+def _is_deciding_heading(name: str) -> bool:
+    """Tell whether a heading says that its column decides what a row does."""
+    if is_cancel_heading(name) or _ROW_KIND.fullmatch(name):
+        return True
+    return bool(find_status_word(" ".join(split_words(name))))
 
 
 def is_cancel_heading(name: str) -> bool:
@@ -265,26 +282,46 @@ def _may_be_flag(heading: str, text: str) -> bool:
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
     """Ask about unread cells that state a unit, tax, a derivative, or another currency, side or fund."""
     for index, name, text in iter_unread_cells(layout, row):
-        hints = FigureHints() if looks_numeric(text) else find_hints(_GENERATED_ID.sub("", text))
-        if hints.currency in (values.get(CURRENCY, hints.currency), values.get(SETTLEMENT_CURRENCY)):
-            hints = replace(hints, currency="")
-        is_phrase = layout.contract.is_declared and not _HARMLESS_CODE.fullmatch(text)  # SS may be initials
-        side = SIDES.get(text.upper(), read_short_side(text) if is_phrase else "")
-        is_other_side = bool(side) and values.get(SIDE, side) != side
-        is_checked = NET in values or COMMISSION not in layout.columns
-        if (
-            hints != FigureHints()
-            or is_other_side
+        may_matter = (
+            _has_figure_hints(text, values)
+            or _states_other_side(layout, text, values)
             or _names_other_fund(layout, text, values.get(ACCOUNT))
             or (read_product(text) == "derivative" and index not in layout.status_columns)
-            or _PER_SHARE.search(text)
-            or (_COMMISSION_BASIS.search(name) and not is_checked and not _WHOLE_AMOUNT.fullmatch(text))
-            or (_UNIT_NAME.search(name) and not looks_numeric(text))
-        ):
-            options = options_of("unread", "irrelevant", "matters")
-            question = Question("unread", f"{name_column(layout.table, index)}: {shortened(text)}", options)
-            if not is_own_code(layout, row, index) and layout.form.ask(question) == "matters":
-                yield Finding("unread", row.line, index)
+            or _may_state_basis(layout, name, text, values)
+        )
+        if not may_matter or is_own_code(layout, row, index):
+            continue
+        options = options_of("unread", "irrelevant", "matters")
+        question = Question("unread", f"{name_column(layout.table, index)}: {shortened(text)}", options)
+        if layout.form.ask(question) == "matters":
+            yield Finding("unread", row.line, index)
+
+
+def _has_figure_hints(text: str, values: Mapping[str, Any]) -> bool:
+    """Tell whether a text speaks of a scale, percent, tax, or a currency other than its row's."""
+    if looks_numeric(text):
+        return False
+    hints = find_hints(_GENERATED_ID.sub("", text))
+    if CURRENCY not in values or hints.currency in (values[CURRENCY], values.get(SETTLEMENT_CURRENCY)):
+        hints = replace(hints, currency="")
+    return hints != FigureHints()
+
+
+def _states_other_side(layout: Layout, text: str, values: Mapping[str, Any]) -> bool:
+    is_phrase = layout.contract.is_declared and not _HARMLESS_CODE.fullmatch(text)  # SS may be initials
+    side = SIDES.get(text.upper(), read_short_side(text) if is_phrase else "")
+    return bool(side) and SIDE in values and values[SIDE] != side
+
+
+def _may_state_basis(layout: Layout, heading: str, text: str, values: Mapping[str, Any]) -> bool:
+    """Tell whether a cell may say that a figure of its row is a rate, or in another unit."""
+    if _PER_SHARE.search(text):
+        return True
+    # A commission's type may make it a rate. A net amount would show that, by not adding up.
+    is_unchecked = COMMISSION in layout.columns and NET not in values
+    if is_unchecked and _COMMISSION_BASIS.search(heading) and not _WHOLE_AMOUNT.fullmatch(text):
+        return True
+    return bool(_UNIT_NAME.search(heading)) and not looks_numeric(text)
 
 
 def _names_other_fund(layout: Layout, text: str, account: str | None) -> bool:
