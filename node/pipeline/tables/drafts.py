@@ -149,7 +149,7 @@ class Draft:
 
 def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
     """Return the trades in the order of their first rows."""
-    drafts = [Draft(*one) for one in group_rows(layout, rows)]
+    drafts = [Draft(*version) for version in group_rows(layout, rows)]
     for draft in drafts:
         _merge_terms(layout, draft)
         _collect_shares(layout, draft)
@@ -157,23 +157,35 @@ def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
         for draft in drafts:
             _apply_ratios(layout, draft)
     _address_cancellations(layout, drafts if layout.table.paths else ())
+    _detach_rebookings(drafts)
     seen = Counter[str]()
-    cancelled = {one.terms.get(EARLIER, one.terms.get(REFERENCE)) for one in drafts if one.cancels}
     for draft in drafts:
-        if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:
-            del draft.terms[EARLIER]  # a rebooking is a trade of its own
-        draft.reference, layout.form.line = draft.terms.get(REFERENCE, ""), draft.line
-        if draft.group and draft.cancels:
-            draft.reference = draft.reference or draft.rows[0].values[ALLOCATION_ID]
-        if not (
-            draft.cancels
-            and draft.reference
-            and (draft.group or draft.is_unaddressed or _states_no_trade(layout, draft))
-        ):
+        layout.form.line = draft.line
+        draft.reference = draft.terms.get(REFERENCE, "")
+        # A keyed row without a block number is cancelled under its own key.
+        if draft.group and draft.cancels and not draft.reference:
+            draft.reference = draft.rows[0].values[ALLOCATION_ID]
+        if not _cancels_by_reference(layout, draft):
             _complete(layout, draft, seen)
         elif COUNTERPARTY not in draft.terms and not draft.errors:
+            # A reference is looked up among the trades with one counterparty.
             draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
     return drafts
+
+
+def _detach_rebookings(drafts: Sequence[Draft]) -> None:
+    """Make new rows that cite a trade which the file cancels a trade of their own, and no correction."""
+    cancelled = {draft.terms.get(EARLIER, draft.terms.get(REFERENCE)) for draft in drafts if draft.cancels}
+    for draft in drafts:
+        if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:
+            del draft.terms[EARLIER]
+
+
+def _cancels_by_reference(layout: Layout, draft: Draft) -> bool:
+    """Tell whether rows are a cancellation that names its trade, and need not describe all of it."""
+    if not draft.cancels or not draft.reference:
+        return False
+    return bool(draft.group) or draft.is_unaddressed or _states_no_trade(layout, draft)
 
 
 def _address_cancellations(layout: Layout, drafts: Sequence[Draft]) -> None:
@@ -266,32 +278,49 @@ def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:
 
 def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     """Check that the rows describe a whole trade, and build its messages."""
-    has_funds = layout.known.own.role is Role.INVESTOR or ACCOUNT in layout.columns
-    for meaning in _REQUIRED:
-        if meaning not in draft.terms and not (meaning == CURRENCY and draft.errors):
-            draft.errors += _missing(layout, draft.rows[0], meaning)
-    for row in draft.rows if not layout.fund_columns else ():
-        needed = (ACCOUNT, QUANTITY) if has_funds else () if BLOCK_QUANTITY in row.values else (QUANTITY,)
-        draft.errors += (
-            one for name in needed if name not in row.values for one in _missing(layout, row, name)
-        )
-    quantity = None if draft.errors else _block_quantity(layout, draft)
+    _check_required_cells(layout, draft)
+    if draft.errors:
+        return
+    quantity = _block_quantity(layout, draft)
     if quantity is None:
         return
+
     document = _document(layout, draft, quantity)
     rules = select_trade_rules(layout.known.directory, document)
     if "settlement_date" not in document["terms"] and (rules.unusable or not rules.has_cycle):
         _ask_settlement_date(layout, document["terms"])
     _add_shares(layout, draft, document, rules)
     if not draft.cancels:
-        draft.errors += add_order_formats(layout, [one[0] for one in draft.shares] or draft.rows, document)
+        fund_rows = [row for row, _, _ in draft.shares]
+        draft.errors += add_order_formats(layout, fund_rows or draft.rows, document)
+
     evidence = price_evidence(document, draft.rows[0].price_unit)
-    problems = DefaultsFiller(layout.known.directory)(document, evidence=evidence)
-    draft.errors += (draft.locate(layout, one) for one in problems if one.path.endswith(_EXPLAINED))
+    for problem in DefaultsFiller(layout.known.directory)(document, evidence=evidence):
+        if problem.path.endswith(_EXPLAINED):
+            draft.errors.append(draft.locate(layout, problem))
     document["reference"] = draft.reference = draft.reference or _name_trade(layout, draft, document, seen)
     if not draft.errors:
         draft.messages = _validate(layout, draft, document)
         _check_arithmetic(layout, draft, rules.rules)
+
+
+def _check_required_cells(layout: Layout, draft: Draft) -> None:
+    """Add an error for each term that the trade lacks, and for each fund or quantity that a row lacks."""
+    for meaning in _REQUIRED:
+        # The currency may be missing only because of another error, such as an unknown security.
+        if meaning == CURRENCY and draft.errors:
+            continue
+        if meaning not in draft.terms:
+            draft.errors += _missing(layout, draft.rows[0], meaning)
+    if layout.fund_columns:  # an empty cell there means that the fund has no share
+        return
+    has_funds = layout.known.own.role is Role.INVESTOR or ACCOUNT in layout.columns
+    for row in draft.rows:
+        if has_funds and ACCOUNT not in row.values:
+            draft.errors += _missing(layout, row, ACCOUNT)
+        is_whole_block = not has_funds and BLOCK_QUANTITY in row.values
+        if QUANTITY not in row.values and not is_whole_block:
+            draft.errors += _missing(layout, row, QUANTITY)
 
 
 def _name_trade(layout: Layout, draft: Draft, document: Tree, seen: Counter[str]) -> str:
@@ -364,51 +393,71 @@ def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
 
 def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules) -> None:
     """Add the allocations and the funds' amounts. Amounts that cannot be sent are checked all the same."""
-    shares = list[Tree]()
-    for row, code, quantity in draft.shares:
-        reference = {"reference": row.values[ALLOCATION_ID]} if ALLOCATION_ID in row.values else {}
-        shares.append({"account": {"code": code}, "quantity": quantity, **reference})
+    shares = [_describe_share(row, code, quantity) for row, code, quantity in draft.shares]
     if layout.known.own.role is Role.INVESTOR:
-        currencies = (other_currency(row) for row, _, _ in draft.shares)
         document["allocations"] = [
-            {**one, "settlement_currency": currency} for one, currency in zip(shares, currencies, strict=True)
+            {**share, "settlement_currency": other_currency(row)}
+            for share, (row, _, _) in zip(shares, draft.shares, strict=True)
         ]
-    amounts, funds = list[Tree](), list[tuple[Row, RowBasis]]()
-    codes = {id(row): code for row, code, _ in draft.shares}
-    for row in draft.rows:
-        covering = narrow_to_fund(rules, layout.known.directory, document, {"code": codes.get(id(row))})
-        own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
-        funds.append(
-            (row, RowBasis(total(own) or document["block"]["quantity"], draft.terms, covering, is_sent=False))
-        )
+    funds = _list_row_bases(layout, draft, document, rules)
     if draft.cancels:  # its amounts only tell which version it means
         apply_rates(layout, funds, [], [])
         return
-    is_sent = sends_amounts(layout, funds, is_bond="bond" in document["terms"])
-    funds = [(row, one._replace(is_sent=is_sent)) for row, one in funds]
+
+    is_bond = "bond" in document["terms"]
+    is_sent = sends_amounts(layout, funds, is_bond=is_bond)
+    funds = [(row, basis._replace(is_sent=is_sent)) for row, basis in funds]
     apply_rates(layout, funds, draft.errors, draft.warnings)
-    for row, figures in funds:
-        found = check_amounts(layout, row, figures, draft.errors, draft.warnings)
-        if is_sent:
-            draft.errors += check_derivable(layout, row, figures, is_bond="bond" in document["terms"])
-            found |= read_conversion(layout, row, found["net"], draft.errors)
-            stated = {TAX if name == OTHER_TAX else name for name in row.values}
-            unstated = (one for name, one in _DERIVABLE.items() if name not in stated)
-            mark_derived(
-                found, *(one for one in unstated if layout.known.is_itemised and get_amount(found, one))
-            )
-        elif other_currency(row) and layout.known.own.role is Role.BROKER:
-            draft.warnings.append(Finding("currency_unsent", row.line))
-        amounts.append(found)
+    amounts = [_read_amounts(layout, draft, row, basis, is_bond=is_bond) for row, basis in funds]
     if layout.table.block_totals and not draft.errors:
-        draft.errors += check_block_totals(
-            layout, [_list_fund_amounts(*one, own) for one, own in zip(funds, amounts, strict=True)]
-        )
+        parts = [_list_fund_amounts(*fund, found) for fund, found in zip(funds, amounts, strict=True)]
+        draft.errors += check_block_totals(layout, parts)
     if is_sent:
-        price = document["block"]["price"]
         document["funds"] = [
-            {**one, "price": price, **more} for one, more in zip(shares, amounts, strict=True)
+            {**share, "price": document["block"]["price"], **found}
+            for share, found in zip(shares, amounts, strict=True)
         ]
+
+
+def _describe_share(row: Row, code: str, quantity: Decimal) -> Tree:
+    share: Tree = {"account": {"code": code}, "quantity": quantity}
+    if ALLOCATION_ID in row.values:
+        share["reference"] = row.values[ALLOCATION_ID]
+    return share
+
+
+def _list_row_bases(
+    layout: Layout, draft: Draft, document: Tree, rules: TradeRules
+) -> list[tuple[Row, RowBasis]]:
+    """Pair each row with the quantity and the rules from which its amounts follow."""
+    bases = list[tuple[Row, RowBasis]]()
+    codes = {id(row): code for row, code, _ in draft.shares}
+    for row in draft.rows:
+        fund_rules = narrow_to_fund(rules, layout.known.directory, document, {"code": codes.get(id(row))})
+        # The amounts of a trade's only row, or of a row without shares, are those of the whole block.
+        quantity = document["block"]["quantity"]
+        if len(draft.rows) > 1:
+            quantity = total(share for source, _, share in draft.shares if source is row) or quantity
+        bases.append((row, RowBasis(quantity, draft.terms, fund_rules, is_sent=False)))
+    return bases
+
+
+def _read_amounts(layout: Layout, draft: Draft, row: Row, basis: RowBasis, *, is_bond: bool) -> Tree:
+    """Return a row's amounts, and add their errors and warnings to the draft."""
+    amounts = check_amounts(layout, row, basis, draft.errors, draft.warnings)
+    if not basis.is_sent:
+        # A broker's message states a settlement currency only together with the amounts.
+        if other_currency(row) and layout.known.own.role is Role.BROKER:
+            draft.warnings.append(Finding("currency_unsent", row.line))
+        return amounts
+    draft.errors += check_derivable(layout, row, basis, is_bond=is_bond)
+    amounts |= read_conversion(layout, row, amounts["net"], draft.errors)
+    # An amount that the file does not state is the node's calculation, and is marked as such.
+    stated = {TAX if meaning == OTHER_TAX else meaning for meaning in row.values}
+    unstated = [figure for meaning, figure in _DERIVABLE.items() if meaning not in stated]
+    derived = [figure for figure in unstated if layout.known.is_itemised and get_amount(amounts, figure)]
+    mark_derived(amounts, *derived)
+    return amounts
 
 
 def _list_fund_amounts(row: Row, figures: RowBasis, found: Tree) -> FundAmounts:

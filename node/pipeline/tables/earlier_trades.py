@@ -260,22 +260,36 @@ def _classify_booking(
     """Classify rows that state a trade, while none is in force under their key."""
     if rows.is_unclear:
         return Verdict(Mark.AMEND, Fit.UNORDERED)
-    # A file of the current state shows a trade as amended even if no earlier file had it.
-    if not earlier and rows.start != NEW and not (rows.holds_state and rows.targets == (stated.reference,)):
-        return Verdict(Mark.AMEND, Fit.UNSENT)
-    if not earlier and rows.is_numbered and (rows.is_restated or rows.start == AMEND):
-        if _is_with_other_counterparty(sent, stated.reference):
-            mark = Mark.STATE if rows.is_restated else Mark.AMEND
-            return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": stated.reference})
+    if not earlier:
+        return _classify_first_booking(sent, rows, stated.reference)
+    # The key's trade has ended. A conflict with another trade goes first, but a mere resemblance does not.
     verdict = _classify_new(sent, rows)
-    if not earlier or verdict.fit not in (Fit.UNSENT, Fit.RESEMBLES):
+    if verdict.fit not in (Fit.UNSENT, Fit.RESEMBLES):
         return verdict
-    mark = Mark.AMEND if rows.action == AMEND and not rows.is_rebooked else Mark.NEW
-    mark = Mark.STATE if rows.is_restated and not rows.is_change else mark
-    is_repeated = any(one.summary == stated for one in earlier) or was_skipped(sent, rows, earlier)
+    if rows.is_restated and not rows.is_change:
+        mark = Mark.STATE
+    elif rows.action == AMEND and not rows.is_rebooked:
+        mark = Mark.AMEND
+    else:
+        mark = Mark.NEW
+    is_repeated = any(version.summary == stated for version in earlier) or was_skipped(sent, rows, earlier)
     # Rows below the cancellation in their own file are later than it, whatever their figures.
     is_reinstated = bool(rows.history) and rows.history[-1].describes(earlier[-1].figures)
     return Verdict(mark, Fit.ENDED if is_repeated and not is_reinstated else Fit.ENDED_CHANGED)
+
+
+def _classify_first_booking(sent: SentTrades, rows: RowIdentity, reference: str) -> Verdict:
+    """Classify rows under whose key nothing has been sent to their counterparty."""
+    # A file of the current state shows a trade as amended even if no earlier file had it.
+    is_own_state = rows.holds_state and rows.targets == (reference,)
+    if rows.start != NEW and not is_own_state:
+        return Verdict(Mark.AMEND, Fit.UNSENT)
+    # If the firm has changed a trade's counterparty, booking it as new would leave both trades in force.
+    may_be_change = rows.is_restated or rows.start == AMEND
+    if rows.is_numbered and may_be_change and _is_with_other_counterparty(sent, reference):
+        mark = Mark.STATE if rows.is_restated else Mark.AMEND
+        return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": reference})
+    return _classify_new(sent, rows)
 
 
 def _classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:

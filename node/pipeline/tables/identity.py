@@ -111,41 +111,69 @@ class RowIdentity(BaseModel):
 
 def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIdentity]:
     """Return each draft's identity by its line. A trade that mentions another of the file is asked about."""
-    found = {one.line: _identify(layout, one) for one in drafts}
-    by_line = {one.line: one for one in drafts}
-    above = defaultdict[object, deque[Draft]](lambda: deque(maxlen=SIBLINGS_MAX))
-    numbered = {one.reference: one.terms.get(SECURITY, "") for one in drafts if REFERENCE in one.terms}
+    found = {draft.line: _identify(layout, draft) for draft in drafts}
+    by_line = {draft.line: draft for draft in drafts}
+    by_key = defaultdict[object, deque[Draft]](lambda: deque(maxlen=SIBLINGS_MAX))
+    isins = {draft.reference: draft.terms.get(SECURITY, "") for draft in drafts if REFERENCE in draft.terms}
     for draft in drafts:
-        rows, layout.form.line = found[draft.line], draft.line
+        layout.form.line = draft.line
+        rows = found[draft.line]
         keys = _list_keys(draft, rows)
-        candidates = [one for key in keys for one in reversed(above[key]) if not one.successor]
-        if old := by_line.get(draft.follows) or _find_predecessor(draft, candidates, found):
+        above = [other for key in keys for other in reversed(by_key[key]) if not other.successor]
+        if old := by_line.get(draft.follows) or _find_predecessor(draft, above, found):
             _join(old, draft, found)
-        elif draft.cancels and not rows.is_numbered:
-            stated = (found[one.line].figures for one in candidates if not one.cancels)
-            if any(rows.figures.is_part_of([one], is_exact=False) for one in stated):
-                draft.errors.append(Finding("cancels_other_trade", draft.line))
+        elif _cancels_only_part(draft, above, found):
+            draft.errors.append(Finding("cancels_other_trade", draft.line))
         for key in keys:
-            above[key].append(draft)
-        for word, heading in rows.mentions.items():
-            is_cited = word in numbered and rows.may_cite(word, numbered[word])
-            if is_cited and layout.form.ask(_build_question(heading, word)) == "matters":
-                values = {"heading": heading, "stated": word}
-                draft.errors.append(Finding("mentions", draft.line, values=values))
-    last = dict[int, Draft]()
+            by_key[key].append(draft)
+        _ask_about_mentions(layout, draft, rows, isins)
+    _note_outcomes(drafts, found)
+    for draft in drafts:
+        if not found[draft.line].is_numbered:
+            _note_siblings(draft, found[draft.line], _list_similar(draft, by_key, found))
+    return found
+
+
+def _cancels_only_part(draft: Draft, above: Sequence[Draft], found: dict[int, RowIdentity]) -> bool:
+    """Tell whether a cancellation without a number states a part of a trade above it."""
+    rows = found[draft.line]
+    if not draft.cancels or rows.is_numbered:
+        return False
+    booked = (found[other.line].figures for other in above if not other.cancels)
+    return any(rows.figures.is_part_of([figures], is_exact=False) for figures in booked)
+
+
+def _ask_about_mentions(layout: Layout, draft: Draft, rows: RowIdentity, isins: dict[str, str]) -> None:
+    """Ask about unread cells that cite another trade. isins: of the file's numbered trades, by number."""
+    for word, heading in rows.mentions.items():
+        is_cited = word in isins and rows.may_cite(word, isins[word])
+        if is_cited and layout.form.ask(_build_question(heading, word)) == "matters":
+            draft.errors.append(Finding("mentions", draft.line, values={"heading": heading, "stated": word}))
+
+
+def _note_outcomes(drafts: Sequence[Draft], found: dict[int, RowIdentity]) -> None:
+    """Note which drafts have errors, and which are made void by a sound last version of their trade."""
+    last_versions = dict[int, Draft]()
     for draft in reversed(drafts):
         rows, later = found[draft.line], draft.successor
-        end = last[draft.line] = last.get(later.line, later) if later else draft
+        rows.has_errors = bool(draft.errors)
+        if later is None:
+            last_versions[draft.line] = draft
+            continue
+        last = last_versions[draft.line] = last_versions.get(later.line, later)
         # A trade's first number stays in use, so that later files can cite it.
         is_first = not draft.cancels and draft.target == draft.reference
-        rows.is_superseded = bool(later) and not end.errors and (end.cancels or not is_first)
-        rows.has_errors = bool(draft.errors)
-        if not rows.is_numbered:
-            alike = {
-                one.line: one for key in _list_keys(draft, rows) for one in above[key] if not one.cancels
-            }
-            _note_siblings(draft, rows, [(one, found[line].figures) for line, one in alike.items()])
-    return found
+        stays_in_use = is_first and not last.cancels
+        rows.is_superseded = not last.errors and not stays_in_use
+
+
+def _list_similar(
+    draft: Draft, by_key: defaultdict[object, deque[Draft]], found: dict[int, RowIdentity]
+) -> list[tuple[Draft, TradeFigures]]:
+    """List the drafts that share a key with a draft and cancel nothing, each once, with their figures."""
+    keys = _list_keys(draft, found[draft.line])
+    similar = {other.line: other for key in keys for other in by_key[key] if not other.cancels}
+    return [(other, found[line].figures) for line, other in similar.items()]
 
 
 def _note_siblings(draft: Draft, rows: RowIdentity, alike: Sequence[tuple[Draft, TradeFigures]]) -> None:
@@ -210,22 +238,35 @@ def _find_predecessor(draft: Draft, above: Sequence[Draft], found: dict[int, Row
     """Return the draft that a later one corrects, cancels or rebooks. above: the latest first."""
     rows = found[draft.line]
     if rows.action == NEW:
-        own = (one for one in above if rows.is_numbered and one.reference == one.target == draft.reference)
-        return next((one for one in own if one.cancels), None)
-    stated = [(one, found[one.line].figures) for one in above if not (one.cancels and draft.cancels)]
-    if rows.is_numbered:
-        return stated[0][0] if stated else None
+        # Without a number, nothing tells a rebooking from a further trade.
+        return _find_cancellation(draft.reference, above) if rows.is_numbered else None
+    if draft.cancels:  # a cancellation is not cancelled again
+        above = [old for old in above if not old.cancels]
+    if rows.is_numbered:  # the drafts above share a number with it
+        return above[0] if above else None
     if rows.action == AMEND:
-        meant = {one.line: one for one, figures in stated if _shares_id(rows.figures, figures)}
-        standing = [one for one in meant.values() if not one.cancels] or list(meant.values())
-        return standing[0] if len(standing) == 1 else None
-    fitting = (
-        one
-        for is_exact in (True, False)
-        for one, figures in stated
-        if _is_same(rows.figures, figures, is_exact=is_exact)
-    )
-    return next(fitting, None)
+        return _find_amended(rows.figures, above, found)
+    # A cancellation repeats its trade's figures. It may round the price, but an exact fit goes first.
+    for is_exact in (True, False):
+        for old in above:
+            if _is_same(rows.figures, found[old.line].figures, is_exact=is_exact):
+                return old
+    return None
+
+
+def _find_cancellation(number: str, above: Sequence[Draft]) -> Draft | None:
+    """Return the latest draft that cancels a trade under that trade's own number."""
+    return next((old for old in above if old.cancels and old.reference == old.target == number), None)
+
+
+def _find_amended(
+    figures: TradeFigures, above: Sequence[Draft], found: dict[int, RowIdentity]
+) -> Draft | None:
+    """Return the only draft that shares an ID with an amendment. Cancellations count if no other does."""
+    sharing = {old.line: old for old in above if _shares_id(figures, found[old.line].figures)}
+    standing = [old for old in sharing.values() if not old.cancels]
+    candidates = standing or list(sharing.values())
+    return candidates[0] if len(candidates) == 1 else None
 
 
 def _is_same(stated: TradeFigures, other: TradeFigures, *, is_exact: bool = True) -> bool:

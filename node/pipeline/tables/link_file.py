@@ -142,32 +142,27 @@ class LinkFile:
 
     def read(self, draft: Draft) -> MappingResult:
         """Return a trade's messages or problems. A correction may have the number of the trade itself."""
-        known, terms, reference = self.layout.known, draft.terms, draft.reference
+        known, terms = self.layout.known, draft.terms
         document: Tree = {
             known.own.role.value: {"lei": known.own.lei},
             known.other.value: {"lei": terms.get(COUNTERPARTY)},
+            "reference": draft.reference,
         }
-        document["reference"], is_new = reference, not self.identities[draft.line].is_change
-        if not is_new:
+        if self.identities[draft.line].is_change:
             document["cancels" if draft.cancels else "replaces"] = draft.target
-        problems = list(
-            dict.fromkeys(one for part in self.list_parts(draft) for one in self._list_problems(part))
-        )
-        if not problems and (line := self.find_stopping_line(draft)):
-            values = {"line": str(locate_line("", line)[1])}
-            problems.append(self.describe(Finding("block_rejected", draft.line, values=values)))
-        if problems and draft.row_keys:
+
+        problems = self._list_block_problems(draft)
+        if problems and draft.row_keys:  # the client knows its rows' keys, but no generated reference
             document["reference"] = draft.row_keys[0]
-        messages = list[Message | None]()
-        if terms[ACTION] == NEW and draft.target != reference and ACTION in self.layout.columns:
+        # Rows that are marked as new and cite an earlier trade may add to it or replace it.
+        if terms[ACTION] == NEW and draft.target != draft.reference and ACTION in self.layout.columns:
             problems.append(self.describe(Finding("new_cites", draft.line, self.layout.column(EARLIER))))
-        if draft.cancels:
-            messages.append(try_validate(Cancellation, document))
-        for one in () if draft.cancels else draft.messages:
-            messages.append(one if is_new else try_validate(type(one), one.model_dump() | document))
-        if not problems and not (messages and all(messages)):
+        messages = self._build_messages(draft, document)
+        are_valid = bool(messages) and all(messages)
+        if not problems and not are_valid:
             problems.append(self.describe(Finding("bad_reference", draft.line)))
-        kinds = tuple(one.kind for one in draft.messages) or KINDS[known.own.role][:1]
+
+        kinds = tuple(message.kind for message in draft.messages) or KINDS[known.own.role][:1]
         return MappingResult(
             () if problems else tuple(filter(None, messages)),
             tuple(problems[:PROBLEMS_PER_MESSAGE_MAX]),
@@ -176,6 +171,27 @@ class LinkFile:
             (Kind.CANCELLATION,) if draft.cancels else kinds,
             document,
         )
+
+    def _list_block_problems(self, draft: Draft) -> list[Problem]:
+        """List the problems of all parts of a draft's block, each once."""
+        problems = [problem for part in self.list_parts(draft) for problem in self._list_problems(part)]
+        if problems:
+            return list(dict.fromkeys(problems))
+        # Sound rows are rejected too if a faulty row may be theirs: the block would lack a fund.
+        if line := self.find_stopping_line(draft):
+            values = {"line": str(locate_line("", line)[1])}
+            return [self.describe(Finding("block_rejected", draft.line, values=values))]
+        return []
+
+    def _build_messages(self, draft: Draft, document: Tree) -> Sequence[Message | None]:
+        """Return a draft's messages. A change takes the document's references, and is None if invalid."""
+        if draft.cancels:
+            return [try_validate(Cancellation, document)]
+        if self.identities[draft.line].is_change:
+            return [
+                try_validate(type(message), message.model_dump() | document) for message in draft.messages
+            ]
+        return draft.messages
 
     def is_nameless(self, draft: Draft) -> bool:
         """Tell whether rows have no number or key under which they could be rejected alone."""

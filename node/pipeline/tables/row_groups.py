@@ -206,25 +206,42 @@ def join_block_rows(layout: Layout, rows: Sequence[Row], skipped: Sequence[GridR
     """Return the rows other than blocks. A forgotten fund can look like a block, so the user is asked."""
     if (index := layout.column(ACCOUNT)) is None:
         return list(rows)
-    has_blocks, joined = layout.form.known_answer(_BLOCK_QUESTION) == "yes", set[int]()
+    has_blocks = layout.form.known_answer(_BLOCK_QUESTION) == "yes"
     declared = clear_block_accounts(layout, rows, index, has_blocks=has_blocks)
     starts = [at for at, row in enumerate(rows) if is_blank(row.source.cells[index].text)]
+    joined = set[int]()
     for start, end in pairwise((*starts, len(rows))):
-        block, layout.form.line = rows[start], rows[start].line
+        block = rows[start]
+        layout.form.line = block.line
         quantity = block.values.get(BLOCK_QUANTITY, block.values.get(QUANTITY, Decimal(0)))
         funds = list(_iter_allocations(layout, block, quantity, rows[start + 1 : end]))
-        fits = _add_up(funds, QUANTITY) == quantity and not any(
-            _list_conflicts(layout, block, one) for one in funds
-        )
-        is_likely = funds and PRICE in block.values and (fits or has_blocks or block.line in declared)
-        if is_likely and (block.line in declared or layout.form.ask(_BLOCK_QUESTION) == "yes"):
+        # Where a layout is known to have blocks, one that its funds contradict is a block with an error.
+        is_likely = _is_allocated_by(layout, block, quantity, funds) or has_blocks
+        if not funds or PRICE not in block.values:
+            continue
+        # A row with an account that is declared to mark blocks needs no question.
+        if block.line in declared or (is_likely and layout.form.ask(_BLOCK_QUESTION) == "yes"):
             block.values[BLOCK_QUANTITY] = quantity
             _join(layout, block, funds)
             joined.add(start)
-    orphans = {row.line + 1 for row in skipped if has_blocks and is_blank(row.cells[index].text)}
-    for row in (one for one in rows if one.line in orphans and ACCOUNT in one.values):
-        row.errors.append(Finding("block_skipped", row.line))
+    if has_blocks:
+        _reject_orphans(rows, skipped, index)
     return [row for at, row in enumerate(rows) if at not in joined]
+
+
+def _is_allocated_by(layout: Layout, block: Row, quantity: Decimal, funds: Sequence[Row]) -> bool:
+    """Tell whether rows add up to a block's quantity, and contradict none of its terms."""
+    if _add_up(funds, QUANTITY) != quantity:
+        return False
+    return not any(_list_conflicts(layout, block, row) for row in funds)
+
+
+def _reject_orphans(rows: Sequence[Row], skipped: Sequence[GridRow], account_column: int) -> None:
+    """Reject a fund's row just below a block that was left out, so that it does not stand without it."""
+    orphan_lines = {block.line + 1 for block in skipped if is_blank(block.cells[account_column].text)}
+    for row in rows:
+        if row.line in orphan_lines and ACCOUNT in row.values:
+            row.errors.append(Finding("block_skipped", row.line))
 
 
 def _iter_allocations(layout: Layout, block: Row, rest: Decimal, below: Sequence[Row]) -> Iterator[Row]:

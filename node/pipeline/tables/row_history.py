@@ -77,30 +77,47 @@ class RowHistory:
         return Mark.NEW if self.is_booked else row.mark, Fit.UNSENT
 
     def _fit_cancellation(self, row: KeyedRow, above: Relation | None) -> Fit:
+        """Tell which version of its key a cancelling row means."""
         if self.current is None:
-            if self.sent or self.applied or self.was_taken(row):
-                return Fit.ENDED
-            unsent = Fit.WITHDRAWN if self.is_booked or above else Fit.UNSENT
-            return Fit.OTHER_COUNTERPARTY if self.is_with_other_counterparty(row.key) else unsent
+            return self._fit_absent(row, above)
         stated, current = row.cancels, _read_figures(self.current)
-        # Without figures, it cancels the row above it, and is as old as that.
-        follows_old_row = above is Relation.SUPERSEDED and not stated.price
-        if not self.applied and (
-            self.was_taken(row) or follows_old_row or is_outdated_row(row, None, self.sent)
-        ):
+        if self._is_old_cancellation(row, above):
             return Fit.OUTDATED
+        # A file of the current state may show a row that was changed and then cancelled since the last one.
         if self.holds_state and stated.position == current.position:
             return Fit.CURRENT if stated.describes(current) else Fit.CHANGED_IN_STATE
-        # It may round the price or have charges of its own, unless it then fits an earlier version too.
+        if row.has_errors:  # an unreadable cell may differ from the version in force
+            return Fit.CHANGED
+        if stated.describes(current):
+            return Fit.CURRENT
+        if above is Relation.SUPERSEDED:  # it may mean that old row
+            return Fit.CHANGED
+        return Fit.CURRENT if self._resembles_only(stated, current) else Fit.CHANGED
+
+    def _fit_absent(self, row: KeyedRow, above: Relation | None) -> Fit:
+        """Tell why a cancelling row finds no version in force."""
+        if self.sent or self.applied or self.was_taken(row):
+            return Fit.ENDED
+        if self.is_with_other_counterparty(row.key):
+            return Fit.OTHER_COUNTERPARTY
+        # The firm has booked the row, and takes it back before it has reached the ledger.
+        if self.is_booked or above:
+            return Fit.WITHDRAWN
+        return Fit.UNSENT
+
+    def _is_old_cancellation(self, row: KeyedRow, above: Relation | None) -> bool:
+        if self.applied:  # it stands below the row that has made the version in force
+            return False
+        # Without figures, it cancels the row above it, and is as old as that.
+        follows_old_row = above is Relation.SUPERSEDED and not row.cancels.price
+        return self.was_taken(row) or follows_old_row or is_outdated_row(row, None, self.sent)
+
+    def _resembles_only(self, stated: TradeFigures, current: TradeFigures) -> bool:
+        """Tell whether a cancellation fits only the version in force, with a rounded price or own charges."""
         loose = stated.without_amounts()
-        versions = (current, *(_read_figures(one) for one in self.sent if one))
-        fitting = [one for one in versions if loose.describes(one, is_exact=False)]
-        is_only_fit = (
-            bool(fitting) and all(one == current for one in fitting) and above is not Relation.SUPERSEDED
-        )
-        return (
-            Fit.CURRENT if (stated.describes(current) or is_only_fit) and not row.has_errors else Fit.CHANGED
-        )
+        versions = (current, *(_read_figures(version) for version in self.sent if version))
+        fitting = [version for version in versions if loose.describes(version, is_exact=False)]
+        return bool(fitting) and all(version == current for version in fitting)
 
 
 def _read_figures(row: BlockRow) -> TradeFigures:
