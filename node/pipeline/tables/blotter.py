@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import date
 from decimal import Decimal
+from itertools import chain
 from typing import Final, NamedTuple
 
 from adapters.formats.delimited.cell_values import is_blank
@@ -41,7 +42,7 @@ from node.pipeline.tables.meanings import (
 from node.pipeline.tables.rounding import round_amounts
 from node.pipeline.tables.row_groups import join_block_rows
 from node.pipeline.tables.rows import Row, RowReader
-from node.pipeline.tables.selection import select_rows
+from node.pipeline.tables.selection import Selection, select_rows
 from node.pipeline.tables.sheets import locate_line
 from node.pipeline.tables.terms import ALL_FUNDS, OFF_NETWORK, FileTerms
 from node.pipeline.tables.totals import check_totals
@@ -77,10 +78,42 @@ class BlotterTable(NamedTuple):
 
 def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
     """Read a layout without faults. The result is provisional while its form has open questions."""
-    limit = _SAMPLE_ROWS if any(one.topic == "column" for one in layout.form.open) else None
-    selection, reader = select_rows(layout), RowReader(layout)
-    terms, others = FileTerms(layout, signs_tell_side=False), Counter[str]()
-    read, outside = list[Row](), list[Row]()
+    has_open_column = any(question.topic == "column" for question in layout.form.open)
+    selection = select_rows(layout)
+    read, outside, others = _read_rows(layout, selection, _SAMPLE_ROWS if has_open_column else None)
+    all_rows = (*read, *outside)
+    if truncated := find_truncated_row(layout, all_rows, file):
+        truncated.errors.append(Finding(ROW_TRUNCATED, truncated.line))
+    for row in read:
+        if not row.errors:
+            row.errors += _check_row(layout, row)
+        if CURRENCY in row.values:  # without a record of its sample, a blotter is compared as it is written
+            round_amounts(layout, row, MINOR_UNITS[row.values[CURRENCY]], asks=layout.contract.knows_sample)
+
+    standing = select_standing(layout, [row for row in read if not row.errors])
+    funds = _FundCodes(layout)
+    rows = {row.line: list(_build_rows(layout, row, funds)) for row in standing}
+    ask_about_comments(layout, upgrade_xls(file))
+
+    errors = [*layout.check_notes(), *check_pages(layout.table), *selection.findings]
+    errors += (error for row in all_rows for error in row.errors)
+    if not layout.form.open:  # an answer may still change the rows and their sums
+        errors += check_totals(layout, selection, _as_drafts(all_rows))
+
+    days, last_booked = _find_covered_days(read, outside)
+    shares = chain(*rows.values(), _iter_cancelled_shares(layout, read, funds))
+    named = {(share.block.counterparty, share.fund) for share in shares}
+    ended = list(_iter_ended(layout, read, funds))
+    return BlotterTable(rows, days, errors, read, others, named, ended, last_booked)
+
+
+def _read_rows(
+    layout: Layout, selection: Selection, limit: int | None
+) -> tuple[list[Row], list[Row], Counter[str]]:
+    """Return the rows with counterparties on the network, the other rows, and their count by name."""
+    reader = RowReader(layout)
+    terms = FileTerms(layout, signs_tell_side=False)
+    read, outside, others = list[Row](), list[Row](), Counter[str]()
     for source in selection.trades[:limit]:
         name = _get_text(layout, source, COUNTERPARTY)
         if not is_blank(name) and terms.read_counterparty(name) == OFF_NETWORK:
@@ -88,31 +121,26 @@ def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
             outside.append(_read_outside(layout, source))
         else:
             read.append(reader.read(source, selection.actions.get(source.line, "")))
-    read = join_block_rows(layout, read, selection.skipped)
-    if truncated := find_truncated_row(layout, (*read, *outside), file):
-        truncated.errors.append(Finding(ROW_TRUNCATED, truncated.line))
-    for row in read:
-        row.errors += () if row.errors else _check_row(layout, row)
-        if CURRENCY in row.values:  # without a record of its sample, a blotter is compared as it is written
-            round_amounts(layout, row, MINOR_UNITS[row.values[CURRENCY]], asks=layout.contract.knows_sample)
-    standing = select_standing(layout, [one for one in read if not one.errors])
-    funds = _FundCodes(layout)
-    rows = {one.line: list(_build_rows(layout, one, funds)) for one in standing}
-    ask_about_comments(layout, upgrade_xls(file))
-    errors = [*layout.check_notes(), *check_pages(layout.table), *selection.findings]
-    errors += (one for row in (*read, *outside) for one in row.errors)
-    errors += () if layout.form.open else check_totals(layout, selection, _as_drafts((*read, *outside)))
+    return join_block_rows(layout, read, selection.skipped), outside, others
+
+
+def _find_covered_days(read: Sequence[Row], outside: Sequence[Row]) -> tuple[set[date], date]:
+    """Return the `days` and the `last_booked` of a `BlotterTable`. Rows with errors do not count."""
+    sound = [row for row in read if not row.errors]
+    booked_days = _list_days([row for row in sound if row.values[ACTION] != CANCEL])
+    outside_days = _list_days([row for row in outside if not row.errors])
+    last_on_network = max(booked_days, default=date.min)
     # The cancellation of an earlier day's trade does not make the file a list of that whole day.
-    booked = [one for one in read if one.values[ACTION] != CANCEL and not one.errors]
-    days = _list_days(booked)
-    last = max(days, default=date.min)
-    days |= {one for one in _list_days([row for row in (*read, *outside) if not row.errors]) if one > last}
-    named = {(one.block.counterparty, one.fund) for each in rows.values() for one in each}
-    ended = (one for one in read if one.values[ACTION] == CANCEL or one.is_reversal)
-    for row in (one for one in ended if one.values.keys() >= {*_REQUIRED}):
-        named.update((one.block.counterparty, one.fund) for one in _build_rows(layout, row, funds))
-    last = max([last, *_list_days([one for one in outside if not one.errors])])
-    return BlotterTable(rows, days, errors, read, others, named, list(_iter_ended(layout, read, funds)), last)
+    later_days = {day for day in _list_days(sound) | outside_days if day > last_on_network}
+    return booked_days | later_days, max([last_on_network, *outside_days])
+
+
+def _iter_cancelled_shares(layout: Layout, rows: Sequence[Row], funds: "_FundCodes") -> Iterator[BookRow]:
+    """Yield the funds' shares in the cancellations and reversals that state their whole trade."""
+    for row in rows:
+        ends_trade = row.values[ACTION] == CANCEL or row.is_reversal
+        if ends_trade and row.values.keys() >= {*_REQUIRED}:
+            yield from _build_rows(layout, row, funds)
 
 
 def _get_text(layout: Layout, source: GridRow, meaning: str) -> str:

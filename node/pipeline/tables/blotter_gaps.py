@@ -54,21 +54,30 @@ def find_truncated_row(layout: Layout, rows: Sequence[Row], file: bytes) -> Row 
     grid = layout.table.grid
     if not grid.delimiter or file.rstrip(b"\0\x1a").endswith((b"\n", b"\r")):
         return None
-    booked = [one for one in rows if one.values.get(ACTION) != CANCEL]  # a cancellation needs no figures
-    last = next((one for one in booked if one.line == grid.rows[-1].line), None)
+    booked = [row for row in rows if row.values.get(ACTION) != CANCEL]  # a cancellation needs no figures
+    last = next((row for row in booked if row.line == grid.rows[-1].line), None)
     if last is None:
         return None
-    end = max(at for at, cell in enumerate(grid.rows[-1].cells) if cell.text)
-    others = [one.source.cells for one in booked if one is not last]
-    empty = (
-        at
-        for at, meaning in layout.meanings.items()
-        if at > end and meaning != meanings.REMARKS and not last.source.cells[at].text
-    )
-    lacks_cell = bool(others) and any(all(cells[at].text for cells in others) for at in empty)
+    end = max(index for index, cell in enumerate(grid.rows[-1].cells) if cell.text)
+    if _lacks_usual_cell(layout, last, booked, end):
+        return last
     meaning = layout.meanings.get(end, "")
-    ends_in_mark = meaning in meanings.AMOUNTS and last.source.cells[end].text.endswith((".", ","))
-    return last if lacks_cell or ends_in_mark or _has_lost_digits(last, meaning) else None
+    # An amount such as "93," breaks off at its separator.
+    if meaning in meanings.AMOUNTS and last.source.cells[end].text.endswith((".", ",")):
+        return last
+    return last if _has_lost_digits(last, meaning) else None
+
+
+def _lacks_usual_cell(layout: Layout, last: Row, booked: Sequence[Row], end: int) -> bool:
+    """Tell whether all other rows fill a column after the last row's `end`. Remarks are optional."""
+    others = [row for row in booked if row is not last]
+    if not others:
+        return False
+    for index, meaning in layout.meanings.items():
+        is_missing = index > end and meaning != meanings.REMARKS and not last.source.cells[index].text
+        if is_missing and all(row.source.cells[index].text for row in others):
+            return True
+    return False
 
 
 def _has_lost_digits(row: Row, meaning: str) -> bool:

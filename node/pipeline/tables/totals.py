@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from itertools import accumulate
+from typing import NamedTuple
 
 from adapters.formats.delimited.cell_values import COMMA, POINT, read_number, read_number_text
 from adapters.formats.delimited.grid import GridRow
@@ -18,7 +19,7 @@ from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, RATIOS, SIDE, is_numeric
-from node.pipeline.tables.notes import read_notes
+from node.pipeline.tables.notes import Note, read_notes
 from node.pipeline.tables.questions import Question, options_of
 from node.pipeline.tables.selection import Selection
 from node.pipeline.tables.sheets import sheet_of
@@ -59,45 +60,89 @@ def _recheck_by_currency(
     return wrong
 
 
+class _TotalRow(NamedTuple):
+    """A row of totals, with the trade rows that it may add up, by their positions.
+
+    end: the number of trade rows above it. earlier_totals: the number of totals above the last of those.
+    ranges: the starts and stops of what it may sum, apart from the rows since an earlier total.
+    likeliest: the range whose sum a finding shows.
+    """
+
+    row: GridRow
+    end: int
+    earlier_totals: int
+    ranges: list[tuple[int, int]]
+    likeliest: tuple[int, int]
+
+
 def _check_total_rows(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    """Yield a finding for each wrong cell in the rows of totals, column by column."""
+    if not selection.totals:
+        return
     rows = sorted((*selection.trades, *selection.skipped), key=lambda row: row.line)
-    lines = [row.line for row in rows]
-    sides = {
-        row.line: draft.terms.get(SIDE) for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)
-    }
-    starts = {row.line: draft.line for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)}
-    sheet_starts = {sheet_of(line): at for at, line in reversed(list(enumerate(lines)))}
-    ends = [bisect_left(lines, row.line) for row in selection.totals]
-    for index, meaning in layout.meanings.items() if selection.totals else ():
-        if (
-            not is_numeric(meaning)
-            or meaning in (PRICE, *RATIOS)
-            or layout.units[index].basis in (PER_SHARE, OF_GROSS)
-        ):
+    # A row that several versions of a trade share counts for the first.
+    owners = {row.line: draft for draft in reversed(drafts) for row in (*draft.rows, *draft.removed)}
+    sides = {line: draft.terms.get(SIDE) for line, draft in owners.items()}
+    starts = {line: draft.line for line, draft in owners.items()}
+    totals = list(_locate_totals(selection.totals, [row.line for row in rows], starts))
+    for index, meaning in layout.meanings.items():
+        if not is_numeric(meaning):
             continue
-        sums = _running_sums(layout, rows, index, sides, starts)
-        # Each running sum at the totals above: a subtotal may begin at any of them.
-        above, passed = [set[Decimal]() for _ in sums], 0
-        for number, (row, end) in enumerate(zip(selection.totals, ends, strict=True)):
-            stated = read_number(row.cells[index], layout.decimal_mark)
-            if stated is None or row.cells[index].merged_from:
-                continue
-            previous = bisect_left(ends, end)
-            for seen, one in zip(above, sums, strict=True):
-                seen.update(one[at] for at in ends[passed:previous])
-            passed = previous
-            trade = bisect_left(lines, starts.get(lines[end - 1], lines[end - 1])) if end else 0
-            is_subtotal = end < len(rows) or number + 1 < len(ends) or bool(previous)
-            ranges = [(0, end or len(rows)), *([(trade, end)] if is_subtotal else [])]
-            ranges.append((min(end, sheet_starts.get(sheet_of(row.line), end)), end or len(rows)))
-            if not any(
-                seen & {one[end] - stated.value, one[end] + stated.value}
-                or any(abs(one[stop] - one[start]) == abs(stated.value) for start, stop in ranges)
-                for seen, one in zip(above, sums, strict=True)
-            ):
-                start, stop = (ends[previous - 1], end) if previous and end < len(rows) else ranges[0]
-                values = {"stated": stated.value, "sum": sums[0][stop] - sums[0][start]}
-                yield Finding("total_differs", row.line, index, values)
+        # Prices and rates have no meaningful sum.
+        if meaning in (PRICE, *RATIOS) or layout.units[index].basis in (PER_SHARE, OF_GROSS):
+            continue
+        yield from _check_column(layout, index, totals, _running_sums(layout, rows, index, sides, starts))
+
+
+def _locate_totals(
+    totals: Sequence[GridRow], lines: Sequence[int], starts: Mapping[int, int]
+) -> Iterator[_TotalRow]:
+    """Find what each total may add up. lines: of the trade rows. starts: each one's trade's first line."""
+    sheet_starts = {sheet_of(line): at for at, line in reversed(list(enumerate(lines)))}
+    ends = [bisect_left(lines, row.line) for row in totals]
+    for number, (row, end) in enumerate(zip(totals, ends, strict=True), start=1):
+        stop = end or len(lines)  # a total above all trades sums those below it
+        sheet_start = min(end, sheet_starts.get(sheet_of(row.line), end))
+        ranges = [(0, stop), (sheet_start, stop)]
+        earlier_totals = bisect_left(ends, end)
+        has_trades_below = end < len(lines)
+        # A subtotal may be that of the trade above it. A file's only total, at its end, may not.
+        if has_trades_below or number < len(totals) or earlier_totals:
+            trade_start = bisect_left(lines, starts.get(lines[end - 1], lines[end - 1])) if end else 0
+            ranges.append((trade_start, end))
+        likeliest = (ends[earlier_totals - 1], end) if earlier_totals and has_trades_below else (0, stop)
+        yield _TotalRow(row, end, earlier_totals, ranges, likeliest)
+
+
+def _check_column(
+    layout: Layout, index: int, totals: Sequence[_TotalRow], sums: Sequence[Sequence[Decimal]]
+) -> Iterator[Finding]:
+    """Yield a finding for each total in a column that none of the column's running sums explains."""
+    # Each running sum, with its values at the totals above: a subtotal may begin at any of them.
+    tallies = [(running, set[Decimal]()) for running in sums]
+    passed = 0
+    for total_row in totals:
+        cell = total_row.row.cells[index]
+        stated = read_number(cell, layout.decimal_mark)
+        if stated is None or cell.merged_from:
+            continue
+        for running, at_totals in tallies:
+            at_totals.update(running[earlier.end] for earlier in totals[passed : total_row.earlier_totals])
+        passed = total_row.earlier_totals
+        if not any(_is_sum(stated.value, total_row, running, at_totals) for running, at_totals in tallies):
+            start, stop = total_row.likeliest
+            values = {"stated": stated.value, "sum": sums[0][stop] - sums[0][start]}
+            yield Finding("total_differs", total_row.row.line, index, values)
+
+
+def _is_sum(
+    stated: Decimal, total_row: _TotalRow, running: Sequence[Decimal], at_totals: set[Decimal]
+) -> bool:
+    """Tell whether a figure, with either sign, is the sum since an earlier total or that of a usual range."""
+    reached = running[total_row.end]
+    if reached - stated in at_totals or reached + stated in at_totals:
+        return True
+    return any(abs(running[stop] - running[start]) == abs(stated) for start, stop in total_row.ranges)
 
 
 def _running_sums(
@@ -154,24 +199,47 @@ def _sums_of(draft: Draft, trade: UploadedTrade) -> dict[str, Decimal]:
 
 
 def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    """Check the counts in the trailer, in the text outside the table, and in the total that ends it."""
     table = layout.table
-    last = [row for kind, row in table.body if kind is RowKind.TOTAL and row.line > table.trade_rows[-1].line]
     rows, skipped = len(selection.trades), len(selection.skipped)
-    counts = {rows, rows + skipped, len(drafts), len(drafts) + skipped}
-    counts.add(len({draft.group or draft.line for draft in drafts}))
-    yield from _check_trailer(layout, counts, rows + skipped)
-    sides = [draft.terms.get(SIDE) for draft in drafts]
-    by_row = [draft.terms.get(SIDE) for draft in drafts for _ in draft.rows]
-    for note in (*layout.notes, *read_notes(last[-1:])):
-        is_by_side = any(word in note.text.casefold() for word in ("買", "売", "buy", "sell"))
-        parts = {one.count(side) for one in (sides, by_row) for side in ("buy", "sell") if is_by_side}
-        parts.add(sum(sheet_of(row.line) == sheet_of(note.line) for row in selection.trades))
-        count = note.count
-        if count is None and layout.contract.is_blotter and note.line > table.trade_rows[-1].line:
-            count = parse_row_count(note.text.split("\t"))
-            count = None if count and count > _COUNT_MAX else count
-        if count is not None and count not in counts | parts:
+    blocks = len({draft.group or draft.line for draft in drafts})
+    # A file does not say whether it counts rows or trades, and whether the skipped ones too.
+    of_file = {rows, rows + skipped, len(drafts), len(drafts) + skipped, blocks}
+    yield from _check_trailer(layout, of_file, rows + skipped)
+
+    of_sides = _count_by_side(drafts)
+    below = [
+        row for kind, row in table.body if kind is RowKind.TOTAL and row.line > table.trade_rows[-1].line
+    ]
+    for note in (*layout.notes, *read_notes(below[-1:])):
+        count = _read_count(layout, note)
+        if count is None or count in of_file:
+            continue
+        # A text that mentions a side may count either side. Any text may count only its own sheet.
+        mentions_side = any(word in note.text.casefold() for word in ("買", "売", "buy", "sell"))
+        if mentions_side and count in of_sides:
+            continue
+        if count != sum(sheet_of(row.line) == sheet_of(note.line) for row in selection.trades):
             yield Finding("count_differs", note.line, None, {"stated": count, "rows": rows})
+
+
+def _count_by_side(drafts: Sequence[Draft]) -> set[int]:
+    """Return the numbers of purchases and of sales, both as trades and as rows."""
+    counts = set[int]()
+    for side in ("buy", "sell"):
+        trades = [draft for draft in drafts if draft.terms.get(SIDE) == side]
+        counts |= {len(trades), sum(len(draft.rows) for draft in trades)}
+    return counts
+
+
+def _read_count(layout: Layout, note: Note) -> int | None:
+    """Return the count that a text states. Below a blotter, a line such as "TRAILER,7" states one too."""
+    if (count := note.count) is not None:
+        return count
+    if not layout.contract.is_blotter or note.line <= layout.table.trade_rows[-1].line:
+        return None
+    count = parse_row_count(note.text.split("\t"))
+    return None if count and count > _COUNT_MAX else count
 
 
 def _check_trailer(layout: Layout, counts: set[int], rows: int) -> Iterator[Finding]:
