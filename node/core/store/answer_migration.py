@@ -7,12 +7,12 @@ import sqlite3
 from typing import Final
 
 _ROWS_AT_ONCE: Final = 5_000
-_ROW_BYTES: Final = 200  # beside the answer: the other columns, and the index entry
+_ROW_BYTES: Final = 200  # beside the answer: the other columns, and the index entries
 _ANSWER_PACK: Final = 23  # the kind of ledger entry
 _TABLE: Final = """CREATE TABLE custodian_answer (position INTEGER NOT NULL, institution TEXT NOT NULL,
     day TEXT NOT NULL, about TEXT NOT NULL, reference TEXT NOT NULL, answer TEXT NOT NULL,
     is_manual INTEGER DEFAULT NULL, part INTEGER NOT NULL DEFAULT 0, PRIMARY KEY (position, part),
-    UNIQUE (institution, about, reference)) STRICT, WITHOUT ROWID"""
+    UNIQUE (institution, about, reference)) STRICT"""
 _COPY: Final = "INSERT INTO custodian_answer SELECT *, 0 FROM single_answer ORDER BY position LIMIT ?"
 _DELETE: Final = "DELETE FROM single_answer WHERE position <= (SELECT MAX(position) FROM custodian_answer)"
 
@@ -41,7 +41,7 @@ def _rescan_for_packs(connection: sqlite3.Connection) -> None:
 
 
 def estimate_answer_bytes(connection: sqlite3.Connection) -> int:
-    """Estimate the rebuilt table and its index; the oldest stores have none."""
+    """Estimate the rebuilt table and its indexes; the oldest stores have none."""
     if not connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'custodian_answer'").fetchall():
         return 0
     query = "SELECT TOTAL(length(answer) + ?) FROM custodian_answer"

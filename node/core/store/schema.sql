@@ -455,7 +455,7 @@ CREATE TABLE IF NOT EXISTS custodian_answer (
     part INTEGER NOT NULL DEFAULT 0,
     PRIMARY KEY (position, part),
     UNIQUE (institution, about, reference)
-) STRICT, WITHOUT ROWID;
+) STRICT;
 
 -- What institutions have written into their books of standing details (node.pipeline.settlement.ssi), by the id of its
 -- document; and what holds by that. account: empty where a detail is for all.

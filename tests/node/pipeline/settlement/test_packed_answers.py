@@ -94,6 +94,7 @@ async def test_a_pack_is_archived_audited_and_restored_and_others_read_nothing(t
         assert list_kinds(scene.sp3) == [PACK]
         assert scene.sp1.rows(ANSWERS) == scene.sp3.rows(ANSWERS) == []
         before = node.rows(ANSWERS)
+        assert node.rows("PRAGMA integrity_check") == [("ok",)]
         assert await archiver.archive()
         assert (await audit(node.folder / STORE_FILE, node.network, own("sp2"))).findings == ()
         node.change("DELETE FROM custodian_answer WHERE part = 1")
