@@ -462,29 +462,40 @@ class DeliveryRouter:
 
         The list is empty if none fits, and the message is then held.
         """
-        lei = instruction.owner.lei or ""
-        custodians = self.list_custodians(lei)
-        names = find_holders(connection, [one.settings for one in custodians], lei, instruction.account)
-        holders = [one for one in custodians if one.name in names]
         # A new instruction goes to the custodians that hold its fund now.
         original = instruction.cancels or instruction.releases
         if original is None:
-            return holders
-
+            return self._find_holders(connection, instruction)
         # A cancellation or release must reach the bank that has the instruction, even if the fund has moved.
+        return self.find_instructed(connection, instruction, original)
+
+    def find_instructed(
+        self, connection: sqlite3.Connection, instruction: SettlementInstruction, original: str
+    ) -> list[Client]:
+        """Return the custodians here that have the instruction with the reference `original`.
+
+        instruction: that one, or its cancellation or release.
+        """
+        custodians = self.list_custodians(instruction.owner.lei or "")
         sent = instruction_table.read_dispatch(connection, original)
         # An earlier release recorded no recipients. Its deliveries name them, if it ran on this store.
         if not sent.recipients:
             instructed = [one for one in custodians if _was_instructed(connection, one, original)]
-            return instructed or holders
+            return instructed or self._find_holders(connection, instruction)
 
-        sent_bics = [bic for bic in sent.recipients.values() if bic]
-        by_bic = _select_by_bic(custodians, holders, sent_bics)
         by_name = [one for one in custodians if one.name in sent.recipients]
         # This provider sent it (the sender is empty until the record is back from the ledger), so the names
-        # are its own. The BIC finds a client that has been renamed since.
-        if sent.sender in ("", self.sp):
-            return by_name or by_bic
+        # are its own.
+        is_own = sent.sender in ("", self.sp)
+        if is_own and by_name:
+            return by_name
+
+        holders = self._find_holders(connection, instruction)
+        sent_bics = [bic for bic in sent.recipients.values() if bic]
+        by_bic = _select_by_bic(custodians, holders, sent_bics)
+        # The BIC finds a client that has been renamed since.
+        if is_own:
+            return by_bic
         # Another provider sent it. It may name its clients differently, so the BIC decides.
         if by_bic:
             return by_bic
@@ -493,6 +504,14 @@ class DeliveryRouter:
         if not sent_bics:
             return candidates
         return [one for one in candidates if not one.settings.bic]
+
+    def _find_holders(
+        self, connection: sqlite3.Connection, instruction: SettlementInstruction
+    ) -> list[Client]:
+        lei = instruction.owner.lei or ""
+        custodians = self.list_custodians(lei)
+        names = find_holders(connection, [one.settings for one in custodians], lei, instruction.account)
+        return [one for one in custodians if one.name in names]
 
     def is_of_other_firm(self, name: str, lei: str) -> bool:
         """Return whether a client's name now belongs to another institution."""

@@ -11,6 +11,7 @@ versions goes unnoticed.
 import sqlite3
 from collections.abc import Iterable
 from enum import StrEnum
+from functools import lru_cache
 from typing import Final, NamedTuple
 
 from pydantic import TypeAdapter
@@ -78,4 +79,9 @@ def announce_capabilities(connection: sqlite3.Connection, sp: str, members: Iter
 
 def _read(connection: sqlite3.Connection, sp: str) -> Announcement | None:
     text = read_setting(connection, f"{_ANNOUNCED}{sp}")
-    return _ANNOUNCEMENT.validate_json(text) if text is not None else None
+    return _parse(text) if text is not None else None
+
+
+@lru_cache(maxsize=64)  # each instruction and each confirmation asks
+def _parse(text: str) -> Announcement:
+    return _ANNOUNCEMENT.validate_json(text)

@@ -24,7 +24,7 @@ from canonical.settlement.identifiers import release_reference
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import progress_of
 from canonical.settlement.markers import Marker, as_repairable, as_still_on_hold, has_marker
-from canonical.settlement.next_step import Standing, taking_back
+from canonical.settlement.next_step import Standing
 from canonical.settlement.reconciliation import with_discrepancies, with_tolerance
 from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, EncryptionError, decrypt_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
@@ -96,7 +96,7 @@ def find_own_instruction(
     record = find_instruction(connection, reference)
     if record is None or record.institution != client.institution.lei:
         return None
-    recipients = deliveries.find_recipients(connection, taking_back(record.instruction))
+    recipients = deliveries.find_instructed(connection, record.instruction, record.instruction.reference)
     return record if any(one.name == client.name for one in recipients) else None
 
 

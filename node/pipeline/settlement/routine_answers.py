@@ -43,6 +43,8 @@ _UP_TO_DATE: Final = f"{_DISPATCHED} AND standing = '{Standing.INSTRUCTED}' AND 
 
 def is_routine(connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> bool:
     """Return whether an answer only needs to be stored. A cancellation of the trade does not change that."""
+    if answer.settled is not None:  # the query would say the same
+        return False
     statement, text = declare(_ROUTINE, "instruction", text=1), canonical_bytes(answer).decode()
     return bool(fetch_all(connection, statement, answer.about, lei, text))
 

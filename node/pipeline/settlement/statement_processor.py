@@ -139,7 +139,8 @@ class StatementProcessor:
         record = self._identify(StatementRecords(connection, client.name, raw), client, reported)
         if not isinstance(record, InstructionRecord):
             return record
-        queue_custodian_response(connection, client, record, item, self._parser().directory.network)
+        network = self._parser().directory.network if is_posting else None
+        queue_custodian_response(connection, client, record, item, network)
         return None
 
     def _identify(
