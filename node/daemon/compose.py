@@ -253,7 +253,7 @@ async def serve(
         ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
-        *_operators(settings, links, api, guarded, operate(replica=replica, ledger=ledger), first),
+        *_operators(settings, serving, api, guarded, operate(replica=replica, ledger=ledger), first),
     )
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
 
@@ -456,7 +456,7 @@ def _watches(
 
 def _operators(
     settings: NodeSettings,
-    links: Mapping[str, Link],
+    serving: ClientServices,
     api: ApiService | None,
     guarded: LedgerAttachment | None,
     operating: OperatorCommandHandler,
@@ -465,13 +465,14 @@ def _operators(
     """Yield the tasks for operators' commands and for the status heartbeat."""
 
     def connected() -> ConnectedSessions:
-        return collect_sessions(links, api.refused_logons() if api is not None else ())
+        return collect_sessions(serving.links, api.refused_logons() if api is not None else ())
 
     def guard() -> WatchdogState | None:
         return guarded.state if guarded is not None else None
 
     yield "operating", operating.run()
-    yield "heartbeat", write_heartbeats(settings.data_folder, connected, guard, operating, first.now)
+    folder, longest = settings.data_folder, serving.store.timer.find_longest
+    yield "heartbeat", write_heartbeats(folder, connected, guard, operating, first.now, longest_job=longest)
 
 
 def _access(

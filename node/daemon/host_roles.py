@@ -166,7 +166,8 @@ class HostRoles:
 
         yield "silence", standby.watch()
         yield "other host", self._monitor(standby)
-        yield "heartbeat", write_heartbeats(settings.data_folder, partial(collect_sessions, {}), guard)
+        sessions, longest_job = partial(collect_sessions, {}), self.store.timer.find_longest
+        yield "heartbeat", write_heartbeats(settings.data_folder, sessions, guard, longest_job=longest_job)
 
     def _upkeep(
         self, settings: NodeSettings, handlers: EntryHandlers, replica: Replica

@@ -11,6 +11,7 @@ from node.consortium.encryption.document_store import load_documents
 from node.consortium.setup.settings import load_settings
 from node.core.store import instruction_table, moved_rows, raw_table
 from node.core.store.archive_table import count_entries
+from node.core.store.due_marks import count_marks
 from node.core.store.store import fetch_all
 from node.daemon.move_context import PROTOCOL, MoveContext, list_addresses, list_state_files
 from node.operations.backup.settings_copy import read_settings_files
@@ -115,6 +116,7 @@ class MoveSource:
         senders = await node.read(partial(inventory.list_senders, lei=self._lei))
         for _ in range(2):  # an approved action is sent once its approval is on the ledger
             await node.wait_for(lambda one: not raw_table.filter_unread(one, senders), "the firm's messages")
+            await node.wait_for(lambda one: not count_marks(one, self._lei), "the firm's due instructions")
             queued = node.serving.store.read(self._list_unpublished)
             await node.wait_for(partial(self._has_published, rows=queued), "the ledger")
             await asyncio.sleep(0.5)

@@ -18,14 +18,18 @@ from adapters.clock import epoch_microseconds, monotonic
 from node.consortium.encryption.chain_repair import ChainMonitor
 from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network.network_file import delegation_id
+from node.core.base.named_tasks import run_together
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import ActEntry, DayKeysEntry
 from node.core.store.decided_table import awaiting_counterparty
+from node.core.store.due_marks import list_lanes
+from node.core.store.outcome_table import count_allocations
 from node.core.store.store import Job, Result, Store
 from node.daemon.day_cleanup import DayCleanup
 from node.operations.monitoring.securities_alarm import update_securities_alarm
 from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.pipeline.contracts.deferral import list_deferred_shreds
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
@@ -33,7 +37,7 @@ from node.pipeline.settlement.silent_custodians import raise_silence_alarms
 from node.pipeline.settlement.upgrade_review import review_inherited, review_replaced
 from node.web.uploads.storage import delete_expired_uploads, delete_uploads
 
-AGAIN = 0.1  # fraction of the usual interval while reminders are being sent
+AGAIN = 0.1  # fraction of the usual interval while reminders are being sent, or work is due
 ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # enough for a node that is down over a long weekend
 
 log = structlog.get_logger(__name__)
@@ -107,13 +111,15 @@ class PeriodicTasks:
                 ("day secrets", self._check_chains),
                 ("deadlines", self._remind),
                 ("custodians", self._follow_custodians),
+                ("due work", self._take_due_work),
             ):
                 group.create_task(self._supervise(name, task), name=name)
 
     async def run_on_standby(self) -> None:
         """Run the tasks that publish nothing, until cancelled: a standby must destroy days too."""
         await self._caught_up.wait()
-        await self._destroy_days()
+        due_work = self._supervise("due work", self._take_due_work)
+        await run_together((("destroyed days", self._destroy_days()), ("due work", due_work)))
 
     async def _expire_uploads(self) -> None:
         """Delete expired uploads periodically, even while the ledger is unavailable."""
@@ -218,7 +224,8 @@ class PeriodicTasks:
     async def _end_waits(self) -> None:
         while True:
             await asyncio.sleep(self._pace.look)
-            await self._write(self._release_overdue)
+            while await self._write(self._release_overdue):
+                await asyncio.sleep(self._pace.look * AGAIN)
 
     async def _remind(self) -> None:
         """Send reminders of open trades after a deadline, and poll faster while any remain."""
@@ -230,6 +237,14 @@ class PeriodicTasks:
         while True:
             await self._write(self._look_after_custodians)
             await asyncio.sleep(self._pace.look)
+
+    async def _take_due_work(self) -> None:
+        """Take one portion for each job, so that all other jobs of the writer get their turn in between."""
+        while True:
+            await asyncio.sleep(self._pace.look)
+            while self._store.read(list_lanes):
+                if not await self._write(self._handlers.instructing.take_portion):
+                    await asyncio.sleep(self._pace.look * AGAIN)  # the ledger is behind
 
     def _look_after_custodians(self, connection: sqlite3.Connection) -> None:
         self._handlers.instructing.announce_start(connection, self._sp)
@@ -246,12 +261,12 @@ class PeriodicTasks:
             self._queued.set()
         return result
 
-    def _release_overdue(self, connection: sqlite3.Connection) -> None:
-        """Provisionally release outcomes that have waited as long as their rules allow.
+    def _release_overdue(self, connection: sqlite3.Connection) -> bool:
+        """Provisionally release outcomes that have waited as long as their rules allow; True if more may.
 
         The wait counts from when this process first saw each, so a clock jump cannot cut it short.
         """
-        now = monotonic()
+        now, released = monotonic(), 0
         waiting = awaiting_counterparty(connection, self._sp)
         self._waiting_since = {position: self._waiting_since.get(position, now) for position, _ in waiting}
         for position, key_id in waiting:
@@ -264,6 +279,10 @@ class PeriodicTasks:
             wait = rules.provisional_after_seconds
             if wait is not None and now - self._waiting_since[position] >= wait:
                 self._handlers.results.release_provisionally(connection, position)
+                released += count_allocations(connection, [position]).get(position) or 1
+                if released >= workload.RELEASED_MAX:
+                    return True
+        return False
 
 
 def _noticed(connection: sqlite3.Connection, job: Job[Result]) -> tuple[Result, bool]:

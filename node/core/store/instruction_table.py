@@ -224,6 +224,32 @@ def incomplete_trades(connection: sqlite3.Connection, lei: str, since: date | No
     return [trade for (trade,) in fetch_all(connection, statement, lei, since.isoformat() if since else "")]
 
 
+def count_funds(connection: sqlite3.Connection, lei: str, trade: str) -> int:
+    """Count the funds of a trade for which a firm has an instruction, except archived ones."""
+    query = "SELECT COUNT(DISTINCT account) FROM main.instruction WHERE institution = ? AND trade = ?"
+    return int(fetch_all(connection, declare(query, "instruction"), lei, trade)[0][0])
+
+
+def find_uninstructed(connection: sqlite3.Connection, lei: str, trade: str) -> int | None:
+    """Return the position since which a fund of a trade may lack a complete instruction; None if none does."""
+    query = """SELECT IIF(COUNT(*), MIN(position) FILTER (WHERE standing = 'incomplete'),
+            (SELECT MIN(position) FROM main.outcome WHERE trade = ?2))
+        FROM main.instruction WHERE institution = ?1 AND trade = ?2"""
+    position: int | None = fetch_all(connection, declare(query, "instruction outcome"), lei, trade)[0][0]
+    return position
+
+
+def follows_recorded_incomplete(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether an instruction replaces one that its sender has recorded as incomplete."""
+    row = find_row(connection, reference)
+    if row is None:
+        return False
+    query = """SELECT 1 FROM instruction WHERE institution = ? AND trade = ? AND account = ? AND number = ?
+        AND +standing = 'incomplete' AND sender <> ''"""
+    names = (row.institution, row.trade, row.account, row.number - 1)
+    return bool(fetch_all(connection, declare(query, "instruction", text=2), *names))
+
+
 def latest_position(connection: sqlite3.Connection, lei: str, trade: str) -> int:
     """Return the position of a trade's last result that led to a message to a custodian; -1 if none did."""
     query = "SELECT COALESCE(MAX(latest), -1) FROM instruction WHERE institution = ? AND trade = ?"
@@ -282,14 +308,19 @@ def unanswered_cancellations(connection: sqlite3.Connection, before: int) -> lis
     return fetch_all(connection, declare(query, "instruction delivery"), before)
 
 
-def list_cancelled_at(connection: sqlite3.Connection, clients: Iterable[str], since: int) -> list[str]:
-    """List the instructions whose open cancellation was delivered since a time, only to these clients."""
-    query = """SELECT reference FROM instruction
+def list_cancelled_at(
+    connection: sqlite3.Connection, clients: Iterable[str], since: int, first_day: date
+) -> list[tuple[str, str]]:
+    """List firm and reference of the instructions whose open cancellation has gone only to these clients.
+
+    since: the earliest time of delivery. first_day: the earliest settlement date.
+    """
+    query = """SELECT institution, reference FROM instruction
         CROSS JOIN delivery ON delivery.id > taken_back || '-' AND delivery.id < taken_back || '.'
-        WHERE standing = 'cancelling' GROUP BY taken_back
+        WHERE standing = 'cancelling' AND settlement_date >= ?3 GROUP BY taken_back
         HAVING MIN(COALESCE(delivered, 0) >= ?2 AND client IN (SELECT value FROM json_each(?1)))"""
-    rows = fetch_all(connection, declare(query, "instruction delivery"), json.dumps(list(clients)), since)
-    return [reference for (reference,) in rows]
+    values = (json.dumps(list(clients)), since, first_day.isoformat())
+    return fetch_all(connection, declare(query, "instruction delivery"), *values)
 
 
 def list_ended_with(connection: sqlite3.Connection, reasons: Iterable[str]) -> list[str]:

@@ -310,6 +310,7 @@ SETTINGS: Final = {
     "funds shared/": Setting("pipeline.funds.shared_lists"),
     "delayed correction/": Setting("pipeline.history.delayed_corrections", destroyed=_SEPARATELY),
     # Settlement.
+    "due/": Setting("core.store.due_marks"),
     "held/": Setting("pipeline.settlement.holds"),
     "contradicted/": Setting("pipeline.settlement.contradictions"),
     "markets without ssi/": Setting("pipeline.settlement.ssi_market", is_local=True),

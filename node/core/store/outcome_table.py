@@ -314,6 +314,14 @@ def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tu
     return fetch_all(connection, declare(query, "decided outcome", text=1), trade)
 
 
+def is_final(connection: sqlite3.Connection, trade: str) -> bool:
+    """Return whether a trade's last result is final, if it has any."""
+    query = """SELECT (SELECT finality FROM decided WHERE position = outcome.position), position FROM outcome
+        WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"""
+    rows = fetch_all(connection, declare(query, "decided outcome", text=1), trade)
+    return not rows or rows[0][0] == "final"
+
+
 def result_texts_before(
     connection: sqlite3.Connection, trade: str, other: str | None, position: int
 ) -> list[str]:

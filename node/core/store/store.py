@@ -43,6 +43,7 @@ from node.core.store.file import (
     close_store,
     open_store,
 )
+from node.core.store.job_times import JobTimer
 from node.core.store.seal import ProgressCallback, no_progress
 from node.core.store.write_lock import WriteLock
 
@@ -117,6 +118,7 @@ class Store:
     def __init__(self, path: Path, progress: ProgressCallback = no_progress) -> None:
         self.before_commit: Job[None] | None = None
         self.path = path
+        self.timer = JobTimer()
         self._progress = progress
         self._is_closed = False
         self._handing_over = threading.Lock()
@@ -244,7 +246,7 @@ class Store:
         try:
             if self._damage is not None:
                 raise self._damage
-            with self._turn:
+            with self._turn, self.timer.measure():
                 ends = work(batch)
         except (sqlite3.Error, StoreError) as error:
             failed = self._failed(error)

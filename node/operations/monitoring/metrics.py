@@ -153,6 +153,20 @@ METRICS: tuple[Metric, ...] = (
         normal="below 15",
     ),
     Metric(
+        "yakujo_longest_job_seconds",
+        "The writer's longest job in the last five minutes.",
+        _alone(lambda status: status.longest_job_seconds),
+        status_field="longest_job_seconds",
+        normal="a few seconds at most",
+    ),
+    Metric(
+        "yakujo_due_work",
+        "Settlement tasks that await their turn, as after a reload or an approved SSI.",
+        _alone(lambda status: status.due_work),
+        status_field="due_work",
+        normal="0, or falling",
+    ),
+    Metric(
         "yakujo_process_memory_bytes",
         "Memory of each process of the node.",
         _of_processes,

@@ -467,6 +467,7 @@ class _BoundedInstructor(SettlementInstructor):
     def __init__(self, state: NetworkState, deliveries: DeliveryRouter, touched: _AllocationCount) -> None:
         super().__init__(state, deliveries)
         self.only_for, self._touched = "", touched
+        self.due_work.allowance = math.inf  # a preview shows all that follows, and `touched` limits it
 
     @override
     def advance(self, connection: sqlite3.Connection, lei: str, trade: str, only: str | None = None) -> None:

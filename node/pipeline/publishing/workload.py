@@ -14,6 +14,7 @@ from node.core.store.store import fetch_all
 
 FIRM_WORK_MAX: Final = 160  # of one firm's submissions on their way: about 15 small trades
 RELEASED_MAX: Final = 250  # allocations that the attestations of a block or a transaction release
+DUE_PORTION: Final = 100  # allocations of due work in one job
 _SUBMISSION_WORK: Final = 6  # matching and answering a trade, whatever its size
 _ALLOCATION_BYTES: Final = 400  # in a submission
 _WITHOUT_CUSTODIANS: Final = 25

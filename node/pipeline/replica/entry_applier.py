@@ -273,7 +273,8 @@ class EntryApplier:
 
     def state_token(self) -> object:
         """Return a token that changes when the writer alters, off the ledger, state that workers use."""
-        return self._handlers.results.state_token
+        # A worker that has not seen a released instruction would not cancel it.
+        return self._handlers.results.state_token, self._handlers.instructing.due_work.performed
 
     def begin_live(self, connection: sqlite3.Connection) -> None:
         """Mark the node as caught up, and match the entries that had to wait for that."""
@@ -292,6 +293,7 @@ class EntryApplier:
             self._handlers.submissions.forget_records()
             self.judged = NOTHING
         self._handlers.submissions.finish(connection)
+        self._handlers.instructing.due_work.begin_portion()
         self._handlers.checkpoints.finish(connection)
         self._handlers.deferral.update_alarms(connection, self._size)
         if self.is_live:

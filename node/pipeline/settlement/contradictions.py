@@ -21,7 +21,7 @@ from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.settlement.guest_details import is_sponsors_deviation
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.ssi import SsiUpdate, find_former_ssis, find_ssis
+from node.pipeline.settlement.ssi import find_former_ssis, find_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi, find_guest_ssi
 
 
@@ -44,38 +44,6 @@ _CONTRADICTED: Final = """
         WHERE name > 'contradicted/' AND name < 'contradicted0')
     AND +institution = ? AND expand(instruction) ->> '$.terms.settlement_date' >= ?
 """
-_YET_TO_SETTLE: Final = """
-    SELECT reference FROM instruction WHERE institution = ? AND standing = 'instructed'
-    AND expand(instruction) ->> '$.terms.settlement_date' >= (
-        SELECT date(time / 1000000, 'unixepoch', '-1 day') FROM archive WHERE time > 0
-        ORDER BY sequence DESC LIMIT 1)
-"""
-
-
-def review_ssi_change(connection: sqlite3.Connection, lei: str, update: SsiUpdate) -> list[str]:
-    """Mark the sent instructions that a change of SSIs contradicts; return the trades of the unsent ones."""
-    (before, now), unsent = update, dict[str, None]()
-    funds = {one.account for one in set(now) ^ set(before)}
-    for (reference,) in fetch_all(connection, declare(_YET_TO_SETTLE, "instruction"), lei) if funds else ():
-        record = find_instruction(connection, reference)
-        if record is None or funds.isdisjoint((None, record.instruction.account.code)):
-            continue
-        if not was_sent(connection, record):
-            unsent[record.trade] = None
-        elif (ssi := choose_ssi(now, record.instruction)) != choose_ssi(before, record.instruction):
-            mark_contradicted(
-                connection, reference, Contradiction.SSI, applies=differs_from_ssi(record.instruction, ssi)
-            )
-    return list(unsent)
-
-
-def list_unsettled_trades(connection: sqlite3.Connection, lei: str, counterparty: str) -> list[str]:
-    """List a firm's trades with one counterparty that have an instruction which is yet to settle."""
-    rows = fetch_all(connection, declare(_YET_TO_SETTLE, "instruction"), lei)
-    records = filter(None, (find_instruction(connection, reference) for (reference,) in rows))
-    return list(
-        dict.fromkeys(one.trade for one in records if one.instruction.counterparty.lei == counterparty)
-    )
 
 
 def has_outdated_ssi(connection: sqlite3.Connection, instruction: SettlementInstruction, source: str) -> bool:

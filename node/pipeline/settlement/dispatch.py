@@ -124,9 +124,31 @@ class InstructionDispatcher:
         )
         if since is None or delegation not in self._network_state.now.by_lei[lei].delegations:
             return False
-        return since <= position or bool(
-            instruction_table.read_dispatch(connection, name_instruction(message)).sender
-        )
+        if since <= position or instruction_table.read_dispatch(connection, name_instruction(message)).sender:
+            return True
+        # The trade is older than its sender's upgrade, but was still incomplete. It may now await its turn.
+        return instruction_table.follows_recorded_incomplete(connection, message.reference)
+
+    def can_wait(self, connection: sqlite3.Connection, lei: str, trade: str) -> bool:
+        """Return whether a trade may be planned later than the ledger entry that calls for it.
+
+        A node that expects no record takes an instruction for sent at that entry. If the sender changed
+        during the wait, the instruction would never leave, or leave twice.
+        """
+        since = find_recording_start(connection, decrypted_table.last_provider(connection, lei) or "")
+        # The sender runs a release without records.
+        if since is None:
+            return False
+        position = instruction_table.find_uninstructed(connection, lei, trade)
+        # Each fund has its instruction, and a held one stays with its holder whichever provider is used.
+        if position is None:
+            return True
+        delegations = self._network_state.now.by_lei[lei].delegations
+        # A provider that was added since expects no record of an earlier trade.
+        if any(self._network_state.delegation(lei, one.sp, position) != one for one in delegations):
+            return False
+        # Nor does a provider on release 0.8.0, if the trade is older than the sender's last upgrade.
+        return len(delegations) == 1 or since <= position
 
     def send(
         self,

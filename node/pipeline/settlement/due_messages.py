@@ -11,6 +11,8 @@ from typing import Final, NamedTuple
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 
 _RECORDING: Final = "records dispatches/"  # followed by the provider; the value is a ledger position
+_TO_DECIDE: Final = """FROM due_message
+    WHERE (sp = ?1 OR institution IN (SELECT institution FROM spoke WHERE sp = ?1))"""
 
 
 class DueMessage(NamedTuple):
@@ -36,11 +38,15 @@ def remove_due(connection: sqlite3.Connection, reference: str) -> bool:
     return bool(connection.execute("DELETE FROM due_message WHERE reference = ?", (reference,)).rowcount)
 
 
-def list_due(connection: sqlite3.Connection, sp: str, limit: int) -> list[DueMessage]:
-    """List the first messages that a provider has to decide: its own, and those of firms that use it now."""
-    query = """SELECT * FROM due_message WHERE sp = ?1
-        OR institution IN (SELECT institution FROM spoke WHERE sp = ?1) ORDER BY rowid LIMIT ?2"""
-    return [DueMessage(*row) for row in fetch_all(connection, query, sp, limit)]
+def list_due_firms(connection: sqlite3.Connection, sp: str) -> list[str]:
+    """List the firms with messages for a provider to decide: its own, and all if the firm uses it now."""
+    return [lei for (lei,) in fetch_all(connection, f"SELECT DISTINCT institution {_TO_DECIDE}", sp)]
+
+
+def list_due(connection: sqlite3.Connection, sp: str, lei: str, limit: int) -> list[DueMessage]:
+    """List the first messages of a firm that a provider has to decide."""
+    query = f"SELECT * {_TO_DECIDE} AND institution = ?2 ORDER BY rowid LIMIT ?3"
+    return [DueMessage(*row) for row in fetch_all(connection, query, sp, lei, limit)]
 
 
 def is_due(connection: sqlite3.Connection, reference: str) -> bool:

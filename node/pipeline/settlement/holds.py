@@ -32,6 +32,7 @@ from canonical.settlement.instruction import Function
 from canonical.settlement.quantity_type import KindDoubt
 from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
+from node.core.store.due_marks import DueWork, Task
 from node.core.store.instruction_table import touch_instructions
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_setting, save_setting
@@ -161,9 +162,9 @@ HOLD: Final = f"""IIF(instr(instruction.dispatched, '{Function.NEW}'), NULL, COA
 A dispatched instruction has no hold: it may be live, so it must be cancelled and cannot be withdrawn.
 """
 
-_ACCOUNT = """
-    SELECT substr(account, instr(account, ':') + 1), recipients FROM instruction
-    WHERE reference = ?1 OR taken_back = ?1
+_ACCOUNTS = """
+    SELECT DISTINCT substr(account, instr(account, ':') + 1), recipients FROM json_each(?)
+    CROSS JOIN main.instruction ON reference = value OR taken_back = value
 """
 _INSTRUCTING_FIRMS = "SELECT institution FROM spoke JOIN instructing USING (institution) WHERE sp = ?"
 
@@ -246,10 +247,41 @@ def awaits_release(connection: sqlite3.Connection, reference: str) -> bool:
     return bool(fetch_all(connection, "SELECT 1 FROM hold WHERE reference = ? AND awaits_release", reference))
 
 
-def list_held_messages(connection: sqlite3.Connection) -> list[tuple[str, str, InstructionHold]]:
-    """List reference, institution and hold of the custodian messages that await release, in order."""
-    query = "SELECT reference, institution, hold FROM hold WHERE awaits_release ORDER BY rowid"
-    return [(reference, lei, parse_hold(text)) for reference, lei, text in fetch_all(connection, query)]
+def list_held_messages(
+    connection: sqlite3.Connection, reason: str = ""
+) -> list[tuple[str, str, InstructionHold]]:
+    """List reference, institution and hold of the messages that await release, in order. reason: only it."""
+    query = (
+        "SELECT reference, institution, hold FROM hold WHERE awaits_release AND hold GLOB ? ORDER BY rowid"
+    )
+    rows = fetch_all(connection, query, f"{reason}*")
+    return [(reference, lei, parse_hold(text)) for reference, lei, text in rows]
+
+
+def list_releases(connection: sqlite3.Connection, lei: str = "", reason: str = "") -> list[DueWork]:
+    """List the work that retries the held messages, in order: all, or those of one firm and reason."""
+    query = """SELECT hold.institution, trade, reference FROM hold LEFT JOIN main.instruction USING (reference)
+        WHERE awaits_release AND ? IN ('', hold.institution) AND hold GLOB ?
+        GROUP BY hold.institution, IFNULL(trade, reference) ORDER BY MIN(hold.rowid)"""
+    return [
+        DueWork(firm, Task.RELEASE, trade) if trade else DueWork(firm, Task.RELEASE_MESSAGE, reference)
+        for firm, trade, reference in fetch_all(connection, declare(query, "instruction"), lei, f"{reason}*")
+    ]
+
+
+def list_held_in_trade(connection: sqlite3.Connection, lei: str, trade: str) -> list[str]:
+    """List a firm's instructions for a trade that await release, in order."""
+    query = """SELECT reference FROM main.instruction CROSS JOIN hold USING (reference)
+        WHERE instruction.institution = ? AND trade = ? AND awaits_release ORDER BY hold.rowid"""
+    return [reference for (reference,) in fetch_all(connection, declare(query, "instruction"), lei, trade)]
+
+
+def list_lacking_needs(connection: sqlite3.Connection) -> list[tuple[str, str]]:
+    """List firm and trade of the instructions that are held for a need of their settlement profile."""
+    query = """SELECT DISTINCT hold.institution, trade, hold FROM hold
+        CROSS JOIN main.instruction USING (reference) WHERE awaits_release AND instr(hold, 'need')"""
+    rows = fetch_all(connection, declare(query, "instruction"))
+    return [(lei, trade) for lei, trade, text in rows if any(map(get_need, parse_hold(text).findings))]
 
 
 def list_undismissed(connection: sqlite3.Connection, lei: str) -> list[str]:
@@ -271,12 +303,13 @@ def list_left_to_firm(connection: sqlite3.Connection, lei: str, since: date, onl
 
 
 def list_bases(connection: sqlite3.Connection) -> list[tuple[str, str, InstructionHold, str | None]]:
-    """List reference, trade, hold and basis of the instructions that await release from a finding."""
-    query = f"""SELECT reference, trade, hold, basis FROM hold CROSS JOIN instruction USING (reference)
+    """List firm, trade, hold and basis of the instructions that await release from a finding."""
+    query = f"""SELECT DISTINCT hold.institution, trade, hold, basis
+        FROM hold CROSS JOIN instruction USING (reference)
         WHERE awaits_release AND hold GLOB '{HoldReason.UNPROVEN}*' AND basis IS NOT ''
         ORDER BY hold.rowid"""  # noqa: S608 - a constant
     rows = fetch_all(connection, declare(query, "instruction"))
-    return [(reference, trade, parse_hold(text), basis) for reference, trade, text, basis in rows]
+    return [(lei, trade, parse_hold(text), basis) for lei, trade, text, basis in rows]
 
 
 def set_basis(connection: sqlite3.Connection, reference: str, basis: str) -> None:
@@ -301,10 +334,12 @@ def raise_hold_alarms(
     """
     unassigned = dict[str, dict[str, InstructionHold]]()
     kind_in_doubt, unproven = set[str](), set[str]()
-    for reference, lei, hold in list_held_messages(connection):
-        # Only the operator can add a custodian's file, or a fund to it.
-        if hold.reason is HoldReason.NO_CUSTODIAN:
-            unassigned.setdefault(lei, {})[reference] = hold
+    # Only the operator can add a custodian's file, or a fund to it.
+    for reference, lei, hold in list_held_messages(connection, HoldReason.NO_CUSTODIAN):
+        unassigned.setdefault(lei, {})[reference] = hold
+    query = "SELECT DISTINCT institution, hold FROM hold WHERE awaits_release"
+    for lei, text in fetch_all(connection, query):
+        hold = parse_hold(text)
         # The operator can import a security's kind, but only the firm can correct a doubtful price.
         if hold.doubt is not None and hold.doubt is not KindDoubt.PRICE:
             kind_in_doubt.add(lei)
@@ -366,15 +401,14 @@ def _describe_missing(
 
     name: the institution's. held: the holds of its messages for which no file fits, by reference.
     """
-    statement = declare(_ACCOUNT, "instruction", text=1)
+    references = json.dumps([released_instruction(one) for one in held])
     unsent_funds, removed_clients = set[str](), set[str]()
-    for reference in held:
-        for fund, recipients in fetch_all(connection, statement, released_instruction(reference)):
-            if recipients:
-                # A cancellation or release must go to the bank that has the instruction, whose file is gone.
-                removed_clients.update(json.loads(recipients))
-            else:
-                unsent_funds.add(fund)
+    for fund, recipients in fetch_all(connection, declare(_ACCOUNTS, "instruction"), references):
+        if recipients:
+            # A cancellation or release must go to the bank that has the instruction, whose file is gone.
+            removed_clients.update(json.loads(recipients))
+        else:
+            unsent_funds.add(fund)
 
     if not unsent_funds:
         return CodedText("alarm_custodian_removed", name=name, clients=", ".join(sorted(removed_clients)))

@@ -12,6 +12,7 @@ import sqlite3
 from adapters.messages import CodedText
 from node.core.store import delivery_table, instruction_table
 from node.core.store.alarms import sync_alarms
+from node.core.store.due_marks import DueWork, Task
 from node.core.store.instruction_table import IN_TRANSIT
 from node.core.store.store import drop_setting, read_setting, save_setting, settings_matching
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -73,15 +74,13 @@ def confirm_transit(connection: sqlite3.Connection, reference: str) -> bool:
     return False
 
 
-def review_waiting(connection: sqlite3.Connection, deliveries: DeliveryRouter) -> list[str]:
+def review_waiting(connection: sqlite3.Connection, deliveries: DeliveryRouter) -> list[DueWork]:
     """List the held messages whose instruction has arrived, and raise an alarm for each of the others."""
-    ready, alarms = list[str](), dict[str, CodedText]()
-    for reference, _, hold in list_held_messages(connection):
-        if hold != BEHIND_INSTRUCTION:
-            continue
+    ready, alarms = list[DueWork](), dict[str, CodedText]()
+    for reference, lei, _ in list_held_messages(connection, BEHIND_INSTRUCTION.reason):
         stored = find_instruction(connection, reference)
         if stored is None or not would_overtake(connection, stored.instruction.reference, deliveries.sp):
-            ready.append(reference)
+            ready.append(DueWork(lei, Task.RELEASE_MESSAGE, reference))
             continue
         awaited = stored.instruction.reference
         for client in deliveries.find_recipients(connection, build_message(stored, reference)):

@@ -8,8 +8,9 @@ them. Trades agreed outside that range were instructed by other means, and are n
 import datetime
 import operator
 import sqlite3
+from collections.abc import Iterable
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
@@ -25,6 +26,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import EntryKind, RecordingEntry
 from node.core.store import instruction_table, outcome_table
 from node.core.store.archive_table import count_entries
+from node.core.store.due_marks import DueWork, Task, mark_due, unmark
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_failed
 from node.core.store.shared_ids import find_stored_id, list_qualified
@@ -32,15 +34,16 @@ from node.core.store.store import read_setting
 from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.history.generations import salt_reference
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.settlement.advance_answers import answer_from_record
 from node.pipeline.settlement.attempts import attempt_instruction, attempt_message, name_attempt
 from node.pipeline.settlement.checks import BasisReader, InstructionChecks
-from node.pipeline.settlement.contradictions import list_unsettled_trades, review_ssi_change
 from node.pipeline.settlement.decisions import publish_decision, publish_recent_decisions
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch_record import hold_message, publish_record, start_record
-from node.pipeline.settlement.due_messages import find_recording_start, list_due
+from node.pipeline.settlement.due_messages import find_recording_start, list_due, list_due_firms
+from node.pipeline.settlement.due_work import DueWorkQueue
 from node.pipeline.settlement.facts import FactLoader, TradeFacts, is_following
 from node.pipeline.settlement.final_results import (
     find_merged_result,
@@ -54,7 +57,8 @@ from node.pipeline.settlement.holds import (
     clear_hold,
     find_hold,
     list_bases,
-    list_held_messages,
+    list_held_in_trade,
+    list_releases,
     raise_hold_alarms,
 )
 from node.pipeline.settlement.in_transit import report_deliveries, review_waiting
@@ -67,13 +71,14 @@ from node.pipeline.settlement.instructing_range import (
 from node.pipeline.settlement.notes import HandoverInstruction
 from node.pipeline.settlement.quarantine import QUARANTINE
 from node.pipeline.settlement.records import find_instruction, load_instructions
-from node.pipeline.settlement.silent_custodians import confirm_delivered
+from node.pipeline.settlement.silent_custodians import confirm_delivered, list_delivered
 from node.pipeline.settlement.ssi import SsiUpdate
+from node.pipeline.settlement.ssi_changes import list_unsettled_trades, review_sent, review_ssi_change
 from node.pipeline.settlement.ssi_disclosure import SsiDisclosure
 from node.pipeline.trade_notes.clearance import Clearance, find_trade
 from node.pipeline.trade_notes.user_action import UserAction
 
-_DUE_AT_ONCE = 500  # messages in one transaction
+_DUE_LISTED_MAX = 500  # more than a portion, so that messages which keep failing do not block the others
 
 
 class SettlementInstructor:
@@ -90,6 +95,8 @@ class SettlementInstructor:
         self._disclosure = SsiDisclosure(network_state, deliveries, self._facts)
         self._announced = set[str]()
         self._retried_with: tuple[object, ...] = ()  # what held messages were last retried with
+        self._awaiting_finality = dict[DueWork, None]()  # a start finds them again, among all that is held
+        self.due_work = DueWorkQueue(self._perform)
 
     def announce_start(self, connection: sqlite3.Connection, sp: str) -> None:
         """Announce that this provider records dispatches, and which firms instruct from now on.
@@ -121,8 +128,7 @@ class SettlementInstructor:
         """Apply an institution's notice that it starts or stops instructing. Raises BadCiphertextError."""
         since = apply_range_notice(connection, document)
         if since is not None:
-            for trade in outcome_table.trades_final_since(connection, since):
-                self.advance(connection, document.broker, trade)
+            self._plan_later(connection, document.broker, outcome_table.trades_final_since(connection, since))
 
     def instruct_result(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
         """Issue the instructions that a final result requires for one party to the trade."""
@@ -165,12 +171,13 @@ class SettlementInstructor:
         """Answer a request for SSIs, or complete the instructions that wait for this answer."""
         trade = find_trade(connection, note, note.trade)
         # An answer is checked too, since its SSI may have changed while it was on its way.
-        self._disclosure.answer(connection, note.addressee, trade)
+        self.due_work.add(connection, [DueWork(note.addressee, Task.DISCLOSE, trade)])
         asker = note.investor if note.role is Role.BROKER else note.broker
-        if note.is_answer and load_instructions(connection, asker, trade):
+        if note.is_answer and instruction_table.count_funds(connection, asker, trade):
             self._checks.late_releases.reset()
-            self.advance(connection, asker, trade)
-            self._disclosure.answer(connection, asker, trade)  # the disclosed place may select its SSI
+            self._plan_later(connection, asker, [trade])
+            # The disclosed place may select its SSI.
+            self.due_work.add(connection, [DueWork(asker, Task.DISCLOSE, trade)])
 
     def advance(self, connection: sqlite3.Connection, lei: str, trade: str, only: str | None = None) -> None:
         """Issue the instructions or cancellations now due for one party's side of a trade.
@@ -283,22 +290,29 @@ class SettlementInstructor:
     def retry_incomplete(self, connection: sqlite3.Connection, lei: str, update: SsiUpdate) -> None:
         """Send the instructions that a change of SSIs completes, and disclose it to those who wait."""
         self._checks.late_releases.reset()
-        unsent = review_ssi_change(connection, lei, update)
+        unsent = review_ssi_change(connection, lei, update, self.due_work)
         if update.before != update.after:
-            self._disclosure.answer_all(connection, lei)
+            self.due_work.add(connection, self._disclosure.list_open(connection, lei))
         if update.before != update.after and (sponsor := self._network_state.public.sponsors.get(lei)):
             lei, unsent = sponsor, list_unsettled_trades(connection, sponsor, lei)
-        for trade in (*instruction_table.incomplete_trades(connection, lei), *unsent):
-            self.advance(connection, lei, trade)
-        planned = set[tuple[str, str]]()
-        for reference, owner, hold in list_held_messages(connection):
-            if owner == lei and hold.reason is HoldReason.UNPROVEN and not self._deliveries.is_restoring():
-                self._release(connection, reference, planned)
+        self._plan_later(connection, lei, (*instruction_table.incomplete_trades(connection, lei), *unsent))
+        if not self._deliveries.is_restoring():
+            self.due_work.add(connection, list_releases(connection, lei, HoldReason.UNPROVEN))
+
+    def _plan_later(self, connection: sqlite3.Connection, lei: str, trades: Iterable[str]) -> None:
+        """Plan a firm's trades in portions, except those that other nodes take for instructed from now on."""
+        for trade in dict.fromkeys(trades):
+            work = DueWork(lei, Task.PLAN, trade)
+            if self._dispatcher.can_wait(connection, lei, trade):
+                self.due_work.add(connection, [work])
+            else:
+                self.due_work.run_now(connection, work)
 
     def retry_held(self, connection: sqlite3.Connection, sp: str, today: datetime.date) -> None:
         """Retry the held messages whose basis has changed, or all after a change of set-up or day."""
         if self._deliveries.is_restoring():
             return
+        self.due_work.begin_portion()
         network_state = self._network_state  # its securities are renewed by each import, and with the network
         quarantine = read_setting(connection, QUARANTINE)
         setup = (today, network_state.agreed.count_known(), network_state.fund_rows.revision, quarantine)
@@ -308,50 +322,104 @@ class SettlementInstructor:
         for lei in network_state.served_by(sp) if not self._retried_with else ():
             publish_recent_decisions(connection, lei, today)  # a former host may have failed before it could
         self.release_held(connection, is_changed=is_changed)
-        self._retried_with = (setup, *setup_objects)
-        self.decide_due(connection)
-        self._disclosure.review(connection, today)
+        self.due_work.add(
+            connection, (DueWork(lei, Task.TAKE_OVER) for lei in list_due_firms(connection, sp))
+        )
+        self.due_work.add(connection, self._disclosure.review(connection, today))
         report_deliveries(connection, sp)
-        confirm_delivered(connection, self._deliveries, today)
-        for reference in review_waiting(connection, self._deliveries):
-            self._release(connection, reference)
+        self.due_work.add(connection, list_delivered(connection, self._deliveries, today))
+        self.due_work.add(connection, review_waiting(connection, self._deliveries))
         raise_hold_alarms(connection, sp, self._network_state.now, self._deliveries.list_instructing_firms())
+        self._retried_with = (setup, *setup_objects)
+        self.due_work.begin_portion()
 
     def release_held(self, connection: sqlite3.Connection, *, is_changed: bool) -> None:
         """Check again the held messages whose basis has changed, or all if the set-up `is_changed`."""
+        self._reset_facts()
+        review_corrections(connection)
+        due = [one for one in self._awaiting_finality if outcome_table.is_final(connection, one.subject)]
+        if is_changed:
+            due += list_releases(connection)
+        else:
+            read_basis = cache(BasisReader(connection).read)
+            for lei, trade, hold, basis in list_bases(connection):
+                if read_basis(trade, hold) != basis:
+                    due.append(DueWork(lei, Task.RELEASE, trade))
+        self.due_work.add(connection, due)
+
+    def take_portion(self, connection: sqlite3.Connection) -> bool:
+        """Do the next portion of the due work; return whether there was any."""
+        self._reset_facts()
+        return self.due_work.take_portion(connection)
+
+    def _reset_facts(self) -> None:
         self._facts.reset()
         self.conflicts.reset()
         self._checks.late_releases.reset()
-        review_corrections(connection)
-        if is_changed:
-            due = [reference for reference, _, _ in list_held_messages(connection)]
-        else:
-            reader = BasisReader(connection)
-            due = [
-                name
-                for name, trade, hold, basis in list_bases(connection)
-                if reader.read(trade, hold) != basis
-            ]
-        planned = set[tuple[str, str]]()
-        for reference in due:
-            self._release(connection, reference, planned)
 
-    def decide_due(self, connection: sqlite3.Connection) -> None:
-        """Decide the messages that a former host, or the firm's former provider, has not dispatched."""
-        waiting = list_due(connection, self._deliveries.sp, _DUE_AT_ONCE)
+    def _perform(self, connection: sqlite3.Connection, work: DueWork) -> int:
+        """Do one unit of due work, and return its size in allocations."""
+        lei, task, subject, detail = work
+        # A standby decides nothing. When it takes over, its start finds this work again.
+        if self._deliveries.is_restoring() and task not in (Task.PLAN, Task.REVIEW):
+            return 0
+        match task:
+            case Task.PLAN:
+                self.advance(connection, lei, subject)
+            case Task.RELEASE:
+                self._awaiting_finality.pop(work, None)
+                planned = set[tuple[str, str]]()
+                for reference in list_held_in_trade(connection, lei, subject):
+                    self._release(connection, reference, planned)
+            case Task.ASK:
+                if (result := last_final_result(connection, subject)) is not None:
+                    self._disclosure.ask(connection, lei, result)
+            case Task.DISCLOSE:
+                return self._disclosure.answer(connection, lei, subject)
+            case Task.RELEASE_MESSAGE:
+                self._release(connection, subject)
+                return 1
+            case Task.CONFIRM:
+                confirm_delivered(connection, self._deliveries, subject)
+                return 1
+            case Task.TAKE_OVER:
+                return self._take_over(connection, lei)
+            case Task.REVIEW:
+                return review_sent(connection, detail)
+        return instruction_table.count_funds(connection, lei, subject)
+
+    def _take_over(self, connection: sqlite3.Connection, lei: str) -> int:
+        """Decide the next messages that a former host or provider has not dispatched; return how many."""
+        waiting = list_due(connection, self._deliveries.sp, lei, _DUE_LISTED_MAX)
         failed = (one.item for one in (list_failed(connection) if waiting else ()))
         # An entry that only waits for an archived day has its kind as its detail.
         if any(one.kind is WorkKind.ENTRY and one.detail in ("", EntryKind.DISPATCH.name) for one in failed):
-            return  # the entry that is set aside may have their records
+            return 0  # the entry that is set aside may have their records
+        decided = list[str]()
         for due in waiting:
+            if len(decided) == workload.DUE_PORTION:
+                mark_due(connection, [DueWork(lei, Task.TAKE_OVER)])
+                break
+            self._plan_if_due(connection, due.instruction)
             decide = partial(self._dispatcher.take_over, connection, due)
-            if attempt_message(connection, self._deliveries, (due.institution, "", due.reference), decide):
-                self._release(connection, due.reference)
+            if attempt_message(connection, self._deliveries, (lei, "", due.reference), decide):
+                decided.append(due.reference)
+        planned = set[tuple[str, str]]()
+        for reference in decided:
+            self._release(connection, reference, planned)
+        return len(decided)
+
+    def _plan_if_due(self, connection: sqlite3.Connection, reference: str) -> None:
+        """Plan an instruction's trade ahead of its turn, or the instruction would leave with a former SSI."""
+        row = instruction_table.find_row(connection, reference)
+        if row is not None and unmark(connection, DueWork(row.institution, Task.PLAN, row.trade)):
+            self.advance(connection, row.institution, row.trade)
 
     def _release(
         self, connection: sqlite3.Connection, reference: str, planned: set[tuple[str, str]] | None = None
     ) -> None:
         """Send a held message, unless it is not wanted any more. planned: the sides just planned again."""
+        self._plan_if_due(connection, reference)
         if not awaits_release(connection, reference):
             return  # already released with another message of its trade
         record = find_instruction(connection, reference)
@@ -362,6 +430,9 @@ class SettlementInstructor:
             if side not in planned:
                 planned.add(side)
                 self.advance(connection, *side)
+        # A correction or cancellation is on the ledger, and will withdraw the instruction once it is final.
+        elif record.hold is not None and not outcome_table.is_final(connection, record.trade):
+            self._awaiting_finality[DueWork(record.institution, Task.RELEASE, record.trade)] = None
         else:
             self._dispatcher.release(connection, record, reference)
 

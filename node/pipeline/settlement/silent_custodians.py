@@ -2,13 +2,17 @@
 
 import datetime
 import sqlite3
+from collections.abc import Iterable
 from typing import Final
 
 from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
+from canonical.settlement.identifiers import cancellation_reference
+from canonical.settlement.next_step import Standing
 from node.consortium.setup.settings import ClientSettings
-from node.core.store import instruction_table
+from node.core.store import delivery_table, instruction_table
 from node.core.store.alarms import sync_alarms
+from node.core.store.due_marks import DueWork, Task
 from node.core.store.store import read_setting, save_setting
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -21,10 +25,10 @@ _SETTLED: Final = ("MT544", "MT545", "MT546", "MT547", "sese.025", "sese.026")
 _COUNTED_SINCE: Final = "deliveries count since"
 
 
-def confirm_delivered(
+def list_delivered(
     connection: sqlite3.Connection, deliveries: DeliveryRouter, today: datetime.date
-) -> None:
-    """Count the delivered cancellations of custodians that never answer as confirmed.
+) -> list[DueWork]:
+    """List the delivered cancellations of custodians that never answer, which count as confirmed.
 
     Without this rule no replacement would ever leave. For example, a custodian takes files and returns none.
     An amended trade is instructed once the file with its cancellation is delivered.
@@ -36,25 +40,34 @@ def confirm_delivered(
         since = str(epoch_microseconds())
         save_setting(connection, _COUNTED_SINCE, since)
 
-    # Any other custodian may still deny a cancellation, so its answer is awaited.
-    silent = list[str]()
-    for lei in deliveries.list_instructing_firms():
-        silent += [one.name for one in deliveries.list_custodians(lei) if not _confirms_cancellations(one)]
-    if not silent:
-        return
-
+    if not (silent := _list_silent(deliveries, deliveries.list_instructing_firms())):
+        return []
+    # If it was due before yesterday, the firm may have settled by hand, so this too stays for a person.
     yesterday = today - datetime.timedelta(days=1)
-    for reference in instruction_table.list_cancelled_at(connection, silent, int(since)):
-        record = find_instruction(connection, reference)
-        if record is None:
-            continue
-        # If it was due before yesterday, the firm may have settled by hand, so this too stays for a person.
-        if record.instruction.terms.settlement_date < yesterday:
-            continue
-        # The cancellation names the original, and its delivery says nothing about the custodian's successors.
-        if record.progress.is_replaced:
-            continue
-        confirm_cancellation(connection, record, "delivered; this custodian confirms no cancellation")
+    found = instruction_table.list_cancelled_at(connection, silent, int(since), yesterday)
+    return [DueWork(lei, Task.CONFIRM, reference) for lei, reference in found]
+
+
+def confirm_delivered(connection: sqlite3.Connection, deliveries: DeliveryRouter, reference: str) -> None:
+    """Confirm the cancellation of an instruction that `list_delivered` has found."""
+    record = find_instruction(connection, reference)
+    # It may have settled, or have been confirmed, while it awaited its turn.
+    if record is None or record.standing is not Standing.CANCELLING:
+        return
+    # A reload may have said since that its custodian does answer.
+    sent = delivery_table.list_dispatched(connection, cancellation_reference(reference))
+    if not {one.client for one in sent}.issubset(_list_silent(deliveries, [record.institution])):
+        return
+    # The cancellation names the original, and its delivery says nothing about the custodian's successors.
+    if record.progress.is_replaced:
+        return
+    confirm_cancellation(connection, record, "delivered; this custodian confirms no cancellation")
+
+
+def _list_silent(deliveries: DeliveryRouter, firms: Iterable[str]) -> list[str]:
+    """List the firms' custodians that never answer. Any other may still deny a cancellation."""
+    custodians = (one for lei in firms for one in deliveries.list_custodians(lei))
+    return [one.name for one in custodians if not _confirms_cancellations(one)]
 
 
 def _confirms_cancellations(custodian: Client) -> bool:

@@ -35,6 +35,7 @@ from canonical.settlement.would_fail import knows_best, lacking
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import read_ledger_time, to_local_time
 from node.consortium.network_state.state import NetworkState
+from node.core.store.due_marks import DueWork, Task
 from node.core.store.instruction_table import incomplete_trades
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.store import fetch_all
@@ -44,14 +45,14 @@ from node.pipeline.settlement.checks import list_approvals
 from node.pipeline.settlement.contradictions import differs_from_ssi, has_outdated_ssi, was_sent
 from node.pipeline.settlement.facts import FactLoader, is_following
 from node.pipeline.settlement.final_results import is_agreed, last_final_result
-from node.pipeline.settlement.holds import get_need, list_held_messages
-from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
+from node.pipeline.settlement.holds import get_need, list_lacking_needs
+from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_enrichment import find_own_ssi, with_stated_account
 from node.pipeline.trade_notes.clearance import (
     SSI_REQUEST,
     Clearance,
-    find_trade,
+    list_requested_trades,
     list_ssi_requests,
     read_disclosures,
     request_clearance,
@@ -103,23 +104,23 @@ class SsiDisclosure:
         last_day = max(one.terms.settlement_date for one in held)
         _publish(connection, replace(request, settlement_date=last_day), funds)
 
-    def answer_all(self, connection: sqlite3.Connection, lei: str) -> None:
-        """Answer the open requests to a firm, whose SSIs may have changed."""
+    def list_open(self, connection: sqlite3.Connection, lei: str) -> list[DueWork]:
+        """List the work that answers the open requests to a firm, whose SSIs may have changed."""
         if is_following(connection, self._deliveries, lei):
-            return
-        requests = list_ssi_requests(connection, lei, since=self._find_first_day(connection))
-        for trade in dict.fromkeys(find_trade(connection, one, one.trade) for one in requests):
-            self.answer(connection, lei, trade)
+            return []
+        trades = list_requested_trades(connection, lei, self._find_first_day(connection))
+        return [DueWork(lei, Task.DISCLOSE, trade) for trade in trades]
 
-    def answer(self, connection: sqlite3.Connection, lei: str, trade: str) -> None:
-        """Disclose a firm's SSIs for the requested funds of a trade, unless the ledger has them already."""
+    def answer(self, connection: sqlite3.Connection, lei: str, trade: str) -> int:
+        """Disclose a firm's SSIs for a trade, unless the ledger has them. Return how many are requested."""
         if lei not in self._network_state.served_by(self._deliveries.sp) or not has_ssis(connection, lei):
-            return
+            return 0
+        asked = set[str]()
         try:
             result = last_final_result(connection, trade)
             # A trade that is cancelled, or not agreed, needs no instruction, and so discloses nothing.
             if result is None or not is_agreed(result) or not self._may_write(connection, lei, result):
-                return
+                return 0
             if requests := list_ssi_requests(connection, lei, trade=trade):
                 asked = {one.fund for note in requests for one in note.ssis or ()}
                 changes = list(self._list_changes(connection, lei, result, asked))
@@ -128,26 +129,23 @@ class SsiDisclosure:
             raise_if_fatal(error)
             consequence = "The counterparty's instructions wait for a corrected message"
             raise_error_alarm(connection, f"disclosing the SSIs of trade {trade}", consequence, error)
+        return len(asked)
 
-    def review(self, connection: sqlite3.Connection, today: date) -> None:
-        """Ask and answer what is left: after a start, an upgrade of a member, or a change of sender."""
+    def review(self, connection: sqlite3.Connection, today: date) -> list[DueWork]:
+        """List what is left to ask and answer: after a start, an upgrade of a member, or a change of sender."""
         sp, nodes = self._deliveries.sp, [one.sp for one in self._network_state.now.nodes]
         sending = {lei for (lei,) in fetch_all(connection, "SELECT institution FROM spoke WHERE sp = ?", sp)}
         firms = sorted(sending & self._network_state.served_by(sp))
         setup = (today, firms, list_lacking(connection, Capability.DISCLOSED_SSIS, nodes))
         if setup == self._reviewed_with:
-            return
+            return []
         since = self._find_first_day(connection)
         sides = [(lei, trade) for lei in firms for trade in incomplete_trades(connection, lei, since)]
-        for reference, lei, hold in list_held_messages(connection):
-            if any(map(get_need, hold.findings)) and (record := find_instruction(connection, reference)):
-                sides.append((lei, record.trade))
-        for lei, trade in dict.fromkeys(sides):
-            if (result := last_final_result(connection, trade)) is not None:
-                self.ask(connection, lei, result)
+        works = [DueWork(lei, Task.ASK, trade) for lei, trade in (*sides, *list_lacking_needs(connection))]
         for lei in firms:
-            self.answer_all(connection, lei)
+            works += self.list_open(connection, lei)
         self._reviewed_with = setup
+        return works
 
     def _find_first_day(self, connection: sqlite3.Connection) -> date:
         now = to_local_time(read_ledger_time(connection), self._network_state.now.time_zone)

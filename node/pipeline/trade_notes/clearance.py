@@ -180,6 +180,14 @@ def list_ssi_requests(
     return [CLEARANCE.validate_json(text) for (text,) in rows]
 
 
+def list_requested_trades(connection: sqlite3.Connection, lei: str, since: datetime.date) -> list[str]:
+    """List the trades for which a firm's SSIs are requested. since: the first day on which one is due."""
+    query = """SELECT trade, note ->> 'broker', note ->> 'investor' FROM clearance
+        WHERE due >= ? AND addressee = ? AND NOT is_answer AND note ->> 'question' = ? ORDER BY +position"""
+    rows = fetch_all(connection, query, since.isoformat(), lei, SSI_REQUEST)
+    return [find_stored_id(connection, *row) for row in dict.fromkeys(rows)]
+
+
 def read_disclosures(
     connection: sqlite3.Connection, trade: str, lei: str, fund: str = '"ssis"'
 ) -> dict[str, RecordedSsi]:

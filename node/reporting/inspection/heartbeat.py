@@ -66,6 +66,7 @@ class Heartbeat(BaseModel):
     operated: tuple[OperatorAction, ...] = ()
     guard: WatchdogState | None = None
     reading: CatchUpProgress | None = None
+    longest_job_seconds: float | None = None
 
 
 class ConnectedSessions(NamedTuple):
@@ -91,11 +92,13 @@ async def write_heartbeats(
     guard: Callable[[], WatchdogState | None],
     operating: OperatorActions | None = None,
     reading: Callable[[], CatchUpProgress | None] = lambda: None,
+    *,
+    longest_job: Callable[[], float],
 ) -> None:
     """Write the heartbeat file in `folder` each second until cancelled.
 
     The other arguments are polled each time: client sessions, the state of the ledger server's watchdog,
-    recent operator actions, and catch-up progress.
+    recent operator actions, catch-up progress, and the seconds of the writer's longest job.
     """
     started = epoch_seconds()
     while True:
@@ -110,6 +113,7 @@ async def write_heartbeats(
             operated=tuple(operating.last) if operating else (),
             guard=guard(),
             reading=reading(),
+            longest_job_seconds=longest_job(),
         )
         try:
             await asyncio.to_thread(_write, folder / HEARTBEAT_FILE, pulse)

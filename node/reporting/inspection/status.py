@@ -24,6 +24,7 @@ from node.core.ledger.block import Block, parse_archived_block
 from node.core.store import delivery_table
 from node.core.store.alarms import active_alarms
 from node.core.store.bundle_counts import count_archived
+from node.core.store.due_marks import count_marks
 from node.core.store.part_table import list_incomplete
 from node.core.store.slice_counts import WITHOUT_SENDER, Counts, read_counts
 from node.core.store.statements import declare
@@ -137,6 +138,7 @@ class NodeStatus(OutputModel):
     affirmation. without_sender: messages of open trades whose sending client is no longer known. waits: the
     matching version awaited. votes: proposals on which this member has yet to vote. findings: problems that
     need attention; empty if all is well. coded_findings: the findings with their codes.
+    longest_job_seconds: the writer's, in the last five minutes. due_work: tasks that await their turn.
     host: its role, if it runs with [standby]. archive_disk: the
     disk of archived days, if it is not that of the data folder. unknown_codes: those for which messages wait.
     replicas: of the ledger, by this node's files; `guard` has the measured count. mirror: its folder.
@@ -150,6 +152,8 @@ class NodeStatus(OutputModel):
     running: bool
     pid: int | None
     silent_seconds: float | None
+    longest_job_seconds: float | None = None
+    due_work: int = 0
     processes: tuple[NodeProcess, ...] = ()
     sequence: int
     size: int
@@ -229,6 +233,7 @@ def read_node_status(
         expiring=expiring,
         outbox=0 if is_following(connection) else _count(connection, "outbox"),  # a standby publishes nothing
         in_flight=bool(list_block_rows(connection)),
+        due_work=count_marks(connection),
         deliveries=queues,
         files=tuple(list_file_progress(connection)),
         **_of_heartbeat(pulse),
@@ -283,7 +288,7 @@ def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
     """Return the status fields that come from the heartbeat; empty ones without it."""
     reported = {name: getattr(pulse, name, ()) for name in ("sessions", "refused_logons", "operated")}
     silent_seconds = round(epoch_seconds() - pulse.written, 1) if pulse else None
-    own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading")}
+    own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading", "longest_job_seconds")}
     if pulse and pulse.guard and (silent_seconds or 0) > SILENT_SECONDS_MAX:  # the measurement is outdated
         own["guard"] = pulse.guard.model_copy(update={"failures_survived": None})
     processes = tuple(list_processes(pulse.pid)) if pulse else ()

@@ -42,6 +42,7 @@ def is_idle(provider: DemoProvider) -> bool:
     waiting = (
         "SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored')"
         " OR EXISTS (SELECT 1 FROM outbox) OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL)"
+        " OR EXISTS (SELECT 1 FROM setting WHERE name GLOB 'due/*')"
     )
     try:
         return not query_store(provider, waiting)[0][0]

@@ -74,7 +74,8 @@ _UNDONE = f"""
     SELECT (SELECT COUNT(*) FROM raw WHERE state = 'stored') + (SELECT COUNT(*) FROM outbox)
         + (SELECT COUNT(*) FROM flight) + (SELECT COUNT(*) FROM second_flight)
         + (SELECT COUNT(*) FROM delivery WHERE delivered IS NULL AND {NOT_HELD})
-        + (SELECT COUNT(*) FROM decided WHERE due = 1),
+        + (SELECT COUNT(*) FROM decided WHERE due = 1)
+        + (SELECT COUNT(*) FROM setting WHERE name GLOB 'due/*'),
         (SELECT COUNT(DISTINCT delegation) FROM announced WHERE sp = :sp) >= :served,
         COALESCE((SELECT MAX(size) FROM checkpoint WHERE sp = :sp), 0)
         >= COALESCE((SELECT CAST(value AS INTEGER) FROM setting WHERE name = 'traffic'), 0),

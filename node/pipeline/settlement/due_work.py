@@ -1,0 +1,70 @@
+"""Do settlement work in bounded portions, when one cause concerns any number of trades.
+
+A cause, such as a reload or an approved SSI, gets one portion in its own transaction. The rest is marked as
+due, and the node's loop takes one portion for each job, the firms in turn. A mark names a trade and decides
+nothing: the work reads the trade as it is at its turn, with any correction or cancellation since.
+"""
+
+import sqlite3
+from collections.abc import Callable, Iterable
+from itertools import count
+
+from node.core.store.due_marks import DueWork, Task, list_lanes, list_marked, mark_due, unmark
+from node.pipeline.publishing import workload
+from node.pipeline.publishing.outbox import list_queued_sizes
+
+Performer = Callable[[sqlite3.Connection, DueWork], int]
+"""Does one unit of work, and returns its size in allocations. A trade is never split."""
+
+
+class DueWorkQueue:
+    """Divides due work into portions. Writer thread only.
+
+    allowance: the allocations that are left of the present portion. performed: the units done so far.
+    """
+
+    def __init__(self, perform: Performer) -> None:
+        self.allowance: float = workload.DUE_PORTION
+        self.performed = 0
+        self._perform = perform
+        self._turns = count(1)
+        self._last_turn = dict[tuple[str, Task], int]()
+
+    def begin_portion(self) -> None:
+        """Renew the allowance, once for each job of the writer."""
+        self.allowance = workload.DUE_PORTION
+
+    def add(self, connection: sqlite3.Connection, works: Iterable[DueWork]) -> None:
+        """Do as much of the work as the present portion allows, and mark the rest as due."""
+        for work in dict.fromkeys(works):
+            if self.allowance > 0:
+                self.run_now(connection, work)
+            else:
+                mark_due(connection, [work])
+
+    def run_now(self, connection: sqlite3.Connection, work: DueWork) -> None:
+        """Do one unit of work, even if the portion is spent."""
+        unmark(connection, work)
+        self.performed += 1
+        size = self._perform(connection, work)
+        self.allowance -= max(1, size)
+
+    def take_portion(self, connection: sqlite3.Connection) -> bool:
+        """Do a portion of the firm and task that have waited longest; return whether there was any."""
+        lanes = [(firm, task) for firm, task in list_lanes(connection) if _has_room(connection, firm)]
+        if not lanes:
+            return False
+        # Disclosures go first: until they arrive, counterparties complete instructions from the former SSI.
+        lane = min(lanes, key=lambda one: (one[1] is not Task.DISCLOSE, self._last_turn.get(one, 0)))
+        self._last_turn[lane] = next(self._turns)
+        self.begin_portion()
+        for work in list_marked(connection, *lane, workload.DUE_PORTION):
+            if self.allowance > 0:
+                self.run_now(connection, work)
+        self.begin_portion()
+        return True
+
+
+def _has_room(connection: sqlite3.Connection, firm: str) -> bool:
+    """Return whether the ledger keeps up with a firm's decisions. Else they would return in one long job."""
+    return len(list_queued_sizes(connection, firm, "dispatch", workload.RELEASED_MAX)) < workload.RELEASED_MAX
