@@ -212,7 +212,7 @@ def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[Fun
 def was_agreed_before(connection: sqlite3.Connection, result: Result) -> bool:
     """Return whether both sides agreed on the trade before a result, with or without its third party."""
     query = """SELECT 1 FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
-        AND (status = 'MAGR' OR json_extract(outcome, '$.waiting') IS NOT NULL) LIMIT 1"""
+        AND (status = 'MAGR' OR outcome GLOB '*waiting*' AND outcome ->> '$.waiting' IS NOT NULL) LIMIT 1"""
     return bool(fetch_all(connection, declare(query, "outcome", text=1), result.trade, result.position))
 
 
@@ -307,11 +307,14 @@ def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
     return None if position is None else int(position)
 
 
-def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tuple[str, str]]:
-    """Return JSON and finality of a trade's results, the latest first."""
+def results_with_finality(connection: sqlite3.Connection, trade: str) -> Iterator[tuple[str, str]]:
+    """Yield JSON and finality of a trade's results, the latest first."""
     query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
-        WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC"""
-    return fetch_all(connection, declare(query, "decided outcome", text=1), trade)
+        WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC LIMIT ? OFFSET ?"""
+    statement = declare(query, "decided outcome", text=1)
+    # The last one usually suffices, and a block that is confirmed fund by fund has hundreds.
+    yield from fetch_all(connection, statement, trade, 1, 0)
+    yield from fetch_all(connection, statement, trade, -1, 1)
 
 
 def is_final(connection: sqlite3.Connection, trade: str) -> bool:

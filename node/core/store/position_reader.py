@@ -4,8 +4,10 @@ import json
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
+from node.core.store.compression import expand
 from node.core.store.position_key import name_position
 from node.core.store.statements import DeclaredStatement, declare
 from node.core.store.store import fetch_all
@@ -165,10 +167,15 @@ def list_uncancelled(
     connection: sqlite3.Connection, lei: str, trade: str
 ) -> list[tuple[PositionRow, Decimal]]:
     """List one side's outdated instructions for a trade that can still settle, each with its quantity."""
-    query = f"""SELECT {_COLUMNS}, expand(instruction) ->> '$.quantity' FROM instruction
+    query = f"""SELECT {_COLUMNS}, instruction FROM instruction
         WHERE institution = ? AND trade = ? AND standing IN ('cancelling', 'kept')"""  # noqa: S608 - a constant
     rows = fetch_all(connection, declare(query, "instruction", text=2), lei, trade)
-    return sorted((PositionRow(*row), Decimal(quantity)) for *row, quantity in rows)
+    return sorted((PositionRow(*row), _read_quantity(stored)) for *row, stored in rows)
+
+
+@lru_cache(maxsize=2_000)  # both sides of the largest block: each fund that gains reads all the others
+def _read_quantity(stored: str | bytes) -> Decimal:
+    return Decimal(json.loads(expand(stored))["quantity"])
 
 
 def list_outdated(connection: sqlite3.Connection, lei: str, trade: str) -> dict[str, int]:

@@ -31,7 +31,7 @@ def record_dismissal(connection: sqlite3.Connection, item: WorkItem) -> None:
     lei, trade, part = item.key.split("/", 2)
     if find_instruction(connection, part) is not None:
         dismiss_held(connection, part)
-    elif item.detail == SENDER and (results := outcome_table.results_with_finality(connection, trade)):
+    elif item.detail == SENDER and (results := list(outcome_table.results_with_finality(connection, trade))):
         result = Result.model_validate_json(results[0][0])
         position = item.position or result.position
         row = InstructionRow("", lei, plain_id(trade), part, 0, position, "", "", "", position)

@@ -79,7 +79,7 @@ from node.pipeline.settlement.final_results import (
 )
 from node.pipeline.settlement.holds import find_hold
 from node.pipeline.settlement.manual_funds import list_manual_funds
-from node.pipeline.settlement.rebookings import RebookingFinder
+from node.pipeline.settlement.rebookings import Figures, RebookingFinder, list_figures
 from node.pipeline.trade_notes.clearance import (
     find_cleared_position,
     list_unaware,
@@ -103,6 +103,9 @@ class PositionCheck:
         self._network_state = network_state
         self._deliveries = deliveries
         self._verdicts: dict[bool, list[Finding]] | None = None  # by `asks_always`
+        # Of the last result, by its id. Custodians confirm cancellations fund by fund, each with a check.
+        self._funds: tuple[str, list[str]] = ("", [])
+        self._figures: tuple[str, Figures] = ("", set())
 
     @contextmanager
     def share_verdict(self) -> Iterator[None]:
@@ -141,10 +144,12 @@ class PositionCheck:
         The whole trade is compared, because as a correction it may move quantity between funds.
         asks_always: the firm accepts no proof, and is asked about every further trade in a position.
         """
-        funds = [account_key(one.account) for one in result.funds if one.status.is_matched]
+        funds = self._list_funds(result)
         others = PositionReader(connection, new.reference, funds)
         manual = self._list_manual(connection, others.key, result.trade, funds)
-        rebooked = RebookingFinder(connection, result, new)
+        rebooked = RebookingFinder(
+            connection, result.trade, new, partial(self._load_figures, connection, result)
+        )
         # A trade that is alone in its position, and rebooks nothing, cannot double another.
         if others.is_empty() and not manual and not rebooked.has_candidates():
             return []
@@ -174,6 +179,17 @@ class PositionCheck:
             if finding := self._ask_about(connection, result, new, role, other):
                 return [finding]
         return []
+
+    def _list_funds(self, result: Result) -> list[str]:
+        if self._funds[0] != result.id:
+            keys = [account_key(one.account) for one in result.funds if one.status.is_matched]
+            self._funds = result.id, keys
+        return self._funds[1]
+
+    def _load_figures(self, connection: sqlite3.Connection, result: Result) -> Figures:
+        if self._figures[0] != result.id:
+            self._figures = result.id, list_figures(load_agreed(connection, result))
+        return self._figures[1]
 
     def _find_change(
         self,

@@ -11,28 +11,37 @@ the two halves of a cross.
 """
 
 import sqlite3
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from decimal import Decimal
 from functools import cache
 
 from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain
-from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
 from canonical.settlement.position import Exposure
 from node.core.store.position_reader import ChangedRow, PositionRow, has_changed_instructions, list_changed
-from node.pipeline.history.agreed_trades import load_agreed, load_last_revision
+from node.pipeline.history.agreed_trades import load_last_revision
+
+Figures = set[tuple[Decimal, str]]
 
 
 class RebookingFinder:
-    """Compares a trade with its firm's changing instructions. new: one of the trade's instructions."""
+    """Compares a trade with its firm's changing instructions.
 
-    def __init__(self, connection: sqlite3.Connection, result: Result, new: SettlementInstruction) -> None:
-        self._connection, self._trade, self._new = connection, result.trade, new
+    new: one of the trade's instructions. load_figures: returns the trade's `list_figures`.
+    """
+
+    def __init__(
+        self,
+        connection: sqlite3.Connection,
+        trade: str,
+        new: SettlementInstruction,
+        load_figures: Callable[[], Figures],
+    ) -> None:
+        self._connection, self._trade, self._new = connection, trade, new
         self._lei = new.owner.lei or ""
-        is_needed = has_changed_instructions(connection, self._lei)
-        self._figures = _list_figures(load_agreed(connection, result) if is_needed else None)
+        self._figures = load_figures() if has_changed_instructions(connection, self._lei) else Figures()
 
     def has_candidates(self) -> bool:
         """Return whether an instruction at the same price may be changing."""
@@ -48,7 +57,7 @@ class RebookingFinder:
         @cache
         def shares_figures(trade: str, position: int) -> bool:
             earlier = load_last_revision(self._connection, trade, position)
-            return not self._figures.isdisjoint(_list_figures(earlier))
+            return not self._figures.isdisjoint(list_figures(earlier))
 
         for one in self._list(Exposure.CHANGING):
             is_cleared = one.row.standing == Standing.KEPT and one.row.trade in cleared
@@ -72,7 +81,7 @@ class RebookingFinder:
         return is_same_order or old.security == (new.terms.instrument.isin or new.terms.instrument.japan_code)
 
 
-def _list_figures(trade: AgreedTrade | None) -> set[tuple[Decimal, str]]:
+def list_figures(trade: AgreedTrade | None) -> Figures:
     """Return quantity and price of a trade's block and of each fund, since a rebooking may split it anew."""
     if trade is None:
         return set()
