@@ -223,9 +223,8 @@ class PeriodicTasks:
 
     async def _end_waits(self) -> None:
         while True:
-            await asyncio.sleep(self._pace.look)
-            while await self._write(self._release_overdue):
-                await asyncio.sleep(self._pace.look * AGAIN)
+            has_more = await self._write(self._release_overdue)
+            await asyncio.sleep(self._pace.look * (AGAIN if has_more else 1))
 
     async def _remind(self) -> None:
         """Send reminders of open trades after a deadline, and poll faster while any remain."""

@@ -37,7 +37,7 @@ from node.pipeline.replica.replica import Replica
 from node.pipeline.settlement.dismissals import record_dismissal
 from node.pipeline.settlement.inherited_instructions import keep_instruction
 
-ITEMS_PER_TRANSACTION = 200
+ITEMS_PER_TRANSACTION = 10  # an item may be all instructions of a block
 
 
 class FailedWorkRetrier:

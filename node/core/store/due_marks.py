@@ -76,5 +76,10 @@ def count_marks(connection: sqlite3.Connection, firm: str = "") -> int:
     return int(fetch_all(connection, query, _PREFIX + firm)[0][0])
 
 
+def build_condition(firm: str, task: Task, subject: str) -> str:
+    """Build the SQL condition that work is marked. firm, subject: the names of columns."""
+    return f"EXISTS (SELECT 1 FROM setting WHERE name = '{_PREFIX}' || {firm} || '/{task}/' || {subject})"  # noqa: S608 - constants
+
+
 def _name(work: DueWork) -> str:
     return f"{_PREFIX}{work.firm}/{work.task}/{work.subject}"

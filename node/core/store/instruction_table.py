@@ -231,7 +231,7 @@ def count_funds(connection: sqlite3.Connection, lei: str, trade: str) -> int:
 
 
 def find_uninstructed(connection: sqlite3.Connection, lei: str, trade: str) -> int | None:
-    """Return the position since which a fund of a trade may lack a complete instruction; None if none does."""
+    """Return the position since which a fund of a trade may lack a complete instruction, if any may."""
     query = """SELECT IIF(COUNT(*), MIN(position) FILTER (WHERE standing = 'incomplete'),
             (SELECT MIN(position) FROM main.outcome WHERE trade = ?2))
         FROM main.instruction WHERE institution = ?1 AND trade = ?2"""
@@ -239,13 +239,13 @@ def find_uninstructed(connection: sqlite3.Connection, lei: str, trade: str) -> i
     return position
 
 
-def follows_recorded_incomplete(connection: sqlite3.Connection, reference: str) -> bool:
-    """Return whether an instruction replaces one that its sender has recorded as incomplete."""
+def follows_incomplete(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether an instruction replaces one that was incomplete."""
     row = find_row(connection, reference)
     if row is None:
         return False
     query = """SELECT 1 FROM instruction WHERE institution = ? AND trade = ? AND account = ? AND number = ?
-        AND +standing = 'incomplete' AND sender <> ''"""
+        AND +standing = 'incomplete'"""
     names = (row.institution, row.trade, row.account, row.number - 1)
     return bool(fetch_all(connection, declare(query, "instruction", text=2), *names))
 

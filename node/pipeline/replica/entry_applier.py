@@ -274,7 +274,7 @@ class EntryApplier:
     def state_token(self) -> object:
         """Return a token that changes when the writer alters, off the ledger, state that workers use."""
         # A worker that has not seen a released instruction would not cancel it.
-        return self._handlers.results.state_token, self._handlers.instructing.due_work.performed
+        return self._handlers.results.state_token, self._handlers.instructing.due_work.revision
 
     def begin_live(self, connection: sqlite3.Connection) -> None:
         """Mark the node as caught up, and match the entries that had to wait for that."""

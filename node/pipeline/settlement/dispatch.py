@@ -127,7 +127,7 @@ class InstructionDispatcher:
         if since <= position or instruction_table.read_dispatch(connection, name_instruction(message)).sender:
             return True
         # The trade is older than its sender's upgrade, but was still incomplete. It may now await its turn.
-        return instruction_table.follows_recorded_incomplete(connection, message.reference)
+        return instruction_table.follows_incomplete(connection, message.reference)
 
     def can_wait(self, connection: sqlite3.Connection, lei: str, trade: str) -> bool:
         """Return whether a trade may be planned later than the ledger entry that calls for it.

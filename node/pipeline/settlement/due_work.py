@@ -20,12 +20,12 @@ Performer = Callable[[sqlite3.Connection, DueWork], int]
 class DueWorkQueue:
     """Divides due work into portions. Writer thread only.
 
-    allowance: the allocations that are left of the present portion. performed: the units done so far.
+    allowance: the allocations that are left of the present portion. revision: grows when work writes.
     """
 
     def __init__(self, perform: Performer) -> None:
         self.allowance: float = workload.DUE_PORTION
-        self.performed = 0
+        self.revision = 0
         self._perform = perform
         self._turns = count(1)
         self._last_turn = dict[tuple[str, Task], int]()
@@ -45,9 +45,11 @@ class DueWorkQueue:
     def run_now(self, connection: sqlite3.Connection, work: DueWork) -> None:
         """Do one unit of work, even if the portion is spent."""
         unmark(connection, work)
-        self.performed += 1
+        changes = connection.total_changes
         size = self._perform(connection, work)
         self.allowance -= max(1, size)
+        if connection.total_changes > changes:
+            self.revision += 1
 
     def take_portion(self, connection: sqlite3.Connection) -> bool:
         """Do a portion of the firm and task that have waited longest; return whether there was any."""

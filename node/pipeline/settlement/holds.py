@@ -32,7 +32,7 @@ from canonical.settlement.instruction import Function
 from canonical.settlement.quantity_type import KindDoubt
 from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
-from node.core.store.due_marks import DueWork, Task
+from node.core.store.due_marks import DueWork, Task, build_condition
 from node.core.store.instruction_table import touch_instructions
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_setting, save_setting
@@ -166,6 +166,13 @@ _ACCOUNTS = """
     SELECT DISTINCT substr(account, instr(account, ':') + 1), recipients FROM json_each(?)
     CROSS JOIN main.instruction ON reference = value OR taken_back = value
 """
+_UNASSIGNED = f"""
+    SELECT reference, hold.institution, hold FROM hold LEFT JOIN main.instruction USING (reference)
+    WHERE awaits_release AND hold GLOB '{HoldReason.NO_CUSTODIAN}*'
+    AND NOT {build_condition("hold.institution", Task.RELEASE, "trade")}
+    AND NOT {build_condition("hold.institution", Task.RELEASE_MESSAGE, "reference")}
+"""  # noqa: S608 - constants
+"""The messages for which no file fits. One that awaits its turn after a reload may have a file by now."""
 _INSTRUCTING_FIRMS = "SELECT institution FROM spoke JOIN instructing USING (institution) WHERE sp = ?"
 
 
@@ -260,7 +267,8 @@ def list_held_messages(
 
 def list_releases(connection: sqlite3.Connection, lei: str = "", reason: str = "") -> list[DueWork]:
     """List the work that retries the held messages, in order: all, or those of one firm and reason."""
-    query = """SELECT hold.institution, trade, reference FROM hold LEFT JOIN main.instruction USING (reference)
+    query = """SELECT hold.institution, trade, reference
+        FROM hold LEFT JOIN main.instruction USING (reference)
         WHERE awaits_release AND ? IN ('', hold.institution) AND hold GLOB ?
         GROUP BY hold.institution, IFNULL(trade, reference) ORDER BY MIN(hold.rowid)"""
     return [
@@ -335,8 +343,8 @@ def raise_hold_alarms(
     unassigned = dict[str, dict[str, InstructionHold]]()
     kind_in_doubt, unproven = set[str](), set[str]()
     # Only the operator can add a custodian's file, or a fund to it.
-    for reference, lei, hold in list_held_messages(connection, HoldReason.NO_CUSTODIAN):
-        unassigned.setdefault(lei, {})[reference] = hold
+    for reference, lei, text in fetch_all(connection, declare(_UNASSIGNED, "instruction")):
+        unassigned.setdefault(lei, {})[reference] = parse_hold(text)
     query = "SELECT DISTINCT institution, hold FROM hold WHERE awaits_release"
     for lei, text in fetch_all(connection, query):
         hold = parse_hold(text)

@@ -42,7 +42,7 @@ from node.pipeline.settlement.checks import BasisReader, InstructionChecks
 from node.pipeline.settlement.decisions import publish_decision, publish_recent_decisions
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch_record import hold_message, publish_record, start_record
-from node.pipeline.settlement.due_messages import find_recording_start, list_due, list_due_firms
+from node.pipeline.settlement.due_messages import find_recording_start, is_due, list_due, list_due_firms
 from node.pipeline.settlement.due_work import DueWorkQueue
 from node.pipeline.settlement.facts import FactLoader, TradeFacts, is_following
 from node.pipeline.settlement.final_results import (
@@ -78,7 +78,7 @@ from node.pipeline.settlement.ssi_disclosure import SsiDisclosure
 from node.pipeline.trade_notes.clearance import Clearance, find_trade
 from node.pipeline.trade_notes.user_action import UserAction
 
-_DUE_LISTED_MAX = 500  # more than a portion, so that messages which keep failing do not block the others
+_DUE_LISTED_MAX = 500  # more than a portion, so that messages which fail or wait do not block the others
 
 
 class SettlementInstructor:
@@ -368,12 +368,9 @@ class SettlementInstructor:
                 self.advance(connection, lei, subject)
             case Task.RELEASE:
                 self._awaiting_finality.pop(work, None)
-                planned = set[tuple[str, str]]()
-                for reference in list_held_in_trade(connection, lei, subject):
-                    self._release(connection, reference, planned)
+                self._release_all(connection, list_held_in_trade(connection, lei, subject))
             case Task.ASK:
-                if (result := last_final_result(connection, subject)) is not None:
-                    self._disclosure.ask(connection, lei, result)
+                self._disclosure.ask(connection, lei, last_final_result(connection, subject))
             case Task.DISCLOSE:
                 return self._disclosure.answer(connection, lei, subject)
             case Task.RELEASE_MESSAGE:
@@ -400,13 +397,19 @@ class SettlementInstructor:
             if len(decided) == workload.DUE_PORTION:
                 mark_due(connection, [DueWork(lei, Task.TAKE_OVER)])
                 break
+            # A correction or cancellation may withdraw the unsent instruction once it is final.
+            row = instruction_table.find_row(connection, due.instruction)
+            if (
+                row
+                and is_due(connection, row.reference)
+                and not outcome_table.is_final(connection, row.trade)
+            ):
+                continue
             self._plan_if_due(connection, due.instruction)
             decide = partial(self._dispatcher.take_over, connection, due)
             if attempt_message(connection, self._deliveries, (lei, "", due.reference), decide):
                 decided.append(due.reference)
-        planned = set[tuple[str, str]]()
-        for reference in decided:
-            self._release(connection, reference, planned)
+        self._release_all(connection, decided)
         return len(decided)
 
     def _plan_if_due(self, connection: sqlite3.Connection, reference: str) -> None:
@@ -414,6 +417,11 @@ class SettlementInstructor:
         row = instruction_table.find_row(connection, reference)
         if row is not None and unmark(connection, DueWork(row.institution, Task.PLAN, row.trade)):
             self.advance(connection, row.institution, row.trade)
+
+    def _release_all(self, connection: sqlite3.Connection, references: Iterable[str]) -> None:
+        planned = set[tuple[str, str]]()
+        for reference in references:
+            self._release(connection, reference, planned)
 
     def _release(
         self, connection: sqlite3.Connection, reference: str, planned: set[tuple[str, str]] | None = None

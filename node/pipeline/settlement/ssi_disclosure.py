@@ -82,9 +82,11 @@ class SsiDisclosure:
         self._facts = facts
         self._reviewed_with: tuple[object, ...] = ()
 
-    def ask(self, connection: sqlite3.Connection, lei: str, result: Result, only: str | None = None) -> None:
+    def ask(
+        self, connection: sqlite3.Connection, lei: str, result: Result | None, only: str | None = None
+    ) -> None:
         """Ask about each fund that waits for the counterparty's details, once. only: one fund's key."""
-        if not is_agreed(result) or not self._may_write(connection, lei, result):
+        if result is None or not is_agreed(result) or not self._may_write(connection, lei, result):
             return
         latest = (records[-1] for records in load_instructions(connection, lei, result.trade, only).values())
         if not (held := [one.instruction for one in latest if _awaits_counterparty(one)]):
@@ -132,7 +134,7 @@ class SsiDisclosure:
         return len(asked)
 
     def review(self, connection: sqlite3.Connection, today: date) -> list[DueWork]:
-        """List what is left to ask and answer: after a start, an upgrade of a member, or a change of sender."""
+        """List what is left to ask and answer: after a start, a member's upgrade, or a change of sender."""
         sp, nodes = self._deliveries.sp, [one.sp for one in self._network_state.now.nodes]
         sending = {lei for (lei,) in fetch_all(connection, "SELECT institution FROM spoke WHERE sp = ?", sp)}
         firms = sorted(sending & self._network_state.served_by(sp))

@@ -169,14 +169,11 @@ class RecordedSsi(NamedTuple):
     position: int
 
 
-def list_ssi_requests(
-    connection: sqlite3.Connection, lei: str, *, trade: str = "", since: datetime.date = datetime.date.min
-) -> list[Clearance]:
-    """List the requests for a firm's SSIs, answered or not. since: the first day on which one is due."""
-    which = "trade = ?1" if trade else "?1 = '' AND due >= ?2"
-    query = f"""SELECT note FROM clearance WHERE {which} AND addressee = ?3 AND NOT is_answer
-        AND note ->> 'question' = ?4 ORDER BY +position"""  # noqa: S608 - constants
-    rows = fetch_all(connection, query, plain_id(trade), since.isoformat(), lei, SSI_REQUEST)
+def list_ssi_requests(connection: sqlite3.Connection, lei: str, *, trade: str) -> list[Clearance]:
+    """List the requests for a firm's SSIs for a trade, answered or not."""
+    query = """SELECT note FROM clearance WHERE trade = ? AND addressee = ? AND NOT is_answer
+        AND note ->> 'question' = ? ORDER BY +position"""
+    rows = fetch_all(connection, query, plain_id(trade), lei, SSI_REQUEST)
     return [CLEARANCE.validate_json(text) for (text,) in rows]
 
 

@@ -21,7 +21,7 @@ from node.pipeline.settlement.ssi import find_ssis
 from node.pipeline.settlement.ssi_enrichment import find_own_ssi
 from node.pipeline.settlement.ssi_gaps import get_place
 from node.pipeline.settlement.ssi_market import choose_by_terms
-from node.pipeline.trade_notes.clearance import find_trade, list_ssi_requests
+from node.pipeline.trade_notes.clearance import list_requested_trades
 from node.reporting.inspection.store_reader import StoreReader
 
 _OWN_FIELDS: Final[Mapping[str, str]] = {
@@ -62,7 +62,7 @@ def list_held_trades(connection: sqlite3.Connection, lei: str) -> set[str]:
 
 def list_asked_trades(connection: sqlite3.Connection, lei: str, since: date) -> set[str]:
     """List the trades for whose instructions the counterparty has asked for a firm's SSI."""
-    return {find_trade(connection, one, one.trade) for one in list_ssi_requests(connection, lei, since=since)}
+    return set(list_requested_trades(connection, lei, since))
 
 
 def is_held_for_ssi(connection: sqlite3.Connection, lei: str, trade: str) -> bool:
