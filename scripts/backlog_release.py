@@ -64,7 +64,8 @@ class BacklogNetwork(CloseNetwork):
         await self.provider.kill(ProviderProcess.DAEMON)
         print(f"killed with {self._count_rows('hold'):,} still held")
         await self.provider.start()
-        await self._send([])
+        await self._wait(self._collect_files, "the second half")
+        await self._send([])  # waits until the node is idle, and checks for repetitions
         print(f"left exactly once: {total:,}; in doubt at the kill, and repeated with PDE: {self._repeated}")
 
     @override
