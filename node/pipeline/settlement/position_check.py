@@ -103,7 +103,7 @@ class PositionCheck:
         self._network_state = network_state
         self._deliveries = deliveries
         self._verdicts: dict[bool, list[Finding]] | None = None  # by `asks_always`
-        # Of the last result, by its id. Custodians confirm cancellations fund by fund, each with a check.
+        # Of the last result, by name. Custodians confirm cancellations fund by fund, each with a check.
         self._funds: tuple[str, list[str]] = ("", [])
         self._figures: tuple[str, Figures] = ("", set())
 
@@ -181,14 +181,14 @@ class PositionCheck:
         return []
 
     def _list_funds(self, result: Result) -> list[str]:
-        if self._funds[0] != result.id:
+        if self._funds[0] != (name := f"{result.trade} {result.id}"):
             keys = [account_key(one.account) for one in result.funds if one.status.is_matched]
-            self._funds = result.id, keys
+            self._funds = name, keys
         return self._funds[1]
 
     def _load_figures(self, connection: sqlite3.Connection, result: Result) -> Figures:
-        if self._figures[0] != result.id:
-            self._figures = result.id, list_figures(load_agreed(connection, result))
+        if self._figures[0] != (name := f"{result.trade} {result.id}"):
+            self._figures = name, list_figures(load_agreed(connection, result))
         return self._figures[1]
 
     def _find_change(
