@@ -2,7 +2,8 @@
 
 import hashlib
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import chain
 
 from canonical.agreed.record import AgreedTrade
 from canonical.release.finding import CLOSED_DAY, DUPLICATE, LATE_RELEASE, UNAPPROVED
@@ -32,40 +33,54 @@ def list_decisions(
     view: StoreReader, lei: str, trade: str, agreed: AgreedTrade | None
 ) -> Iterator[TradeAction]:
     """Yield a firm's answers to open questions, its release, and its confirmations of cancellations."""
-    funds = tuple(one.figures for one in agreed.parts) if agreed is not None else ()
-    for one in list_open_requests(view.connection, lei, trade=trade):
-        yield from _list_answers(view, lei, one, funds)
-    for conflict in list_open_conflicts(view, lei, trade) if agreed is not None else ():
-        if conflict.answer:
-            yield TradeAction(Act.CONFIRM_FIGURES, (), funds, key=conflict.answer)
+    funds = tuple(part.figures for part in agreed.parts) if agreed is not None else ()
+    for request in list_open_requests(view.connection, lei, trade=trade):
+        yield from _list_answers(view, lei, request, funds)
+
+    # Only an agreed record has figures to confirm.
+    if agreed is not None:
+        for conflict in list_open_conflicts(view, lei, trade):
+            if conflict.answer:
+                yield TradeAction(Act.CONFIRM_FIGURES, (), funds, key=conflict.answer)
+
+    # A trade's instructions on hold are released together.
     if on_hold := list_releasable(view.connection, lei, trade):
-        yield TradeAction(
-            Act.RELEASE, (), instructions=on_hold, key=_digest(*(one.reference for one in on_hold))
-        )
+        key = _digest(*(instruction.reference for instruction in on_hold))
+        yield TradeAction(Act.RELEASE, (), instructions=on_hold, key=key)
+
+    # A possible duplicate may have been meant to replace the trade for which it waits.
     earlier, is_duplicate = find_earlier_trade(view, lei, trade) or ("", False)
     if is_duplicate:
-        yield TradeAction(
-            Act.REPLACE_EARLIER, (), key=_digest(Act.REPLACE_EARLIER, trade, earlier), earlier=earlier
-        )
+        key = _digest(Act.REPLACE_EARLIER, trade, earlier)
+        yield TradeAction(Act.REPLACE_EARLIER, (), key=key, earlier=earlier)
+
+    # The earlier trade's uncancelled instructions hold this trade up, so they can be confirmed here too.
+    yield from _list_custodian_cancellations(view, lei, dict.fromkeys((trade, earlier or trade)))
+
+
+def _list_custodian_cancellations(
+    view: StoreReader, lei: str, trades: Iterable[str]
+) -> Iterator[TradeAction]:
+    """Yield the actions by which staff record that a custodian has cancelled or reversed instructions.
+
+    Each custodian has its own. An instruction that has ended can only be reversed, which is another action.
+    """
     by_custodian = defaultdict[tuple[tuple[str, ...], bool], list[InstructionRecord]](list)
-    for name in dict.fromkeys((trade, earlier or trade)):
-        for record in (
-            one for fund in load_instructions(view.connection, lei, name).values() for one in fund
-        ):
+    for trade in trades:
+        for record in chain.from_iterable(load_instructions(view.connection, lei, trade).values()):
             if is_uncancelled(record):
                 sent = instruction_table.read_dispatch(view.connection, record.instruction.reference)
                 by_custodian[tuple(sent.recipients), record.has_ended].append(record)
-    for (_, reverses), records in by_custodian.items():
-        key = _digest(  # a further response of the custodian ends a proposal
-            Act.CUSTODIAN_CANCELLED, *(f"{one.instruction.reference}/{len(one.answers)}" for one in records)
-        )
+    for (_, has_ended), records in by_custodian.items():
+        # The key counts the custodian's responses, so that a further response ends a proposal.
+        versions = (f"{record.instruction.reference}/{len(record.answers)}" for record in records)
         yield TradeAction(
             Act.CUSTODIAN_CANCELLED,
             (),
-            instructions=tuple(one.instruction for one in records),
-            settled=tuple(one.progress for one in records),
-            reverses=reverses,
-            key=key,
+            instructions=tuple(record.instruction for record in records),
+            settled=tuple(record.progress for record in records),
+            reverses=has_ended,
+            key=_digest(Act.CUSTODIAN_CANCELLED, *versions),
         )
 
 

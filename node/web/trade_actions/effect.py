@@ -44,7 +44,7 @@ from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.trade_view.drafts import Draft, list_drafts
 from node.pipeline.trade_view.dry_run import MatchRun, PredictedResult, try_messages
-from node.pipeline.trade_view.sides import read_sides
+from node.pipeline.trade_view.sides import TradeSide, read_sides
 from node.pipeline.trade_view.trade_ids import find_halves
 from node.pipeline.trade_view.trade_summary import read_trade
 from node.reporting.breaks.recalculations import recalculate_trade
@@ -183,44 +183,83 @@ def _is_recalculation(view: StoreReader, trade: str, messages: Group) -> bool:
 
 def _trade_before(view: StoreReader, institution: str, messages: Group, simulation: MatchRun) -> _Trade:
     """Find the trade that the messages refer to, or that matching would assign them to."""
-    connection, first = view.connection, messages[0]
-    is_broker = institution == first.broker.lei
-    role, other = (Role.BROKER, Role.INVESTOR) if is_broker else (Role.INVESTOR, Role.BROKER)
-    withdrawn, answered = (
-        withdrawn_references(messages),
-        {m.answers for m in messages if isinstance(m, _Response)},
-    )
-    parties = first.broker.lei or "", first.investor.lei or ""
-    cited = [(*parties, role, name) for name in withdrawn] + [(*parties, other, name) for name in answered]
-    adoptions = (one for one in messages if isinstance(one, CalculationRequest) and one.adopts)
-    cited += ((*parties, author, one.about) for one in adoptions for author in Role)
-    named = read_sides(connection, *find_halves(connection, cited))
-    ids = {name for half in (*named, *simulation.sides) for name in (half.id, half.other) if name}
-    halves = read_sides(connection, *sorted(ids))
-    own = [group for half in halves if half.role is role for _, group in half.list_messages()]
-    theirs = [group for half in halves if half.role is other for _, group in half.list_messages()]
-    for name in withdrawn - {one.reference for group in own for one in group}:  # not on the ledger yet
-        own += (
-            group for group in [next(find_submissions(connection, name, institution, first), ())] if group
-        )
-    drafts = {one.by: one for half in halves for one in list_drafts(connection, half.id)}
-    stated = figures_by_account(chain.from_iterable(own)).keys()
-    earlier = [
-        one for half in halves if half.role is other for one in withdrawn_from(connection, institution, half)
-    ]
+    connection = view.connection
+    is_broker = institution == messages[0].broker.lei
+    role, their_role = (Role.BROKER, Role.INVESTOR) if is_broker else (Role.INVESTOR, Role.BROKER)
+
+    # A new statement cites nothing, so only the simulation finds its trade. The sides are then read from
+    # the store, because the simulated ones already have the messages.
+    cited = read_sides(connection, *find_halves(connection, _list_citations(messages, role, their_role)))
+    sides = read_sides(connection, *_list_ids_with_partners((*cited, *simulation.sides)))
+    their_sides = [side for side in sides if side.role is their_role]
+
+    own = _list_statements(sides, role)
+    theirs = _list_statements(sides, their_role)
+    own += _find_missing_originals(view, institution, messages, own)
+    drafts = {draft.by: draft for side in sides for draft in list_drafts(connection, side.id)}
+
+    # Withdrawing figures and then taking the other side's is an acceptance in two steps.
+    withdrawn = [group for side in their_sides for group in withdrawn_from(connection, institution, side)]
+    stated_accounts = figures_by_account(chain.from_iterable(own)).keys()
+    given_up = tuple(group for group in withdrawn if figures_by_account(group, without=stated_accounts))
+
     return _Trade(
         role=role,
         own=tuple(own),
         theirs=tuple(chain.from_iterable(theirs)),
-        is_agreed=any(half.agreed for half in halves),
-        is_bound=any(word.agreed for half in halves if half.role is other for word in half.responses),
-        change=drafts.get(other),
-        earlier=(*earlier, *list_replaced(connection, institution, own)),
-        given_up=tuple(group for group in earlier if figures_by_account(group, stated)),
+        is_agreed=any(side.agreed for side in sides),
+        # A response is kept with the side that it answers.
+        is_bound=any(response.agreed for side in their_sides for response in side.responses),
+        change=drafts.get(their_role),
+        earlier=(*withdrawn, *list_replaced(connection, institution, own)),
+        given_up=given_up,
         has_asked=role in drafts,
-        gets_paired=any(half.other for half in simulation.sides)
-        and any(half.role is role and half.other is None for half in named),
+        gets_paired=_gets_paired(role, cited, simulation),
     )
+
+
+def _list_citations(messages: Group, role: Role, their_role: Role) -> list[tuple[str, str, Role, str]]:
+    """List the broker, investor, author and reference of each earlier message that the messages name."""
+    parties = messages[0].broker.lei or "", messages[0].investor.lei or ""
+    # A firm cancels or replaces its own messages.
+    citations = [(*parties, role, reference) for reference in withdrawn_references(messages)]
+    # A response answers the counterparty's.
+    answered = {message.answers for message in messages if isinstance(message, _Response)}
+    citations += [(*parties, their_role, reference) for reference in answered]
+    # A request to adopt the calculation may name either firm's.
+    for message in messages:
+        if isinstance(message, CalculationRequest) and message.adopts:
+            citations += [(*parties, author, message.about) for author in Role]
+    return citations
+
+
+def _list_ids_with_partners(sides: Iterable[TradeSide]) -> list[str]:
+    """List the ids of some sides, and of the sides that they are paired with."""
+    return sorted({side_id for side in sides for side_id in (side.id, side.other) if side_id})
+
+
+def _list_statements(sides: Iterable[TradeSide], author: Role) -> list[Group]:
+    """List a firm's messages in force, by submission."""
+    return [group for side in sides if side.role is author for _, group in side.list_messages()]
+
+
+def _find_missing_originals(
+    view: StoreReader, institution: str, messages: Group, own: Sequence[Group]
+) -> list[Group]:
+    """Find the submissions that messages cancel or replace and `own` lacks, as when they await the ledger."""
+    in_force = {message.reference for message in chain.from_iterable(own)}
+    originals = list[Group]()
+    for reference in withdrawn_references(messages) - in_force:
+        if original := next(find_submissions(view.connection, reference, institution, messages[0]), ()):
+            originals.append(original)
+    return originals
+
+
+def _gets_paired(role: Role, cited: Iterable[TradeSide], simulation: MatchRun) -> bool:
+    """Return whether the messages name an unpaired side of their sender, and the simulation has a pair."""
+    ends_paired = any(side.other for side in simulation.sides)
+    stood_alone = any(side.role is role and side.other is None for side in cited)
+    return ends_paired and stood_alone
 
 
 def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> Iterator[Act]:

@@ -220,39 +220,58 @@ class TradeAction:
 
 def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build the actions that a trade's state allows: accept, affirm, confirm or answer a change."""
+    # The counterparty's pending change must be answered first.
     if standing.asked:
-        if (due := standing.requested_revision) is not None and due.has_moved:
-            return (_answering(standing, Act.REFUSE),)  # a consent would cancel the rest of its instructions
-        consenting = Act.CANCEL if standing.cancels else Act.CONSENT
-        return tuple(_answering(standing, act) for act in (consenting, Act.REFUSE))
+        return _build_change_answers(standing)
     theirs = figures_by_account(standing.their_messages, standing.matched)
+    # Withheld figures cannot be accepted.
     if standing.waits:
-        return ()  # withheld figures cannot be accepted
-    if not standing.is_open or not (theirs or standing.block_differs):
         return ()
-    ours = figures_by_account(
-        (message for together in standing.own_groups for message in together), standing.matched
-    )
+    if not standing.is_open:
+        return ()
+    # The counterparty states no open fund and no other block, so there is nothing to take.
+    if not theirs and not standing.block_differs:
+        return ()
+    return _build_acceptance(standing, theirs)
+
+
+def _build_change_answers(standing: PartyTradeState) -> tuple[TradeAction, ...]:
+    """Build the consent to the counterparty's amendment or cancellation, and its refusal."""
+    revision = standing.requested_revision
+    # Settlement has begun, and a consent would cancel the rest of the instructions.
+    if revision is not None and revision.has_moved:
+        return (_answering(standing, Act.REFUSE),)
+    consent = Act.CANCEL if standing.cancels else Act.CONSENT
+    return _answering(standing, consent), _answering(standing, Act.REFUSE)
+
+
+def _build_acceptance(standing: PartyTradeState, theirs: Parts) -> tuple[TradeAction, ...]:
+    """Build the action that takes the counterparty's open figures; none if its messages cannot be sent."""
+    ours = figures_by_account(chain.from_iterable(standing.own_groups), standing.matched)
     if _fill_unequal_blocks(standing, ours, theirs):
         standing = replace(standing, block_differs=True)
-    groups, act = tuple(_taking(standing, ours, theirs)), Act.ACCEPT if ours else Act.AFFIRM
-    if standing.role is Role.BROKER and not ours:
-        act = Act.CONFIRM
-    messages = [message for together in groups for message in together]
+    groups = tuple(_taking(standing, ours, theirs))
+    messages = list(chain.from_iterable(groups))
     if not 0 < len(messages) <= ACT_MESSAGES_MAX or not all(map(is_valid_message, messages)):
         return ()
-    stating = [one for one in standing.their_messages if isinstance(one, Stating)]
-    is_whole = bool(stating) and (standing.block_differs or not standing.own_groups)
-    return (
-        TradeAction(
-            act,
-            assign_references(standing, act, groups),
-            tuple(part for of in theirs.values() for part in of),
-            last_block(stating) if is_whole else None,
-            stating[-1].terms if is_whole else None,
-            standing.is_bond,
-        ),
-    )
+
+    # To accept is to give up own figures. A firm without any confirms or affirms, by its role.
+    if ours:
+        act = Act.ACCEPT
+    elif standing.role is Role.BROKER:
+        act = Act.CONFIRM
+    else:
+        act = Act.AFFIRM
+
+    # The counterparty's block and terms apply too if the firm's own differ, or if it has sent none.
+    statements = [message for message in standing.their_messages if isinstance(message, Stating)]
+    takes_block = standing.block_differs or not standing.own_groups
+    block, terms = None, None
+    if statements and takes_block:
+        block, terms = last_block(statements), statements[-1].terms
+    funds = tuple(chain.from_iterable(theirs.values()))
+    groups = assign_references(standing, act, groups)
+    return (TradeAction(act, groups, funds, block, terms, standing.is_bond),)
 
 
 def _fill_unequal_blocks(standing: PartyTradeState, ours: Parts, theirs: Parts) -> bool:

@@ -40,7 +40,7 @@ from node.reporting.breaks.signed_tariff import (
     find_signed_tariff,
 )
 from node.reporting.breaks.ssi_items import list_unkept
-from node.reporting.inspection.released_state import read_released_state
+from node.reporting.inspection.released_state import ReleasedState, read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.decisions import list_decisions
 from node.web.trade_actions.offers import DEFAULT_RULES, LikelyPartner, OwnResponse, PartyTradeState
@@ -61,52 +61,121 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     """Load a trade's state as one party sees it; None if it is no party, or the result is not yet final."""
     half = read_side(view.connection, trade)
     stored, final = read_trade(view.connection, trade), read_released_state(view, trade)
-    if stored is None or institution not in (stored.summary.broker, stored.summary.investor) or final.awaited:
+    if stored is None or institution not in (stored.summary.broker, stored.summary.investor):
+        return None
+    # Nobody may act on a result that is not final.
+    if final.awaited:
         return None
     role = Role.BROKER if institution == stored.summary.broker else Role.INVESTOR
-    position = final.last.position if final.last else 0
+    state = PartyTradeState(trade, final.last.position if final.last else 0, role)
+    # The matching keeps no side of a cancelled trade.
     if half is None:
-        return _load_cancelled(view, institution, PartyTradeState(trade, position, role))
-    status, paired = stored.summary.status, read_side(view.connection, half.other)
+        return _load_cancelled(view, institution, state)
+
+    pairing = _read_pairing(view, half, role, stored.summary.status)
+    state = _add_statements(view, state, pairing, stored.summary, final)
+    state = _add_remedies(view, institution, state, pairing, stored.summary)
+    if pairing.their_draft:
+        return _add_their_draft(view, state, half, pairing.their_draft)
+    return state
+
+
+class _Pairing(NamedTuple):
+    """The sides of a trade, and their pending changes.
+
+    half: the side with the trade's id, which may be either firm's. paired: its partner.
+    compared: its partner, or else the side of its near match.
+    is_unagreed: the trade is open, no change is pending, and it has no equally good candidates.
+    """
+
+    half: TradeSide
+    paired: TradeSide | None
+    near_match: Partner | None
+    compared: TradeSide | None
+    their_draft: Draft | None
+    own_draft: Draft | None
+    is_unagreed: bool
+
+    @property
+    def sides(self) -> tuple[TradeSide, ...]:
+        """The sides of this very trade. A near match is another trade."""
+        return (self.half,) if self.paired is None else (self.half, self.paired)
+
+
+def _read_pairing(view: StoreReader, half: TradeSide, role: Role, status: TradeStatus) -> _Pairing:
+    paired = read_side(view.connection, half.other)
     is_alone = paired is None and status is TradeStatus.UNMATCHED
-    meant = find_near_match(view.connection, half.id) if is_alone else None
-    other = read_side(view.connection, meant.trade) if meant is not None else paired
-    is_only_own = final.last is None and half.role is role and meant is None
-    change, own = half.find_draft(OTHER[role]), half.find_draft(role)
-    sides = _read_sides(view, role, filter(None, (half, other)))
-    is_unagreed = status in _OPEN and change is None and own is None and not half.candidates
-    theirs = next((one for one in (half, paired) if one is not None and one.role is not role), None)
-    agreed = find_record(view.connection, stored.summary)
-    state = PartyTradeState(
-        trade=trade,
-        own_draft=own,
-        requested=own.messages if own else (),
-        position=max(sides.position, position),
-        role=role,
-        own_groups=sides.own,
-        superseded=_load_superseded(view, trade, half if half.role is role else paired, sides.own),
-        their_messages=sides.theirs,
-        waits=sides.waits,
-        matched=frozenset(key for key, of in final.funds.items() if all(one.status.is_matched for one in of)),
-        is_open=is_unagreed and not is_only_own,
-        block_differs=meant is not None or bool(parting(final.block_differences)),
+    # A side without a partner is compared with the trade that it was probably meant for.
+    near_match = find_near_match(view.connection, half.id) if is_alone else None
+    compared = paired if near_match is None else read_side(view.connection, near_match.trade)
+
+    their_draft, own_draft = half.find_draft(OTHER[role]), half.find_draft(role)
+    has_pending_change = their_draft is not None or own_draft is not None
+    is_unagreed = status in _OPEN and not has_pending_change and not half.candidates
+    return _Pairing(half, paired, near_match, compared, their_draft, own_draft, is_unagreed)
+
+
+def _add_statements(
+    view: StoreReader, state: PartyTradeState, pairing: _Pairing, summary: TradeSummary, final: ReleasedState
+) -> PartyTradeState:
+    """Add what each firm has stated, and how far the two agree."""
+    half, role = pairing.half, state.role
+    messages = _read_sides(view, role, filter(None, (half, pairing.compared)))
+    agreed = find_record(view.connection, summary)
+
+    is_own_half = half.role is role
+    own_side = half if is_own_half else pairing.paired
+    their_side = next((side for side in pairing.sides if side.role is not role), None)
+    has_near_match = pairing.near_match is not None
+    # Without a result or a near match, the party's own side has nothing to be agreed with.
+    is_only_own = is_own_half and final.last is None and not has_near_match
+    # A fund in several parts is agreed only if all of them are.
+    matched = (key for key, parts in final.funds.items() if all(part.status.is_matched for part in parts))
+
+    return replace(
+        state,
+        own_draft=pairing.own_draft,
+        requested=pairing.own_draft.messages if pairing.own_draft else (),
+        position=max(messages.position, state.position),
+        own_groups=messages.own,
+        superseded=_load_superseded(view, state.trade, own_side, messages.own),
+        their_messages=messages.theirs,
+        waits=messages.waits,
+        matched=frozenset(matched),
+        is_open=pairing.is_unagreed and not is_only_own,
+        block_differs=has_near_match or bool(parting(final.block_differences)),
         gives_way=is_known_to_all(view.network_state.contracts.at(count_entries(view.connection)).contract),
         parties=(Party(lei=half.broker), Party(lei=half.investor)),
         is_agreed=half.agreed,
         rules=_load_rules(view, half, agreed),
-        is_near_match=meant is not None and half.role is not role,
-        alleged=theirs.sources if theirs is not None else (),
-        responses=_list_responses(theirs) if theirs is not None else (),
-        partners=_list_partners(view, role, half, meant),
+        is_near_match=has_near_match and not is_own_half,
+        alleged=their_side.sources if their_side is not None else (),
+        responses=_list_responses(their_side) if their_side is not None else (),
+        partners=_list_partners(view, role, half, pairing.near_match),
         agreed=agreed,
-        revision=find_due_revision(view, stored.summary, current_time()) if agreed else None,
-        tariff=_load_tariff(view, stored.summary, sides.own, paired) if is_unagreed else (),
-        outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
-        decisions=tuple(list_decisions(view, institution, trade, agreed)),
-        successors=_load_successors(view, trade, agreed) if agreed and find_single_funds(sides.own) else (),
-        has_trust_bank=any(map(_has_trust_bank, filter(None, (half, paired)))),
+        has_trust_bank=any(map(_has_trust_bank, pairing.sides)),
     )
-    return _add_their_draft(view, state, half, change) if change else state
+
+
+def _add_remedies(
+    view: StoreReader, lei: str, state: PartyTradeState, pairing: _Pairing, summary: TradeSummary
+) -> PartyTradeState:
+    """Add what the party may put right or decide. Each is loaded only at the stage where it applies."""
+    trade, agreed = state.trade, state.agreed
+    # Corrected rules or calendars revise an agreed record.
+    revision = find_due_revision(view, summary, current_time()) if agreed else None
+    # Until agreement, the party may correct its own amounts to the signed tariff.
+    tariff = _load_tariff(view, summary, state.own_groups, pairing.paired) if pairing.is_unagreed else ()
+    # After agreement, a changed SSI may have outdated the instructions.
+    outdated = list_unkept(view.connection, lei, trade) if state.is_agreed else ()
+    decisions = tuple(list_decisions(view, lei, trade, agreed))
+    # A later trade may take the place of funds that the party has sent singly.
+    successors = ()
+    if agreed and find_single_funds(state.own_groups):
+        successors = _load_successors(view, trade, agreed)
+    return replace(
+        state, revision=revision, tariff=tariff, outdated=outdated, decisions=decisions, successors=successors
+    )
 
 
 def _add_their_draft(

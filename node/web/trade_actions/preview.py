@@ -104,29 +104,46 @@ def _with_custodians(message: Message) -> Message:
 
 def _snapshot_before_consent(standing: PartyTradeState, after: _Snapshot) -> _Snapshot:
     """Return the agreed values that a request replaces. Messages add only those that no record has."""
-    stated, agreed = _snapshot([_with_custodians(one) for one in standing.their_messages]), standing.agreed
+    stated = _snapshot(list(map(_with_custodians, standing.their_messages)))
+    agreed = standing.agreed
+    # Without a record, the counterparty's messages are all that is known.
     if agreed is None:
         return stated
     block = _list_block_values(replace(agreed.terms, bond=agreed.parts[0].terms.bond), agreed.block)
-    before = {_BLOCK: stated[_BLOCK] | {name: one for name, one in block.items() if name in after[_BLOCK]}}
-    quantity = total(Decimal(one["quantity"]) for place, one in after.items() if place != _BLOCK)
-    is_whole = after[_BLOCK].get("quantity") == plain(quantity)
+    restated_block = {name: value for name, value in block.items() if name in after[_BLOCK]}
+    before = {_BLOCK: stated[_BLOCK] | restated_block}
+
+    allocated = total(Decimal(fund["quantity"]) for place, fund in after.items() if place != _BLOCK)
+    fills_block = after[_BLOCK].get("quantity") == plain(allocated)
     sender = Role.BROKER if standing.role is Role.INVESTOR else Role.INVESTOR
-    details = {account_key(one.account): one for one in standing.agreed_details}
-    parts = (replace(one.figures, settlement=adopt_conditions(None, one.conditions)) for one in agreed.parts)
+    details = {account_key(fund.account): fund for fund in standing.agreed_details}
+    parts = (
+        replace(part.figures, settlement=adopt_conditions(None, part.conditions)) for part in agreed.parts
+    )
     for place, figures in _snapshot_of_funds(parts).items():
         new, old = after.get(place, {}), stated.get(place, {})
         if new:
-            values = _list_details(details[place[0]], sender, new) if place[0] in details else old
-            values |= {name: one for name, one in old.items() if name.startswith(_UNRECORDED)}
-            before[place] = values | {
-                name: one
-                for name, one in figures.items()
-                if name in new or ("net" in new and name != "gross")
-            }
-        elif old or is_whole:  # a request for some funds leaves the others as they are
+            before[place] = _list_replaced_values(figures, details.get(place[0]), sender, old, new)
+        elif old or fills_block:
+            # The fund is dropped: the sender no longer states it, or the others leave it no quantity.
+            # Otherwise the request is for some funds only, and leaves this fund as it is.
             before[place] = figures
     return before
+
+
+def _list_replaced_values(
+    agreed: dict[str, str], details: AgreedFund | None, sender: Role, old: dict[str, str], new: dict[str, str]
+) -> dict[str, str]:
+    """Return a fund's values before a request. old, new: as its sender states them, before and after."""
+    values = old if details is None else _list_details(details, sender, new)
+    unrecorded = {name: value for name, value in old.items() if name.startswith(_UNRECORDED)}
+    if "net" in new:
+        # A statement with amounts replaces them all, but may leave the gross amount unstated.
+        replaced = {name: value for name, value in agreed.items() if name != "gross" or name in new}
+    else:
+        # An allocation has no amounts, and replaces only what it states.
+        replaced = {name: value for name, value in agreed.items() if name in new}
+    return values | unrecorded | replaced
 
 
 def _list_details(fund: AgreedFund, sender: Role, new: Mapping[str, str]) -> dict[str, str]:

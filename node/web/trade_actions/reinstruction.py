@@ -5,8 +5,9 @@ amendment states the agreed figures, which may not be those that the firm first 
 states its guest's changed SSI in the same way.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts.facade import account_key
@@ -22,6 +23,7 @@ from canonical.settlement.annotations import (
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import Settlement
 from node.consortium.setup.page_settings import Act
+from node.pipeline.settlement.contradictions import OutdatedInstruction
 from node.pipeline.trade_view.dry_run import PredictedResult, try_messages
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_references, is_valid_message
@@ -32,35 +34,66 @@ _OF_PARTIES = (AnnotationKind.DETAIL, AnnotationKind.CHAIN, AnnotationKind.CUSTO
 
 def build_reinstructions(state: PartyTradeState) -> Iterator[TradeAction]:
     """Yield an action for each of the firm's submissions that is the latest about an outdated fund."""
-    left = {one.instruction.account.code: one for one in state.outdated if one.replacements}
-    if not left or state.agreed is None or state.asked or state.requested:
+    # An SSI that was only removed leaves no details to instruct with.
+    remaining = {fund.instruction.account.code: fund for fund in state.outdated if fund.replacements}
+    if not remaining or state.agreed is None:
         return
-    groups = [
-        tuple(one for one in group if isinstance(one, Stating))
-        for group in (*state.superseded, *state.own_groups)
-    ]
-    has_funds = any(list_parts(one) for group in groups for one in group)
-    for group in filter(None, reversed(groups)):
-        codes = {part.account.code for one in group for part in list_parts(one)}
-        if (
-            not has_funds
-            and all(one.ssi for one in left.values())
-            and len(left) == len(state.agreed.funds)
-            and len({one.ssi for one in left.values()}) == 1
-        ):
-            codes = set(left)  # a notice has one SSI for all funds
-        outdated = tuple(left.pop(code) for code in sorted(codes & left.keys()))
+    # The action is an amendment, so a pending change must be answered first.
+    if state.asked or state.requested:
+        return
+
+    groups = list(_iter_statements(state))
+    has_funds = any(map(list_parts, chain.from_iterable(groups)))
+    for group in reversed(groups):
+        if has_funds:
+            # A submission can restate the details of the funds that it names.
+            codes = {part.account.code for message in group for part in list_parts(message)}
+        elif _share_new_ssi(remaining.values(), state.agreed):
+            # The firm has sent only notices, and a notice has a single SSI for all funds.
+            codes = set(remaining)
+        else:
+            continue
+        outdated = tuple(remaining.pop(code) for code in sorted(codes & remaining.keys()))
         if not outdated:
             continue
-        messages = _restate(group, state.agreed)
-        by_fund = {one.instruction.account.code if has_funds else "": one.replacements for one in outdated}
-        for role in Role if has_funds else (state.role,):
-            if ssis := {code: sides[role] for code, sides in by_fund.items() if role in sides}:
-                messages = tuple(_with_ssis(one, role, ssis) for one in messages)
+        messages = _with_present_ssis(
+            _restate(group, state.agreed), outdated, state.role, has_funds=has_funds
+        )
         if all(map(is_valid_message, messages)):
             yield TradeAction(
                 Act.REINSTRUCT, assign_references(state, Act.REINSTRUCT, (messages,)), outdated=outdated
             )
+
+
+def _iter_statements(state: PartyTradeState) -> Iterator[Group]:
+    """Yield the firm's statements by submission, without responses. Superseded ones come first."""
+    for group in (*state.superseded, *state.own_groups):
+        if statements := tuple(message for message in group if isinstance(message, Stating)):
+            yield statements
+
+
+def _share_new_ssi(outdated: Collection[OutdatedInstruction], agreed: AgreedTrade) -> bool:
+    """Return whether the firm's own SSI has changed for every fund of a trade, and to the same one."""
+    ssis = [fund.ssi for fund in outdated]
+    return all(ssis) and len(ssis) == len(agreed.funds) and len(set(ssis)) == 1
+
+
+def _with_present_ssis(
+    messages: Group, outdated: Sequence[OutdatedInstruction], own_role: Role, *, has_funds: bool
+) -> Group:
+    """Put the present SSIs of the outdated funds into messages."""
+    if has_funds:
+        # Either side's details may change, as a sponsor states its guest's too.
+        roles = tuple(Role)
+        by_fund = {fund.instruction.account.code: fund.replacements for fund in outdated}
+    else:
+        # A notice gets only the firm's own SSI, which is the same for all funds.
+        roles = (own_role,)
+        by_fund = {"": outdated[-1].replacements}
+    for role in roles:
+        if ssis := {code: sides[role] for code, sides in by_fund.items() if role in sides}:
+            messages = tuple(_with_ssis(message, role, ssis) for message in messages)
+    return messages
 
 
 def _restate(group: Group, agreed: AgreedTrade) -> Group:

@@ -7,6 +7,7 @@ extra one is added, and agreed funds stay as they are.
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from itertools import chain
 from typing import Any
 
 from pydantic import ValidationError
@@ -109,32 +110,33 @@ class _Restater:
         *,
         with_block: bool,
     ) -> None:
-        stating = [one for one in their_messages if isinstance(one, Stating)]
-        self._terms = stating[-1].terms if with_block and stating else None
-        with_figures = [one for one in stating if isinstance(one, Calculated)] or stating
-        self._bond = with_figures[-1].terms.bond if with_figures else None
+        statements = [message for message in their_messages if isinstance(message, Stating)]
+        self._terms = statements[-1].terms if with_block and statements else None
+        self._bond = _find_bond_terms(statements)
         self._block = last_block(their_messages) if with_block else None
         self._theirs, self._matched = figures_by_account(their_messages, matched), matched
-        self._formats = {
-            account_key(fund.account): fund.order_format or one.terms.order_format
-            for one in stating
-            for fund in list_parts(one)
-        }
+        self._formats = _list_order_formats(statements)
         self._has_one_format = len(set(self._formats.values())) <= 1
-        own = [one for together in own_groups for one in together if isinstance(one, Calculated)]
-        ours = figures_by_account(own)
-        more = [key for key in self._theirs if key not in ours]
-        self._takes_more = next((one.reference for one in own if one.block is not None), None)
-        self._more = tuple(_nameless(fund) for key in more for fund in self._theirs[key])
-        self._first = dict[str, str]()  # fund -> our message that has it
-        for message in own:
-            for fund in message.funds:
-                self._first.setdefault(account_key(fund.account), message.reference)
+
+        # A fund in several of our messages gets all of their parts in the first, so that none counts twice.
+        own = [message for message in chain.from_iterable(own_groups) if isinstance(message, Calculated)]
+        self._first = _find_first_references(own)
+
+        # The funds that only they have go into our first message with a block.
+        extra = (parts for key, parts in self._theirs.items() if key not in self._first)
+        self._more = tuple(map(_nameless, chain.from_iterable(extra)))
+        self._takes_more = next((message.reference for message in own if message.block is not None), None)
+
+        # If none has a block, each such fund gets a message of its own.
         self.beside: tuple[Group, ...] = ()
         if self._more and own and self._takes_more is None:
-            terms = self._terms or _with_bond(own[-1].terms, self._bond)
-            new = {"reference": UNNAMED, "replaces": None, "terms": terms}
-            self.beside = tuple((own[-1].model_copy(update={**new, "funds": (one,)}),) for one in self._more)
+            self.beside = self._build_extra_messages(own[-1])
+
+    def _build_extra_messages(self, model: Calculated) -> tuple[Group, ...]:
+        """Build a new message like `model` for each fund that only the counterparty has."""
+        terms = self._terms or _with_bond(model.terms, self._bond)
+        new = {"reference": UNNAMED, "replaces": None, "terms": terms}
+        return tuple((model.model_copy(update={**new, "funds": (fund,)}),) for fund in self._more)
 
     def changes(self, message: Message) -> bool:
         """Return whether a message needs replacing."""
@@ -218,6 +220,32 @@ class _Restater:
                     )
                     for one in funds
                 )
+
+
+def _find_bond_terms(statements: Sequence[Stating]) -> BondTerms | None:
+    """Return the bond terms on which a side's latest amounts rest, or else those of its last statement."""
+    if not statements:
+        return None
+    with_amounts = [message for message in statements if isinstance(message, Calculated)]
+    return (with_amounts or statements)[-1].terms.bond
+
+
+def _list_order_formats(statements: Sequence[Stating]) -> dict[str, OrderFormat | None]:
+    """Return each fund's order format, by account key. A fund without its own has its message's."""
+    return {
+        account_key(fund.account): fund.order_format or message.terms.order_format
+        for message in statements
+        for fund in list_parts(message)
+    }
+
+
+def _find_first_references(messages: Sequence[Calculated]) -> dict[str, str]:
+    """Return the reference of the first message that has each fund, by account key."""
+    references = dict[str, str]()
+    for message in messages:
+        for fund in message.funds:
+            references.setdefault(account_key(fund.account), message.reference)
+    return references
 
 
 def _allocated(part: Allocation, fund: FundFigures, *, is_first: bool) -> Allocation:
