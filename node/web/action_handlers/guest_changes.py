@@ -185,28 +185,16 @@ def _sign(person: User) -> PeopleStep:
 
 def draft_guests(view: StoreReader, sponsor: str, requests: Sequence[GuestRequest]) -> GuestDraft:
     """Merge requests into the sponsor's records, and validate the result. Unchanged guests are left out."""
-    known = {
-        code: one
-        for one in view.network_state.guests.of_sponsor(sponsor)
-        for code in (one.id, one.lei, one.bic, one.code, *one.own_codes)
-        if code
-    }
-    pending = list_guest_changes(view.connection, sponsor, pending_only=True)
-    # A repeated request gets the same ids, and so is the same proposal.
-    proposed = {
-        one.guest.code: one.guest.id
-        for change in pending
-        for one in change.proposal.updates
-        if one.guest.id not in known
-    }
+    known = _index_guests(view, sponsor)
+    proposed_ids = _list_proposed_ids(view, sponsor, known)
     updates, errors = list[GuestUpdate](), list[tuple[int | None, str, CodedText]]()
     for at, request in enumerate(requests):
         before = known.get(request.id or "")
+        # A mistyped id must not add a guest.
         if request.id and before is None:
             errors.append((at, "id", CodedText("guests_wrong_id")))
             continue
-        code = request.lei or request.bic or next((one.code for one in request.codes), "")
-        new = {"id": proposed.get(code) or new_guest_id(sponsor), "sponsor": sponsor}
+        new = {"id": _choose_id(sponsor, request, proposed_ids), "sponsor": sponsor}
         stated = _dump_stated(view, sponsor, request)
         try:
             guest = Guest.model_validate((before.model_dump() if before else new) | stated)
@@ -215,11 +203,45 @@ def draft_guests(view: StoreReader, sponsor: str, requests: Sequence[GuestReques
             updates.append(GuestUpdate(guest=guest, before=before, funds=funds, details=details))
         except ValidationError as error:
             errors += [(at, name, CodedText(f"guests_wrong_{name}")) for name in list_wrong_fields(error)]
-        if len({(one.keys, one.since) for one in request.ssis}) < len(request.ssis):
+        # Of two SSIs for the same trades from the same day, either could be meant.
+        if len({(ssi.keys, ssi.since) for ssi in request.ssis}) < len(request.ssis):
             errors.append((at, "ssis", CodedText("guests_ssi_twice")))
-    errors = errors or list_errors(view, sponsor, updates)
-    changed = [one for one in updates if one.guest != one.before or one.funds or one.details]
-    return GuestDraft(changed, errors if errors or changed else [(None, "", CodedText("guests_unchanged"))])
+
+    # These checks number their errors by update, so they wait until every request has given an update.
+    if not errors:
+        errors = list_errors(view, sponsor, updates)
+    changed = [
+        update for update in updates if update.guest != update.before or update.funds or update.details
+    ]
+    if not errors and not changed:
+        return GuestDraft(changed, [(None, "", CodedText("guests_unchanged"))])
+    return GuestDraft(changed, errors)
+
+
+def _index_guests(view: StoreReader, sponsor: str) -> dict[str, Guest]:
+    """Return a sponsor's guests under every identifier by which a request may name them."""
+    return {
+        code: guest
+        for guest in view.network_state.guests.of_sponsor(sponsor)
+        for code in (guest.id, guest.lei, guest.bic, guest.code, *guest.own_codes)
+        if code
+    }
+
+
+def _list_proposed_ids(view: StoreReader, sponsor: str, known: Mapping[str, Guest]) -> dict[str, str]:
+    """Return the ids of the new guests that wait for approval, by code."""
+    return {
+        update.guest.code: update.guest.id
+        for change in list_guest_changes(view.connection, sponsor, pending_only=True)
+        for update in change.proposal.updates
+        if update.guest.id not in known
+    }
+
+
+def _choose_id(sponsor: str, request: GuestRequest, proposed_ids: Mapping[str, str]) -> str:
+    """Return the id for a new guest. A repeated request gets the same id, and so is the same proposal."""
+    code = request.lei or request.bic or next((local.code for local in request.codes), "")
+    return proposed_ids.get(code) or new_guest_id(sponsor)
 
 
 def _dump_stated(view: StoreReader, sponsor: str, request: GuestRequest) -> dict[str, Any]:

@@ -10,7 +10,7 @@ A response's `more` has "cause", the code of a text, if nothing was done. Otherw
 
 import asyncio
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Annotated, Any, Final
 
@@ -64,8 +64,10 @@ class PersonWanted(OutputModel):
 async def handle_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
     """Propose a change. An administrator's proposal counts as the first of the two approvals."""
     roster, lei = Roster(tools.settings.data_folder), person.rights.institution
+    # The checks below need the whole roster.
     if not roster.is_complete and tools.settings.page is not None:
         return ActionResponse(ActionStatus.LATER)
+    # The firm's own system may propose too, as its proposal counts as no approval.
     if not (person.is_client or _is_administrator(roster, lei, person.name)):
         return _refuse("not_administrator", ActionStatus.FORBIDDEN)
     try:
@@ -74,21 +76,43 @@ async def handle_proposal(tools: HandlerContext, person: User, what: Mapping[str
         return _refuse("malformed")
     step, code = _build_step(tools, person, invites=wanted.action in INVITING and not person.is_client)
     proposal = _build_proposal(roster, person, wanted, step)
-    pending = [one for one in roster.list_changes(lei) if one.is_open(step.at)]
-    if wanted.action is PeopleAction.REMOVE:  # its subject must not delay it with other proposals
-        pending = [one for one in pending if one.proposal.action is PeopleAction.REMOVE]
-    for one in (one for one in pending if one.proposal.name == proposal.name):
-        if person.is_client and one.proposal.model_copy(update={"by": step}) == proposal:  # a retry
-            return ActionResponse(ActionStatus.PROPOSED, {"change": one.id})
-        return _refuse("pending")
-    cause = _check_request(wanted) or _check_change(tools, roster, lei, proposal)
-    if cause or len(pending) >= PENDING_MAX:
-        return _refuse(cause or "too_many")
+
+    pending = _list_competing_changes(roster, lei, proposal)
+    if (response := _answer_if_pending(person, proposal, pending)) is not None:
+        return response
+    if cause := _check_request(wanted) or _check_change(tools, roster, lei, proposal):
+        return _refuse(cause)
+    if len(pending) >= PENDING_MAX:
+        return _refuse("too_many")
+    # Nobody could approve the change.
     if not any(_is_administrator(roster, lei, name) for name in roster.entries):
         return _refuse("no_administrators")
+    # The proposal would be an administrator's approval of their own access.
     if not person.is_client and is_about(proposal, person.name, person.full_name):
         return _refuse("subject", ActionStatus.FORBIDDEN)
     return await _publish(tools, lei, proposal, code)
+
+
+def _list_competing_changes(roster: Roster, lei: str, proposal: PeopleProposal) -> list[PeopleChange]:
+    """List the firm's open changes that can stand in a proposal's way."""
+    pending = [change for change in roster.list_changes(lei) if change.is_open(proposal.by.at)]
+    # The subject of a removal must not delay it with other proposals.
+    if proposal.action is PeopleAction.REMOVE:
+        return [change for change in pending if change.proposal.action is PeopleAction.REMOVE]
+    return pending
+
+
+def _answer_if_pending(
+    person: User, proposal: PeopleProposal, pending: Sequence[PeopleChange]
+) -> ActionResponse | None:
+    """Answer a proposal about a user who has a pending change; None if the user has none."""
+    earlier = next((change for change in pending if change.proposal.name == proposal.name), None)
+    if earlier is None:
+        return None
+    # A system that retries its request gets the same change.
+    if person.is_client and earlier.proposal.model_copy(update={"by": proposal.by}) == proposal:
+        return ActionResponse(ActionStatus.PROPOSED, {"change": earlier.id})
+    return _refuse("pending")
 
 
 async def handle_decision(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:

@@ -5,7 +5,7 @@ These tables stay in the live store when their days are archived.
 
 import heapq
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta
 from typing import Final, NamedTuple
@@ -13,7 +13,9 @@ from zoneinfo import ZoneInfo
 
 from adapters.errors import YakujoError
 from canonical.identifiers import INVISIBLE
+from canonical.submission import Submission
 from node.core.store.store import fetch_all
+from node.pipeline.clients.people_records import PeopleStep
 from node.pipeline.settlement.ssi import SsiChange, list_ssi_changes
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
@@ -105,6 +107,10 @@ class _Filter:
         known = f"{''.join(fold_text(name).split())}\n{fold_text(login or '')}" if self._words else ""
         return all(word in known for word in self._words)
 
+    def fits_any(self, steps: Iterable[PeopleStep]) -> bool:
+        """Check a change that several users took part in: any of their steps may match."""
+        return any(self.fits(step.full_name, step.person, step.at) for step in steps)
+
 
 def iter_records(
     view: StoreReader, index: TradeIndex, institution: str, search: AuditSearch
@@ -114,15 +120,38 @@ def iter_records(
     reference = INVISIBLE.sub("", search.trade).strip()
     trades = _find_trades(view, index, institution, reference) if reference else None
     before = _LAST if search.before is None else search.before
+    # Queued records have no position to page by, so they are all on the first page.
     if search.before is None:
         yield from _queued(view, institution, wanted, trades)
-    firms = [institution, *(one.id for one in view.network_state.guests.of_sponsor(institution))]
+
+    sources = _select_actions_and_notes(view, institution, wanted, before, trades)
+    # Changes of SSIs, users and guests belong to no trade.
+    if trades is None:
+        sources.append(_ssi_changes(view, institution, wanted, before))
+        sources.append(_people_changes(view, institution, wanted, before))
+        sources.append(_guest_changes(view, institution, wanted, before))
+    yield from heapq.merge(*sources, key=_latest_first)
+
+
+def _latest_first(record: AuditRecord) -> int:
+    return -(record.position or 0)
+
+
+def _select_actions_and_notes(
+    view: StoreReader, institution: str, wanted: _Filter, before: int, trades: _Trades | None
+) -> list[Iterable[AuditRecord]]:
+    """Return two streams, each with the latest first: the actions and the notes of a firm and its guests."""
+    firms = [institution, *(guest.id for guest in view.network_state.guests.of_sponsor(institution))]
     bounds = (before, json.dumps(firms), wanted.start, wanted.end)
-    ids = json.dumps(trades.ids) if trades is not None else None
-    keys = [json.dumps(sorted(one)) for one in ((trades.uploads, trades.references) if trades else ((), ()))]
+    if trades is None:
+        ids, uploads, references = None, "[]", "[]"
+    else:
+        ids = json.dumps(trades.ids)
+        uploads, references = json.dumps(sorted(trades.uploads)), json.dumps(sorted(trades.references))
+    # An action matches by the user who took or proposed it, or by the user who answered the proposal.
     actions = (
         AuditRecord(position, UserAction.model_validate_json(text))
-        for position, text, *steps in view.connection.execute(_ACTIONS, (*bounds, ids, *keys))
+        for position, text, *steps in view.connection.execute(_ACTIONS, (*bounds, ids, uploads, references))
         if wanted.fits(*steps[:3]) or wanted.fits(*steps[3:])
     )
     notes = (
@@ -130,23 +159,7 @@ def iter_records(
         for position, text, name in view.connection.execute(_NOTES, (*bounds, ids))
         if wanted.fits(name, "")
     )
-    ssis = _ssi_changes(view, institution, wanted, before) if trades is None else []
-    people = (
-        AuditRecord(position, entry)
-        for position, entry, steps in (list_people_entries(view, institution) if trades is None else ())
-        if position < before and any(wanted.fits(one.full_name, one.person, one.at) for one in steps)
-    )
-    guests = [
-        AuditRecord(one.position, entry)
-        for one, entry in (list_guest_entries(view, institution) if trades is None else ())
-        if one.position < before
-        and any(
-            wanted.fits(step.full_name, step.person, step.at)
-            for step in (one.proposal.by, *(decision.by for decision in one.decisions))
-        )
-    ]
-    guests.sort(key=lambda one: -(one.position or 0))
-    yield from heapq.merge(actions, notes, ssis, people, guests, key=lambda one: -(one.position or 0))
+    return [actions, notes]
 
 
 def _midnight(day: date, zone: ZoneInfo, days: int = 0) -> int:
@@ -177,36 +190,80 @@ def _ssi_changes(view: StoreReader, institution: str, wanted: _Filter, before: i
         steps = (one for one in (change.proposed, change.endorsement, change.answer) if one is not None)
         if positions[change.id] < before and any(wanted.fits(s.full_name, s.person, s.at) for s in steps):
             found.append(AuditRecord(positions[change.id], SsiRecord(change, every[:place])))
-    return sorted(found, key=lambda one: -(one.position or 0))
+    return sorted(found, key=_latest_first)
+
+
+def _people_changes(
+    view: StoreReader, institution: str, wanted: _Filter, before: int
+) -> Iterator[AuditRecord]:
+    return (
+        AuditRecord(position, entry)
+        for position, entry, steps in list_people_entries(view, institution)
+        if position < before and wanted.fits_any(steps)
+    )
+
+
+def _guest_changes(view: StoreReader, institution: str, wanted: _Filter, before: int) -> list[AuditRecord]:
+    found = list[AuditRecord]()
+    for change, entry in list_guest_entries(view, institution):
+        steps = (change.proposal.by, *(decision.by for decision in change.decisions))
+        if change.position < before and wanted.fits_any(steps):
+            found.append(AuditRecord(change.position, entry))
+    return sorted(found, key=_latest_first)
 
 
 def _find_trades(view: StoreReader, index: TradeIndex, institution: str, reference: str) -> _Trades:
-    """Find a firm's trades by id, or by a reference that either side has ever used, or else a part of one."""
-    names = find_trade_ids(view, reference, institution)
-    names = [name for name in names if institution in (find_parties(view.connection, name) or ())]
-    if not names:
-        index.catch_up(view, _INDEX_SECONDS)
-        try:
-            page = index.search(institution, SearchQuery(reference=reference, limit=TRADES_MAX))
-        except SearchLimitError as error:
-            raise TooManyTradesError(reference) from error
-        if page.next is not None:
-            raise TooManyTradesError(reference)
-        names = [one.id for one in page.trades]
-    found, references = _Trades(list_halves(view.connection, names)), {reference}
-    guests = [(name, guest.id) for name in names if (guest := find_guest(view, name))]
-    for name, firm in (*((name, institution) for name in names), *guests):
-        traced = ((one.place, one.canonical) for one in list_trade_messages(view, name))
-        own = [(at.position, one) for at, one in traced if at and one and one.sender == firm]
-        references |= {message.reference for _, one in own for message in one.messages}
-        found.uploads |= {one.action.id for one in find_authors(view.connection, firm, name, own).values()}
-    found.references = references
+    """Find the trades that a search names, with the keys under which their records are stored."""
+    trades = _search_trade_ids(view, index, institution, reference)
+    found = _Trades(list_halves(view.connection, trades), references={reference})
+
+    # A sponsor's trail also has what its guests sent.
+    senders = [(trade, institution) for trade in trades]
+    senders += [(trade, guest.id) for trade in trades if (guest := find_guest(view, trade))]
+    for trade, firm in senders:
+        sent = _list_submissions(view, trade, firm)
+        found.references |= {message.reference for _, submission in sent for message in submission.messages}
+        authors = find_authors(view.connection, firm, trade, sent)
+        found.uploads |= {author.action.id for author in authors.values()}
+
+    # An upload without an approval in force is in no trade's history, so its references must find it.
     for (text,) in fetch_all(view.connection, _PROPOSED_UPLOADS, WHOLE_UPLOAD, institution):
         proposal = UserAction.model_validate_json(text)
-        messages = [one for group in list_proposed(proposal) for one in group]
-        named = (
-            name for one in messages for name in (one.reference, one.replaces, getattr(one, "cancels", ""))
-        )
-        if not references.isdisjoint(named):
+        if _names_any(proposal, found.references):
             found.uploads.add(proposal.id)
     return found
+
+
+def _search_trade_ids(view: StoreReader, index: TradeIndex, institution: str, reference: str) -> list[str]:
+    """Find a firm's trades by id, or by a reference that either side has ever used, or else a part of one."""
+    exact = find_trade_ids(view, reference, institution)
+    if own := [trade for trade in exact if institution in (find_parties(view.connection, trade) or ())]:
+        return own
+    index.catch_up(view, _INDEX_SECONDS)
+    try:
+        page = index.search(institution, SearchQuery(reference=reference, limit=TRADES_MAX))
+    except SearchLimitError as error:
+        raise TooManyTradesError(reference) from error
+    # A trail of only the first trades would look complete.
+    if page.next is not None:
+        raise TooManyTradesError(reference)
+    return [trade.id for trade in page.trades]
+
+
+def _list_submissions(view: StoreReader, trade: str, firm: str) -> list[tuple[int, Submission]]:
+    """List a firm's submissions about a trade that are on the ledger, each after its position."""
+    found = list[tuple[int, Submission]]()
+    for traced in list_trade_messages(view, trade):
+        place, submission = traced.place, traced.canonical
+        if place and submission and submission.sender == firm:
+            found.append((place.position, submission))
+    return found
+
+
+def _names_any(proposal: UserAction, references: set[str]) -> bool:
+    """Return whether a proposed upload states, replaces or cancels any of the references."""
+    messages = [message for group in list_proposed(proposal) for message in group]
+    return any(
+        not references.isdisjoint((message.reference, message.replaces, getattr(message, "cancels", "")))
+        for message in messages
+    )

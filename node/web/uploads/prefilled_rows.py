@@ -1,13 +1,14 @@
 """Write the counterparty's version of a trade as rows for Send, where a user changes figures or funds."""
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from datetime import date
 from decimal import Decimal
 from itertools import chain
 
 from canonical.amounts import plain, total
 from canonical.identifiers import LinkKind
+from canonical.message import Message
 from canonical.rules import Rules
 from canonical.settlement.annotations import list_parts
 from canonical.trade import Allocation, FundFigures, Terms
@@ -35,18 +36,53 @@ def build_prefilled_rows(
     say, day: give a word and a date in the user's language.
     """
     trade = find_own_trade(store, rights, name)
-    state = load_party_state(store, rights.institution, trade.id) if trade else None
-    if trade is None or state is None or state.is_agreed:
+    if trade is None:
         return []
-    if not (stated := [one for one in state.their_messages if isinstance(one, Stating)]):
+    state = load_party_state(store, rights.institution, trade.id)
+    if state is None or state.is_agreed:
         return []
-    own = [one for one in chain.from_iterable(state.own_groups) if isinstance(one, Stating)]
-    terms, block = stated[-1].terms, last_block(stated)
-    orders = {link.value for one in stated for link in one.links if link.kind is LinkKind.CLIENT_ORDER}
+    theirs = _list_statements(state.their_messages)
+    if not theirs:
+        return []
+
+    own = _list_statements(chain.from_iterable(state.own_groups))
+    counterparty = trade.broker if rights.institution == trade.investor else trade.investor
     shared = {
-        meanings.REFERENCE: (own or stated)[0].reference,
-        meanings.ORDER: min(orders) if len(orders) == 1 else "",
-        COUNTERPARTY: store.name_of(trade.broker if rights.institution == trade.investor else trade.investor),
+        # A firm that has sent its side keeps its own reference.
+        meanings.REFERENCE: (own or theirs)[0].reference,
+        meanings.ORDER: _find_only_order(theirs),
+        COUNTERPARTY: store.name_of(counterparty),
+        **_describe_block(theirs, say, day),
+    }
+    parts = _list_funds(theirs)
+    rows = [shared | _describe_part(part) for part in parts] or [shared]
+
+    # A bond's net amount stays, as a check of the typed price.
+    if state.is_bond:
+        return [row | {meanings.PRICE: ""} for row in rows]
+    # An empty net amount is derived, and so follows the user's changes.
+    if all(_has_derivable_net(part, theirs[-1].terms, state.rules) for part in parts):
+        return [row | {meanings.NET: ""} for row in rows]
+    return rows
+
+
+def _list_statements(messages: Iterable[Message]) -> list[Stating]:
+    return [message for message in messages if isinstance(message, Stating)]
+
+
+def _find_only_order(statements: Sequence[Stating]) -> str:
+    """Return the client's order number; empty if the statements name none, or several."""
+    links = chain.from_iterable(message.links for message in statements)
+    orders = {link.value for link in links if link.kind is LinkKind.CLIENT_ORDER}
+    return orders.pop() if len(orders) == 1 else ""
+
+
+def _describe_block(
+    statements: Sequence[Stating], say: Callable[[str], str], day: Callable[[date], str]
+) -> _Row:
+    """Return the cells for the latest terms, and for the block's figures if any are stated."""
+    terms, block = statements[-1].terms, last_block(statements)
+    row = {
         meanings.TRADE_DATE: day(terms.trade_date),
         meanings.SETTLEMENT_DATE: day(terms.settlement_date),
         meanings.SIDE: say(f"value_{terms.side}"),
@@ -54,16 +90,16 @@ def build_prefilled_rows(
         meanings.FACTOR: plain(terms.bond.factor) if terms.bond and terms.bond.factor else "",
     }
     if block is not None:
-        shared |= {meanings.QUANTITY: plain(block.quantity), meanings.PRICE: plain(block.price.value)}
-        shared[CURRENCY] = block.price.currency
-    parts: list[Allocation | FundFigures] = [*chain(*figures_by_account(stated).values())]
-    parts = parts or [*chain(*map(list_parts, stated))]
-    rows = [shared | _describe_part(one) for one in parts] or [shared]
-    if state.is_bond:  # its net amount stays, as a check of the typed price
-        return [one | {meanings.PRICE: ""} for one in rows]
-    if all(_has_derivable_net(one, terms, state.rules) for one in parts):
-        return [one | {meanings.NET: ""} for one in rows]
-    return rows
+        row[meanings.QUANTITY] = plain(block.quantity)
+        row[meanings.PRICE] = plain(block.price.value)
+        row[CURRENCY] = block.price.currency
+    return row
+
+
+def _list_funds(statements: Sequence[Stating]) -> Sequence[Allocation | FundFigures]:
+    """List the funds with amounts; without any, the bare allocations."""
+    with_amounts = list(chain.from_iterable(figures_by_account(statements).values()))
+    return with_amounts or list(chain.from_iterable(map(list_parts, statements)))
 
 
 def _has_derivable_net(part: Allocation | FundFigures, terms: Terms, rules: Rules) -> bool:

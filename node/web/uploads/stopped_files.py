@@ -122,6 +122,21 @@ class StoppedFile(NamedTuple):
     questions: dict[str, Question]
 
 
+class _Rejection(NamedTuple):
+    """A row of _REJECTIONS. raw: the number of its file's arrival. codes, echo: as JSON."""
+
+    raw: int
+    id: str
+    reference: str
+    codes: str
+    echo: str
+
+    @property
+    def key(self) -> str:
+        """The key under which the firm dismisses the rejection."""
+        return build_rejection_key(self.id)
+
+
 class StoppedFiles:
     """A client's recent files, from the first that a question has stopped, in one snapshot of the store."""
 
@@ -180,10 +195,10 @@ class StoppedFiles:
         self, source: RecentFile, file: LinkFile, later: LaterRows, attempts: Sequence[LastVersion]
     ) -> Iterator[StoppedTrade]:
         """Judge each stopped trade. Keyed rows that change one block go on together, except outdated ones."""
-        asked = {line for line, questions in file.form.unanswered.items() if questions}
-        is_whole = None in asked or any(file.stops_file(one) and _has_line(one, asked) for one in file.drafts)
+        open_lines = {line for line, questions in file.form.unanswered.items() if questions}
+        file_waits = _has_file_question(file, open_lines)
         for parts in _list_groups(file):
-            if not source.is_stopped({name for one in parts for name in one.names}):
+            if not source.is_stopped({name for draft in parts for name in draft.names}):
                 continue
             stated, party = list_last_versions(file, parts), parts[0].terms.get(COUNTERPARTY, "")
             sent = SentTrades(
@@ -191,17 +206,17 @@ class StoppedFiles:
             )
             outdated = LaterChanges(sent, stated, partial(self._is_later, source)).find_outdated(later)
             if len(outdated) == len(stated):
-                yield from (StoppedTrade(one, Continuation.OUTDATED) for one in parts)
-            elif (
-                is_whole
-                or any(_has_line(one, asked) for one in parts)
-                or file.find_stopping_line(parts[0]) in asked
-            ):
-                yield from (StoppedTrade(one, Continuation.OPEN) for one in parts)
+                # All of the trade has changed since, so no further answer could let it go on.
+                yield from _mark_all(parts, Continuation.OUTDATED)
+            elif file_waits or _has_trade_question(file, parts, open_lines):
+                # The trade would be rejected again.
+                yield from _mark_all(parts, Continuation.OPEN)
             elif self._is_restated(source, stated, attempts):
-                yield from (StoppedTrade(one, Continuation.OUTDATED) for one in parts)
+                # The firm may have sent it under another reference, and would then have it twice.
+                yield from _mark_all(parts, Continuation.OUTDATED)
             else:
-                yield from (trade for one in parts for trade in _split_outdated(one, outdated))
+                for draft in parts:
+                    yield from _split_outdated(draft, outdated)
 
     def _is_restated(
         self, source: RecentFile, stated: Sequence[LastVersion], attempts: Sequence[LastVersion]
@@ -225,28 +240,41 @@ class StoppedFiles:
         return min((self._originals.get(raw, raw) for raw in arrivals), default=0) > source.raw
 
     def _load(self) -> list[RecentFile]:
-        connection, client = self._view.connection, self._client
+        """Load the link's files in order, from the first in which a trade still waits for an answer."""
         since = epoch_microseconds() - DAYS_BACK * 86_400 * 1_000_000
-        rows = fetch_all(connection, declare(_REJECTIONS, "submission"), since, client.name)
-        asking = {raw for raw, _, _, codes, _ in rows if _has_code(codes, *QUESTION_CODES)}
+        rows = fetch_all(self._view.connection, declare(_REJECTIONS, "submission"), since, self._client.name)
+        rejections = list(map(_Rejection._make, rows))
+        asking = {rejection.raw for rejection in rejections if _has_code(rejection.codes, *QUESTION_CODES)}
         files = self._load_from(min(asking)) if asking else {}
-        rows = [one for one in rows if one[0] in asking and one[0] in files]
-        cancelled = filter_cancelled(connection, (name for _, name, *_ in rows))
-        keys = (build_rejection_key(name) for _, name, *_ in rows)
-        dismissed = filter_dismissed(connection, client.institution.lei, keys)
-        handled = {one for _, name, one, *_ in rows if build_rejection_key(name) in dismissed} - {
-            NO_REFERENCE
-        }
-        for raw, name, reference, codes, echo in rows:
-            names = {reference, *list_unnumbered_keys(json.loads(echo))}
-            files[raw].rejected |= names
-            files[raw].apart.update(json.loads(json.loads(echo).get(ANSWERED_APART, "[]")))
-            if _has_code(codes, *QUESTION_CODES, *_FOLLOWS_QUESTION):
-                files[raw].stopped |= names
-            if name in cancelled or build_rejection_key(name) in dismissed or reference in handled:
-                files[raw].ended |= names
-        first = min((raw for raw, one in files.items() if one.stopped - one.ended), default=None)
-        return [files[raw] for raw in sorted(files) if first is not None and raw >= first]
+
+        # Only a file with a question can go on. The others are read for what they have changed since.
+        may_go_on = asking & files.keys()
+        self._record_rejections(files, [rejection for rejection in rejections if rejection.raw in may_go_on])
+        first = min((raw for raw, file in files.items() if file.stopped - file.ended), default=None)
+        if first is None:
+            return []
+        return [files[raw] for raw in sorted(files) if raw >= first]
+
+    def _record_rejections(self, files: Mapping[int, RecentFile], rejections: Sequence[_Rejection]) -> None:
+        """Note in each file which trades were rejected, which for a question, and which have ended."""
+        connection, lei = self._view.connection, self._client.institution.lei
+        cancelled = filter_cancelled(connection, (rejection.id for rejection in rejections))
+        dismissed = filter_dismissed(connection, lei, (rejection.key for rejection in rejections))
+        # A dismissal holds for the same reference in all of these files. NO_REFERENCE names no trade.
+        dismissed_references = {rejection.reference for rejection in rejections if rejection.key in dismissed}
+        dismissed_references.discard(NO_REFERENCE)
+
+        for rejection in rejections:
+            file, echo = files[rejection.raw], json.loads(rejection.echo)
+            names = {rejection.reference, *list_unnumbered_keys(echo)}
+            file.rejected |= names
+            file.apart.update(json.loads(echo.get(ANSWERED_APART, "[]")))
+            if _has_code(rejection.codes, *QUESTION_CODES, *_FOLLOWS_QUESTION):
+                file.stopped |= names
+            # The firm has dealt with the trade, so no answer may send it.
+            is_dismissed = rejection.key in dismissed or rejection.reference in dismissed_references
+            if rejection.id in cancelled or is_dismissed:
+                file.ended |= names
 
     def _load_from(self, first: int) -> dict[int, RecentFile]:
         """Load the arrivals from a number on, without resent copies.
@@ -290,6 +318,24 @@ def _list_going(trades: list[StoppedTrade]) -> set[str]:
         if one.continuation is not Continuation.GOES_ON and not one.is_left_out
     )
     return {name for one in trades for name in one.draft.names}.difference(*stopped)
+
+
+def _has_file_question(file: LinkFile, open_lines: set[int | None]) -> bool:
+    """Tell whether an open question is about the whole file, or about a row that stops all others."""
+    if None in open_lines:
+        return True
+    return any(file.stops_file(draft) and _has_line(draft, open_lines) for draft in file.drafts)
+
+
+def _has_trade_question(file: LinkFile, parts: Sequence[Draft], open_lines: set[int | None]) -> bool:
+    """Tell whether an open question is about a trade's own rows, or about another row that stops it."""
+    if any(_has_line(draft, open_lines) for draft in parts):
+        return True
+    return file.find_stopping_line(parts[0]) in open_lines
+
+
+def _mark_all(parts: Sequence[Draft], continuation: Continuation) -> Iterator[StoppedTrade]:
+    return (StoppedTrade(draft, continuation) for draft in parts)
 
 
 def _has_line(draft: Draft, lines: set[int | None]) -> bool:
