@@ -148,27 +148,45 @@ class SecurityDirectory:
 
     def list_candidates(self, code: str, day: date) -> list[Candidate]:
         """List the securities that have a ticker, an exchange's code or a vendor's code, in any market."""
-        marks = "./ " if code[-2:-1] in (".", "/", " ") else ""  # BRK.B is BRK/B and BRK B
-        if code[-2:-1] in (*marks, "-") and code[-1] in "ABC":
-            roots = {get_country(one.market) for _, one in self._list_holders(code[:-2])}
-            marks = marks if "US" in roots else "./ -"  # BAC-B, beside BAC, may be a preferred share
-        classes = (code[:-2] + mark + code[-1] for mark in marks)
-        spellings = dict.fromkeys((code, code.replace(".", "/"), code.replace("/", "."), *classes))
-        found = [
-            Candidate(isin, one)
-            for spelling in (spellings if self.has_imports else ())
-            for isin, one in self._list_holders(spelling)
-            if one.code and one.covers(day) and one.scheme not in CODE_LENGTHS and not one.is_japanese
-        ]
+        spellings, found = self._list_spellings(code), []
+        if self.has_imports:
+            # CUSIPs, SEDOLs and Japanese codes have lookups of their own.
+            found = [
+                Candidate(isin, listing)
+                for spelling in spellings
+                for isin, listing in self._list_holders(spelling)
+                if listing.code and listing.covers(day)
+                if listing.scheme not in CODE_LENGTHS and not listing.is_japanese
+            ]
         if isin := self.find_by_japan_code(code, day):
             found.append(Candidate(isin, Listing(LOCAL, code, JAPAN)))
-        if not found and (vendor := split_vendor_code(fold_code(code))):
-            bare, country = vendor
-            found = self.list_candidates(bare, day)
-            if country in ("SE", "DK") and bare[-1] in "ABC":  # VOLVB SS is VOLV B
-                found += self.list_candidates(f"{bare[:-1]} {bare[-1]}", day)
-            return [one for one in found if one.country == country]
-        return found
+        # A code that is known as a whole is not taken apart.
+        return found or self._list_by_vendor_suffix(code, day)
+
+    def _list_spellings(self, code: str) -> Iterable[str]:
+        """List the ways to write a code, the given way first. Firms differ in how they mark a share class."""
+        root, mark, share_class = code[:-2], code[-2:-1], code[-1:]
+        # BRK.B is BRK/B and BRK B.
+        marks = "./ " if mark in (".", "/", " ") else ""
+        # So is BRK-B, unless its root is a US ticker: BAC-B, beside BAC, may be a preferred share.
+        if mark in (".", "/", " ", "-") and share_class in "ABC":
+            root_countries = {get_country(listing.market) for _, listing in self._list_holders(root)}
+            if "US" not in root_countries:
+                marks = "./ -"
+        classes = (root + other_mark + share_class for other_mark in marks)
+        return dict.fromkeys((code, code.replace(".", "/"), code.replace("/", "."), *classes))
+
+    def _list_by_vendor_suffix(self, code: str, day: date) -> list[Candidate]:
+        """List the holders of the ticker in a code such as "VOD LN", in the country of its suffix."""
+        vendor = split_vendor_code(fold_code(code))
+        if vendor is None:
+            return []
+        ticker, country = vendor
+        found = self.list_candidates(ticker, day)
+        # In Sweden and Denmark a vendor joins the class to the ticker: VOLVB SS is VOLV B.
+        if country in ("SE", "DK") and ticker[-1] in "ABC":
+            found += self.list_candidates(f"{ticker[:-1]} {ticker[-1]}", day)
+        return [candidate for candidate in found if candidate.country == country]
 
     def find_by_japan_code(self, code: str, day: date = date.max) -> str:
         """Return the ISIN for a Japanese code; else empty."""

@@ -27,7 +27,7 @@ never added to a trade, because matching compares that field with the counterpar
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import Final, NamedTuple
 
@@ -145,23 +145,66 @@ def resolve_security(
 
 
 def find_currency(directory: SecurityDirectory, found: Resolution, facts: StatedFacts) -> str:
-    """Return the only currency in which a security is listed for a trade; else empty.
-
-    Without a ticker or market, a listing abroad says nothing: the home market's list may not be imported.
-    """
-    every = [one for one in directory.list_codes(found.isin) if one.currency and one.covers(facts.day)]
-    if found.faults and not any(one.code for one in every):  # its currency would excuse another's ticker
+    """Return the only currency in which a security is listed for a trade; else empty."""
+    listings = [
+        listing
+        for listing in directory.list_codes(found.isin)
+        if listing.currency and listing.covers(facts.day)
+    ]
+    # The codes conflict, and the currency of a listing without a code would excuse another's ticker.
+    if found.faults and not any(listing.code for listing in listings):
         return ""
-    areas = {Candidate(found.isin, one).country or find_ric_country(one.code) for one in found.listings}
+
+    if countries := _list_trade_countries(found, facts):
+        local = _list_local_listings(listings, countries, found)
+        # The currency of another market says nothing about this trade.
+        if not local:
+            return ""
+        # A security may have a ticker for each currency, so the stated ticker's own listings come first.
+        of_ticker = [listing for listing in found.listings if listing.currency]
+        return _get_only_currency(of_ticker or local)
+
+    # A ticker of no known country may be that of any market.
+    if found.listings:
+        return ""
+    # Without a ticker or market, a listing abroad says nothing: the home market's list may not be imported.
+    home = found.isin[:2]
+    if any(get_country(listing.market) == home or listing.market in _NO_MARKET for listing in listings):
+        return _get_only_currency(listings)
+    return ""
+
+
+def _list_trade_countries(found: Resolution, facts: StatedFacts) -> set[str]:
+    """List the countries of a trade's ticker, or else of its stated market or country."""
+    of_ticker = {
+        Candidate(found.isin, listing).country or find_ric_country(listing.code) for listing in found.listings
+    }
+    if countries := of_ticker - {""}:
+        return countries
     place = facts.place or facts.country
-    areas = (areas - {""}) or set(list_countries(place) or filter(is_abroad, [place]))
-    own = [one for one in every if get_country(one.market) in (areas or {found.isin[:2]})]
-    is_local = {one.currency for one in every} == {HOME_CURRENCIES.get(one) for one in areas}
-    if any(one.market or is_local for one in found.listings) or not areas or found.isin[:2] in areas:
-        own += (one for one in every if one.market in _NO_MARKET)
-    named = [one for one in found.listings if one.currency]
-    currencies = {one.currency for one in named or (own if areas else every)}
-    return currencies.pop() if own and len(currencies) == 1 and (areas or not found.listings) else ""
+    if of_place := list_countries(place):
+        return set(of_place)
+    # An exchange of no known country stands for itself, as in `get_country`.
+    return {place} if is_abroad(place) else set()
+
+
+def _list_local_listings(
+    listings: Sequence[Listing], countries: set[str], found: Resolution
+) -> list[Listing]:
+    """Keep the listings in a trade's countries. Those without a market need a sign that they belong there."""
+    local = [listing for listing in listings if get_country(listing.market) in countries]
+    is_at_home = found.isin[:2] in countries
+    ticker_has_market = any(listing.market for listing in found.listings)
+    currencies = {listing.currency for listing in listings}
+    ticker_fits_currency = bool(found.listings) and currencies == set(map(HOME_CURRENCIES.get, countries))
+    if is_at_home or ticker_has_market or ticker_fits_currency:
+        local += [listing for listing in listings if listing.market in _NO_MARKET]
+    return local
+
+
+def _get_only_currency(listings: Sequence[Listing]) -> str:
+    currencies = {listing.currency for listing in listings}
+    return currencies.pop() if len(currencies) == 1 else ""
 
 
 def _find_unique(directory: SecurityDirectory, stated: StatedCode, day: date) -> str:
@@ -174,29 +217,50 @@ def _find_unique(directory: SecurityDirectory, stated: StatedCode, day: date) ->
 
 
 def _choose(directory: SecurityDirectory, codes: Sequence[StatedCode], facts: StatedFacts) -> Resolution:
-    """Choose among the candidates of tickers and exchange codes.
-
-    A ticker does not stand in for an unknown main code, CUSIP or SEDOL: that may be of the issuer's bond.
-    """
+    """Choose among the candidates of tickers and exchange codes, when no code is unique in all markets."""
     if not codes:
         return Resolution()
     sign = find_foreign_sign(codes, facts)
-    fitting = {one: _narrow(_list_candidates(directory, one, facts.day), one, facts, sign) for one in codes}
-    unknown = [one for one in codes if one.scheme in CODE_LENGTHS] or [
-        one for one in codes if one.scheme == OTHER or (one == codes[0] and not fitting[one])
-    ]
+    fitting = {
+        code: _narrow(_list_candidates(directory, code, facts.day), code, facts, sign) for code in codes
+    }
+
+    # An unknown code may be of the issuer's bond, so no ticker stands in for it. A Japanese code does.
+    unknown = _list_unknown_codes(codes, is_main_known=bool(fitting[codes[0]]))
     if unknown:
-        fitting = {code: [one for one in own if one.listing.is_japanese] for code, own in fitting.items()}
-    if (main := next((one for one in codes if fitting[one]), None)) is None:
+        for code, candidates in fitting.items():
+            fitting[code] = [candidate for candidate in candidates if candidate.listing.is_japanese]
+    main = next((code for code in codes if fitting[code]), None)
+    if main is None:
         return _reject(unknown[0], _explain_unknown(unknown[0], sign))
-    left = fitting[main]
-    for others in fitting.values():
-        left = [one for one in left if any(one.isin == other.isin for other in others)] or left
+
+    left = _keep_shared(fitting[main], fitting.values())
     namesakes = _list_candidates(directory, main, facts.day)
-    objections = {one: _find_objection(directory, one, main, facts, namesakes) for one in left}
-    if all(objections.values()):
+    objections = {
+        candidate: _find_objection(directory, candidate, main, facts, namesakes) for candidate in left
+    }
+    unopposed = [candidate for candidate in left if not objections[candidate]]
+    # The code is known, but the rest of the trade describes another security.
+    if not unopposed:
         return _contradict(main, left[0].isin, objections[left[0]])
-    return _accept_single([one for one in left if not objections[one]], main, facts, sign)
+    return _accept_single(unopposed, main, facts, sign)
+
+
+def _list_unknown_codes(codes: Sequence[StatedCode], *, is_main_known: bool) -> list[StatedCode]:
+    """List the unknown codes for which no ticker stands in. An unknown further ticker is not among them."""
+    # A known CUSIP or SEDOL would have identified the security already.
+    if national := [code for code in codes if code.scheme in CODE_LENGTHS]:
+        return national
+    return [code for code in codes if code.scheme == OTHER or (code == codes[0] and not is_main_known)]
+
+
+def _keep_shared(candidates: list[Candidate], by_code: Iterable[list[Candidate]]) -> list[Candidate]:
+    """Keep the candidates that the other codes name too. `_names_another` judges a code that shares none."""
+    for others in by_code:
+        isins = {other.isin for other in others}
+        if shared := [candidate for candidate in candidates if candidate.isin in isins]:
+            candidates = shared
+    return candidates
 
 
 def _accept_single(left: Sequence[Candidate], main: StatedCode, facts: StatedFacts, sign: str) -> Resolution:
@@ -231,34 +295,75 @@ def _are_rivals(one: Candidate, other: Candidate) -> bool:
 
 def _find_objection(
     directory: SecurityDirectory,
-    one: Candidate,
+    candidate: Candidate,
     code: StatedCode,
     facts: StatedFacts,
     namesakes: Sequence[Candidate],
 ) -> str:
     """Return the stated product, currency, name or country that rules out a candidate; else empty.
 
-    A country may be the issuer's and a name a brand, so neither counts against a stated market.
-    A currency outweighs only a country: Tesco's receipts trade in dollars, as does New York's TSCO.
+    namesakes: all holders of the code, in any market.
     """
-    is_share = _find_kind(directory, one.isin) is SecurityKind.SHARE and not one.listing.is_japanese
-    if _lacks_receipt(one.isin, facts.product) or (is_share and read_product(facts.product) == "debt"):
+    if _is_other_product(directory, candidate, facts.product):
         return facts.product
-    if _lacks_preference(directory, one, facts.product):
-        return facts.product
-    others = [other for other in namesakes if other.isin != one.isin]
-    if not _may_trade_in(one, facts.currency) and facts.currency in map(_get_currency, others):
+    others = [other for other in namesakes if other.isin != candidate.isin]
+    # The currency points to another holder of the code.
+    if not _may_trade_in(candidate, facts.currency) and facts.currency in map(_get_currency, others):
         return facts.currency
-    is_confirmed = _is_placed(one, code, facts) or facts.currency not in ("", _EURO)
-    if facts.name and facts.name.upper() != code.code:
-        differs = _lacks_receipt(one.isin, facts.name) or _has_name(directory, one.isin, facts.name) is False
-        is_ticker = is_confirmed and facts.name.upper().startswith(f"{code.code} ")
-        is_open = not (_is_placed(one, code, facts) or is_ticker or one.listing.is_japanese)
-        if differs and (is_open or any(_has_name(directory, other.isin, facts.name) for other in others)):
-            return facts.name
+    if _is_other_name(directory, candidate, code, facts, others):
+        return facts.name
+    if _is_other_country(candidate, code, facts):
+        return facts.country
+    return ""
+
+
+def _is_other_product(directory: SecurityDirectory, candidate: Candidate, product: str) -> bool:
+    """Return whether a trade is in a receipt, bond or preferred share, and the candidate is not."""
+    is_share = _find_kind(directory, candidate.isin) is SecurityKind.SHARE
+    if _lacks_receipt(candidate.isin, product):
+        return True
+    # A bond may be sent under its issuer's ticker. A Japanese code names a single issue.
+    if is_share and not candidate.listing.is_japanese and read_product(product) == "debt":
+        return True
+    return _lacks_preference(directory, candidate, product)
+
+
+def _is_other_name(
+    directory: SecurityDirectory,
+    candidate: Candidate,
+    code: StatedCode,
+    facts: StatedFacts,
+    others: Sequence[Candidate],
+) -> bool:
+    """Return whether the stated name rules out a candidate. others: the other holders of its code."""
+    name = facts.name
+    # A name that repeats the code adds nothing.
+    if not name or name.upper() == code.code:
+        return False
+    differs = _lacks_receipt(candidate.isin, name) or _has_name(directory, candidate.isin, name) is False
+    if not differs:
+        return False
+    # A currency excuses only a name that begins with the ticker: Tesco's receipts trade in dollars, as does
+    # New York's TSCO.
+    is_ticker = _currency_names_market(facts) and name.upper().startswith(f"{code.code} ")
+    # Where the market is certain, the name may be a brand. It then counts only if it is another holder's.
+    if _is_placed(candidate, code, facts) or is_ticker or candidate.listing.is_japanese:
+        return any(_has_name(directory, other.isin, name) for other in others)
+    return True
+
+
+def _is_other_country(candidate: Candidate, code: StatedCode, facts: StatedFacts) -> bool:
+    """Return whether the stated country rules out a candidate."""
+    # CN is China here, although it is also a vendor's code for Canada.
     countries = {find_country(facts.country)} - {""} or list_countries(facts.country)
-    is_elsewhere = countries and countries.isdisjoint((one.country, one.isin[:2]))
-    return facts.country if is_elsewhere and not is_confirmed else ""
+    if not countries or candidate.country in countries or candidate.isin[:2] in countries:
+        return False
+    # The country may be the issuer's, so a market or a currency outweighs it.
+    return not (_is_placed(candidate, code, facts) or _currency_names_market(facts))
+
+
+def _currency_names_market(facts: StatedFacts) -> bool:
+    return facts.currency not in ("", _EURO)
 
 
 def _is_placed(one: Candidate, code: StatedCode, facts: StatedFacts) -> bool:
@@ -312,18 +417,47 @@ def _list_candidates(directory: SecurityDirectory, stated: StatedCode, day: date
 
 
 def _narrow(found: list[Candidate], stated: StatedCode, facts: StatedFacts, sign: str) -> list[Candidate]:
-    """Keep the candidates in the stated market, or else those that venue and currency allow."""
+    """Keep the candidates in the stated market, or else those that venue and currency allow.
+
+    sign: from `find_foreign_sign`.
+    """
+    # Other Asian exchanges have codes like Tokyo's. Only a field for Japanese codes outweighs a foreign sign.
     if sign and not is_in_japan(stated.market):
-        found = [one for one in found if not one.listing.is_japanese]
+        found = [candidate for candidate in found if not candidate.listing.is_japanese]
     place = stated.market or facts.place
-    there = [one for one in found if one.area in ("", get_code_area(place))]
-    there = there or [one for one in found if _is_in(one, place)]
-    if there or stated.market or list_countries(place) or _is_exchange(facts.market):
-        exact = [one for one in there if one.listing.currency == facts.currency != ""]
-        return [one for one in there if any(one is own or _are_rivals(one, own) for own in exact)] or there
-    if _is_exchange(facts.venue) and facts.currency in ("", _EURO):  # it may give the code to another issuer
+    if local := _keep_in_place(found, place):
+        return _prefer_currency(local, facts.currency)
+    # The trade names a market or country, and no candidate is there.
+    if stated.market or list_countries(place) or _is_exchange(facts.market):
         return []
-    return [one for one in found if _may_trade_in(one, facts.currency)]
+    # An exchange of no known country may give the code to another issuer.
+    if _is_exchange(facts.venue) and not _currency_names_market(facts):
+        return []
+    # The place says nothing about the listing, so the currency decides.
+    return [candidate for candidate in found if _may_trade_in(candidate, facts.currency)]
+
+
+def _keep_in_place(candidates: list[Candidate], place: str) -> list[Candidate]:
+    """Keep the candidates whose code is valid in a market, or else those of its country."""
+    areas = "", get_code_area(place)  # a vendor's code has no area, and is valid anywhere
+    if in_market := [candidate for candidate in candidates if candidate.area in areas]:
+        return in_market
+    return [candidate for candidate in candidates if _is_in(candidate, place)]
+
+
+def _prefer_currency(candidates: list[Candidate], currency: str) -> list[Candidate]:
+    """Keep the candidates that are listed in a currency; all if none is."""
+    if not currency:
+        return candidates
+    listed = [candidate for candidate in candidates if candidate.listing.currency == currency]
+    if not listed:
+        return candidates
+    # A rival that was imported without a currency may trade in it too, so the code stays contested.
+    return [
+        candidate
+        for candidate in candidates
+        if any(candidate is other or _are_rivals(candidate, other) for other in listed)
+    ]
 
 
 def _is_exchange(place: str) -> bool:
@@ -360,39 +494,105 @@ def _names_another(
     codes: Sequence[StatedCode],
     facts: StatedFacts,
 ) -> bool:
-    """Return whether a further code cannot be of this ISIN.
-
-    An unknown SEDOL may be a second listing's, and a bond or preferred share may have its issuer's ticker.
-    """
+    """Return whether a further code cannot be of this ISIN."""
+    # A US or Canadian ISIN contains its CUSIP, so even an unknown CUSIP can be checked.
     if stated.scheme == CUSIP and len(stated.code) == CODE_LENGTHS[CUSIP]:
         return isin.startswith(("US", "CA")) and stated.code.upper() not in isin
-    found = _list_candidates(directory, stated, facts.day)
-    found = [one for one in found if one.isin == isin or not _lacks_preference(directory, one, facts.product)]
-    if all(one.isin == isin for one in found) or not directory.accepts(isin):
+
+    # A preferred share may be sent under the ticker of its issuer's common share.
+    holders = [
+        holder
+        for holder in _list_candidates(directory, stated, facts.day)
+        if holder.isin == isin or not _lacks_preference(directory, holder, facts.product)
+    ]
+    # No other security has the code. An unknown code, such as a SEDOL, may be a second listing's.
+    if all(holder.isin == isin for holder in holders):
         return False
+    # The fault is then in the ISIN, and not in this code.
+    if not directory.accepts(isin):
+        return False
+
     sign = find_foreign_sign(codes, facts)
-    fitting = _narrow(found, stated, facts, sign)
-    if any(one.isin == isin for one in found):  # European venues also trade shares that are listed elsewhere
-        return all(one.isin != isin for one in fitting) and any(
-            _is_placed(one, stated, facts) and _get_currency(one) != _EURO for one in fitting
-        )
-    if any(one.listing.is_japanese for one in found) and get_code_area(stated.market) in ("", JAPAN):
-        is_home = directory.is_japanese(isin) or facts.currency == YEN
-        is_home = is_home or is_in_japan(facts.market) or is_in_japan(facts.venue)
-        is_marked = stated.market or not stated.code.isalnum()
-        if is_marked or (is_home and not find_foreign_sign(codes, facts._replace(currency=""))):
-            return True
-    own = [Candidate(isin, one) for one in directory.list_codes(isin) if one.scheme not in CODE_LENGTHS]
-    areas = {one.area for one in own if one.listing.code}
-    if areas and any(one.area in ("", *areas) for one in fitting):
+    fitting = _narrow(holders, stated, facts, sign)
+    # The security shares the code with others, so only the market can speak against it.
+    if any(holder.isin == isin for holder in holders):
+        return _market_names_another(fitting, stated, isin, facts)
+    # A Japanese code names a single issue, so nothing excuses another security's.
+    has_japanese_holder = any(holder.listing.is_japanese for holder in holders)
+    if has_japanese_holder and _is_meant_as_japan_code(directory, stated, isin, codes, facts):
         return True
-    if directory.is_japanese(isin) and not sign:  # Japan has no tickers, so SONY may be just a name
-        fitting = [one for one in fitting if _is_placed(one, stated, facts)]
-    return not may_be_debt(directory, isin, facts) and any(
-        _is_placed(one, stated, facts) or not _may_be_namesake(directory, isin, own, one, facts)
-        for one in fitting
-        if not one.listing.is_japanese and (areas or not _may_succeed(directory, isin, one.isin, facts))
-    )
+    return _ticker_names_another(directory, fitting, stated, isin, facts, sign)
+
+
+def _market_names_another(
+    fitting: Sequence[Candidate], stated: StatedCode, isin: str, facts: StatedFacts
+) -> bool:
+    """Return whether a code that the ISIN has somewhere is another security's in the trade's market."""
+    if any(holder.isin == isin for holder in fitting):
+        return False
+    # Venues in the euro area also trade shares that are listed elsewhere.
+    return any(_is_placed(holder, stated, facts) and _get_currency(holder) != _EURO for holder in fitting)
+
+
+def _is_meant_as_japan_code(
+    directory: SecurityDirectory,
+    stated: StatedCode,
+    isin: str,
+    codes: Sequence[StatedCode],
+    facts: StatedFacts,
+) -> bool:
+    """Return whether the sender means a code as Japanese, and not as another exchange's of the same form."""
+    # Its field is for another market's codes.
+    if get_code_area(stated.market) not in ("", JAPAN):
+        return False
+    # Its field, or a suffix as in 7203.T, names Japan.
+    if stated.market or not stated.code.isalnum():
+        return True
+    # A bare code is Japanese if the trade is. A foreign market or symbol rules that out; a currency does not.
+    has_japanese_place = is_in_japan(facts.market) or is_in_japan(facts.venue)
+    is_japanese_trade = directory.is_japanese(isin) or facts.currency == YEN or has_japanese_place
+    return is_japanese_trade and not find_foreign_sign(codes, facts._replace(currency=""))
+
+
+def _ticker_names_another(
+    directory: SecurityDirectory,
+    holders: Sequence[Candidate],
+    stated: StatedCode,
+    isin: str,
+    facts: StatedFacts,
+    sign: str,
+) -> bool:
+    """Return whether a ticker that only other securities have contradicts an ISIN. holders: fit the trade."""
+    own = [
+        Candidate(isin, listing)
+        for listing in directory.list_codes(isin)
+        if listing.scheme not in CODE_LENGTHS
+    ]
+    ticker_areas = {candidate.area for candidate in own if candidate.listing.code}
+    # The security has a ticker of its own where the stated one is valid.
+    if ticker_areas and any(holder.area in ("", *ticker_areas) for holder in holders):
+        return True
+    # Japan has no tickers, so SONY may be just a name.
+    if directory.is_japanese(isin) and not sign:
+        holders = [holder for holder in holders if _is_placed(holder, stated, facts)]
+    # A bond may be sent under its issuer's ticker.
+    if may_be_debt(directory, isin, facts):
+        return False
+
+    for holder in holders:
+        # The caller has found that the code is not meant as Japanese.
+        if holder.listing.is_japanese:
+            continue
+        # A security without a ticker may have taken this one over since the last import.
+        if not ticker_areas and _may_succeed(directory, isin, holder.isin, facts):
+            continue
+        # The trade names the market in which the ticker is the holder's.
+        if _is_placed(holder, stated, facts):
+            return True
+        # No other market is left in which the security could have the same ticker.
+        if not _may_be_namesake(directory, isin, own, holder, facts):
+            return True
+    return False
 
 
 def may_be_debt(directory: SecurityDirectory, isin: str, facts: StatedFacts) -> bool:
