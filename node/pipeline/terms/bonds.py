@@ -65,33 +65,65 @@ NO_EVIDENCE: Final = PriceEvidence()
 
 def complete_bond(document: Tree, evidence: PriceEvidence, kind: SecurityKind | None) -> list[Problem]:
     """Convert a document's prices in percent, and mark it if it is a bond. kind: from master data."""
-    by, terms = document.pop(PRICE_BY, ""), document.get("terms", {})
-    is_listed = kind is not None and kind.is_bond
-    suggests_bond = by or is_listed or evidence.in_percent or evidence.is_face or evidence.has_bond_sign
-    if not (suggests_bond or "bond" in terms or _has_accrued(document)):
+    mapped_unit, terms = document.pop(PRICE_BY, ""), document.get("terms", {})
+    is_listed_bond = kind is not None and kind.is_bond
+    if not (mapped_unit or is_listed_bond or _suggests_bond(document, evidence)):
         return []
-    bond, problems = terms.pop("bond", {}), list[Problem]()
-    is_stated = by == PERCENT or evidence.in_percent
-    is_open = not (is_stated or by == PER_UNIT or evidence.per_unit or evidence.minor_unit)
-    is_inferred = is_open and _can_only_be_percent(document, bond, evidence, is_listed=is_listed)
-    if by == PERCENT or is_inferred:
-        _convert_prices(document)
-    in_percent = is_inferred or (is_stated and not _may_be_pence(document, bond, evidence, kind))
+    bond = terms.pop("bond", {})  # put back below if the security is a bond
+    in_percent = _apply_price_unit(document, bond, evidence, kind, mapped_unit)
     if in_percent:
         document[WAS_PERCENT] = True
     fit_face = all(price["value"] <= FACE_PRICE_MAX for _, price in _prices(document))
-    if is_stated and evidence.minor_unit:
-        problems.append(_at_price(document, CodedText("bond_percent_in_minor", unit=evidence.minor_unit)))
-    elif kind is not None and not is_listed and in_percent:
-        problems.append(_at_price(document, CodedText("bond_listed_as_share")))
-    elif is_listed and not in_percent and not fit_face:
-        problems.append(_at_price(document, CodedText("bond_listed_price")))
-    elif is_listed or (kind is None and _is_bond(bond, evidence, in_percent=in_percent, fit_face=fit_face)):
+
+    # A price cannot be both a percentage and in pence.
+    if _states_percent(mapped_unit, evidence) and evidence.minor_unit:
+        return [_at_price(document, CodedText("bond_percent_in_minor", unit=evidence.minor_unit))]
+    # Master data says that the security is no bond, so it has no face amount to take a percentage of.
+    if kind is not None and not is_listed_bond and in_percent:
+        return [_at_price(document, CodedText("bond_listed_as_share"))]
+    # The price is too high for a unit of face amount, and nothing proves that it is a percentage.
+    if is_listed_bond and not in_percent and not fit_face:
+        return [_at_price(document, CodedText("bond_listed_price"))]
+    # Master data decides. Only where it has no kind does the message.
+    if is_listed_bond or (
+        kind is None and _is_bond(bond, evidence, in_percent=in_percent, fit_face=fit_face)
+    ):
         terms["bond"] = bond
-        problems += _check_current_face(document)
-    elif "factor" in bond:
-        problems.append(_problem("terms/bond/factor", CodedText("bond_factor_without_face")))
-    return problems
+        return list(_check_current_face(document))
+    # A factor changes the amounts, so it cannot be dropped with the other bond terms.
+    if "factor" in bond:
+        return [_problem("terms/bond/factor", CodedText("bond_factor_without_face"))]
+    return []
+
+
+def _suggests_bond(document: Tree, evidence: PriceEvidence) -> bool:
+    """Return whether a message has any field that a trade in shares lacks."""
+    if evidence.in_percent or evidence.is_face or evidence.has_bond_sign:
+        return True
+    return "bond" in document.get("terms", {}) or _has_accrued(document)
+
+
+def _states_percent(mapped_unit: str, evidence: PriceEvidence) -> bool:
+    return mapped_unit == PERCENT or evidence.in_percent
+
+
+def _apply_price_unit(
+    document: Tree, bond: Tree, evidence: PriceEvidence, kind: SecurityKind | None, mapped_unit: str
+) -> bool:
+    """Divide by 100 the prices that are still percentages; return whether the sender priced in percent."""
+    if _states_percent(mapped_unit, evidence):
+        # A mapping either names the unit, or has divided the prices itself.
+        if mapped_unit == PERCENT:
+            _convert_prices(document)
+        return not _may_be_pence(document, bond, evidence, kind)
+    # Another stated unit is never overruled.
+    if mapped_unit == PER_UNIT or evidence.per_unit or evidence.minor_unit:
+        return False
+    # No unit is stated. A wrong guess would be out by a factor of 100, so no doubt may remain.
+    if _can_only_be_percent(document, bond, evidence, is_listed=kind is not None and kind.is_bond):
+        _convert_prices(document)
+        return True
+    return False
 
 
 def mark_listed_face(document: Tree, evidence: PriceEvidence, listed: QuantityType | None) -> None:

@@ -8,10 +8,11 @@ put the second form under names that begin with "@". If master data shows that t
 is rejected at the second. Codes that the network does not know are ignored.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal, localcontext
+from itertools import starmap
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.bond_terms import QUOTE
@@ -160,38 +161,69 @@ class DefaultsFiller:
         self, document: Tree, evidence: PriceEvidence, flags: AmountFlags, *, is_sound: bool
     ) -> Sequence[Problem]:
         """Derive the settlement date and amounts. is_sound: no other problem explains a doubtful amount."""
-        whole, funds, terms = document.pop(BLOCK_NET, None), document.get("funds", ()), document.get("terms")
+        block_net = document.pop(BLOCK_NET, None)
+        funds, terms = document.get("funds", ()), document.get("terms")
+        # Missing terms are reported by themselves.
         if not isinstance(terms, dict):
             return ()
+        # The sender has stated everything, so no rules are needed.
         if "settlement_date" in terms and all(map(_is_whole, funds)):
-            return check_block_net_scale(document, whole) if whole and is_sound else ()
-        covering = select_trade_rules(self._directory, document)
-        problems = [] if "settlement_date" in terms else [*self._derive_settlement_date(terms, covering)]
-        open_funds = [{**fund} for fund in funds if "net" not in fund]
-        block = {} if whole and len(funds) == 1 else document.get("block", {})  # its net amount is stated
+            return check_block_net_scale(document, block_net) if block_net and is_sound else ()
+
+        # The date comes first, because accrued interest depends on it.
+        covering, problems = select_trade_rules(self._directory, document), list[Problem]()
+        if "settlement_date" not in terms:
+            problems += self._derive_settlement_date(terms, covering)
+
+        # Funds are completed in place, so copy those without a net amount as they were sent.
+        open_funds = {number: {**fund} for number, fund in enumerate(funds) if "net" not in fund}
+        # A single fund gets the block's stated net amount, so the block's other figures are not needed.
+        block = {} if block_net and len(funds) == 1 else document.get("block", {})
         deriver = AmountDeriver(terms, covering, read_factor(document), flags, evidence.minor_unit, block)
-        doubt = deriver.check_block_gross(funds) if open_funds and is_sound else ""
-        untaxed = [number for number, fund in enumerate(funds) if "net" not in fund and not states_tax(fund)]
+        gross_doubt = deriver.check_block_gross(funds) if open_funds and is_sound else ""
+        untaxed = _list_untaxed(open_funds)
         derivers = [self._for_fund(deriver, document, fund) for fund in funds]
-        for number, fund in enumerate(funds):
-            if doubt and "net" not in fund and "gross" not in fund:
-                problems.append(_require_net(number, doubt))
-            is_covered = whole and "net" not in fund  # by the block's stated net amount
-            if (
-                (cause := self._complete_fund(fund, document, derivers[number]))
-                and is_sound
-                and not is_covered
-            ):
-                problems.append(_require_net(number, cause))
-        if covering.rules.consumption_tax.level is Level.ACCOUNT and is_sound and not problems:
-            codes = [find_fund_code(self._directory, document, fund.get("account")) for fund in funds]
-            for group in group_parts(Level.ACCOUNT, codes, untaxed):
-                derivers[group[0]].tax_together([funds[number] for number in group])
-        if whole and is_sound and not problems:
-            problems += check_block_net_scale(document, whole)
-        if whole and open_funds and is_sound and not problems:
-            problems += apply_block_net(document, whole, open_funds, derivers[0].covering)
-        return problems
+        doubts = self._complete_funds(document, derivers, gross_doubt, has_block_net=bool(block_net))
+
+        # The doubts would only repeat the earlier problem.
+        if not is_sound:
+            return problems
+        problems += starmap(_require_net, doubts)
+        # The remaining steps add funds up, so each fund must be right.
+        if problems:
+            return problems
+        if covering.rules.consumption_tax.level is Level.ACCOUNT:
+            self._tax_by_account(document, derivers, untaxed)
+        if block_net:
+            return _reconcile_block_net(document, block_net, list(open_funds.values()), derivers)
+        return []
+
+    def _complete_funds(
+        self, document: Tree, derivers: Sequence[AmountDeriver], gross_doubt: str, *, has_block_net: bool
+    ) -> list[tuple[int, str]]:
+        """Complete every fund; return the number of each whose net amount is in doubt, with the cause.
+
+        gross_doubt: the cause if the funds' quantities and prices miss the block's gross amount.
+        """
+        doubts = list[tuple[int, str]]()
+        for number, fund in enumerate(document.get("funds", ())):
+            lacks_net = "net" not in fund
+            # A fund without either amount has only quantity x price, which the block contradicts.
+            if gross_doubt and lacks_net and "gross" not in fund:
+                doubts.append((number, gross_doubt))
+            cause = self._complete_fund(fund, document, derivers[number])
+            # The block's stated net amount will replace or check the derived one.
+            is_covered = has_block_net and lacks_net
+            if cause and not is_covered:
+                doubts.append((number, cause))
+        return doubts
+
+    def _tax_by_account(self, document: Tree, derivers: Sequence[AmountDeriver], untaxed: list[int]) -> None:
+        """Round the derived tax once for all parts of a fund. untaxed: the numbers of the parts to tax."""
+        funds = document.get("funds", ())
+        codes = [find_fund_code(self._directory, document, fund.get("account")) for fund in funds]
+        for group in group_parts(Level.ACCOUNT, codes, untaxed):
+            derivers[group[0]].tax_together([funds[number] for number in group])
 
     def _for_fund(self, deriver: AmountDeriver, document: Tree, fund: Tree) -> AmountDeriver:
         own = narrow_to_fund(deriver.covering, self._directory, document, fund.get("account"))
@@ -232,6 +264,23 @@ class DefaultsFiller:
                 yield _problem(
                     place, path, "there is no calendar to derive a date from this code: send the date"
                 )
+
+
+def _list_untaxed(funds: Mapping[int, Tree]) -> list[int]:
+    """List the numbers of the funds that state no tax."""
+    return [number for number, fund in funds.items() if not states_tax(fund)]
+
+
+def _reconcile_block_net(
+    document: Tree, block_net: Tree, open_funds: Sequence[Tree], derivers: Sequence[AmountDeriver]
+) -> list[Problem]:
+    """Check a block's stated net amount, and apply it to the funds that were sent without their own."""
+    # An amount in the wrong unit must not be explained as commission.
+    if problems := check_block_net_scale(document, block_net):
+        return list(problems)
+    if not open_funds:
+        return []
+    return list(apply_block_net(document, block_net, open_funds, derivers[0].covering))
 
 
 def _require_net(number: int, cause: str) -> Problem:

@@ -32,28 +32,46 @@ def add_accrued(
     terms = document["terms"]
     flat, stated = flags.find(Flag.NO_INTEREST_ADDED), fund.get("accrued", {}).get("amount")
     ex_coupon = flags.find(Flag.EX_COUPON) or ("ex-coupon" if EX_COUPON in terms else "")
+    # The sender's own figure is never replaced.
     if stated is not None:
-        flag = (flat or (ex_coupon if stated > 0 else "")) if stated else ""
-        return flag and CodedText("derive_against_flag", flag=flag)
-    day = terms.get("settlement_date")
-    if (
-        flat
-        or ("bond" not in terms and "per_piece" not in terms)
-        or not isinstance(day, date)
-        or day == date.max
-    ):
+        return _check_stated_interest(stated, flat, ex_coupon)
+    # Only a bond accrues interest, and none is added to a bond that trades flat.
+    is_bond = "bond" in terms or "per_piece" in terms
+    if flat or not is_bond:
         return ""
+    # A missing or invalid date is reported by itself; date.max stands in after a bad trade date.
+    day = terms.get("settlement_date")
+    if not isinstance(day, date) or day == date.max:
+        return ""
+    # The calculation needs a coupon and a face amount. Without them, only a bond without interest passes.
     if coupon is None or "per_piece" in terms:
-        return CodedText("derive_no_coupon") if ex_coupon or _bears_interest(terms, flags) else ""
+        may_have_interest = ex_coupon or _bears_interest(terms, flags)
+        return CodedText("derive_no_coupon") if may_have_interest else ""
+
     accrual = accrual_on(coupon, day, calendars)
     if isinstance(accrual, Problem):
         return accrual.text
     if cause := _find_contradiction(accrual, terms, flags, ex_coupon):
         return cause
+    # An invalid quantity or currency is reported by itself.
     face, currency = fund.get("quantity"), fund.get("price", {}).get("currency")
     if isinstance(face, Decimal) and currency in MINOR_UNITS and face.adjusted() < DIGITS_MAX:
         amount = accrual.amount(EXACT.multiply(face, read_factor(document)), MINOR_UNITS[currency])
         fund["accrued"] = {"amount": amount, "currency": currency}
+    return ""
+
+
+def _check_stated_interest(amount: Decimal, flat: str, ex_coupon: str) -> str:
+    """Return the cause if stated interest contradicts a flag. flat, ex_coupon: as stated; else empty."""
+    # Zero leaves the net amount the same under any flag.
+    if not amount:
+        return ""
+    # The message both states interest and says that none is added.
+    if flat:
+        return CodedText("derive_against_flag", flag=flat)
+    # Ex coupon, the seller owes the interest, so a positive amount may have lost its sign.
+    if amount > 0 and ex_coupon:
+        return CodedText("derive_against_flag", flag=ex_coupon)
     return ""
 
 
