@@ -43,6 +43,7 @@ Faults:
     seal, integrity                         integrity checks after a clean shutdown and after a crash
     sqlite_log, sqlite_pages, sqlite_rows   reading a possibly damaged file without SQLite
     destroyed_rows                          which rows were destroyed on purpose rather than lost
+    due_marks, job_times                    work that awaits its turn; the writer's longest job
     internal_errors, set_aside              alarms for bugs; failed work that waits for a retry
     alarms, disk_space                      alarms for operators; handling of a full disk
 

@@ -24,6 +24,8 @@ Checks that can hold an instruction:
     late_releases                         the firm may have instructed by hand
 
 Sending:
+    due_work                              does the work of one cause in bounded portions, firm by firm
+    ssi_changes                           the instructions that a change of SSIs concerns
     due_messages                          the messages that have no dispatch record yet
     dispatch, dispatch_record,            decide to send or hold, record it on the ledger, and queue the
     dispatch_reader                       message from there
