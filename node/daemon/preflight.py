@@ -59,11 +59,13 @@ from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, se
 from node.daemon.profile_checks import describe_needs
 from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
+from node.daemon.trial_checks import describe_trial
 from node.onboarding.new_client.guessed_codes import (
     describe_guessed_codes,
     describe_guessed_taxes,
     describe_old_drafts,
 )
+from node.operations.monitoring.calendar_alarms import check_calendars
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
 from node.pipeline.clients.canonical_client import build_client
@@ -73,6 +75,7 @@ from node.pipeline.clients.settings_files import paths_named_in
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.publishing.block_builder import BlockKey
+from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
 from node.web.api.service import http_settings
 from node.web.users.checks import find_page_problems, find_unserved_users
@@ -121,6 +124,8 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     except (StoreError, NetworkError) as error:
         return [*checks, _error("data", error)]
     checks += _check_markets(network_state.now)
+    ending = check_calendars(network_state.now, business_date(network))
+    checks += [_warning("calendars", text) for text in ending.values()]
     checks += _catch_os_error("keys", _keys(settings, network_state))
     checks += await _ledger(settings, network)
     checks += _catch_os_error("clients", _clients(settings, network_state))
@@ -130,6 +135,8 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     checks += [_warning("custodians", one) for one in _check_custodians(settings, network_state)]
     for is_warning, text in describe_needs(settings, network_state):
         checks.append(_warning("profiles", text) if is_warning else _ok("profiles", text))
+    for is_warning, text in describe_trial(settings, network):
+        checks.append((_warning if is_warning else _ok)("recent work", text))
     checks += _catch_os_error("page", _page(settings, network_state))
     checks += _ports(settings)
     checks += _catch_os_error("data", _disk(settings))

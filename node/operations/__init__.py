@@ -12,4 +12,5 @@ proofs       proofs for outsiders that an entry is on the ledger
 recovery     restores a lost store, and rebuilds a lost stream
 backup       encrypted backups, restores from them, and archive files of old days
 firm_move    moves a firm between two nodes of one provider
+upgrade      tries a release on recent work, and goes back to the previous one
 """

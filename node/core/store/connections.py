@@ -112,6 +112,14 @@ def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> StoreConnec
         return connection
 
 
+def connect_in_memory() -> StoreConnection:
+    """Open an empty database for a store's tables, which leaves no trace on disk."""
+    connection = sqlite3.connect(":memory:", isolation_level=None, factory=StoreConnection)
+    connection.execute("PRAGMA temp_store = MEMORY")
+    define_expand(connection)
+    return connection
+
+
 def connect_immutable(path: Path) -> sqlite3.Connection:
     """Open an immutable SQLite file without locks, so on any file system. Raises sqlite3.Error."""
     uri = f"{path.absolute().as_uri()}?mode=ro&immutable=1"

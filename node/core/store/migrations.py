@@ -469,10 +469,8 @@ def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
         connection.execute("BEGIN IMMEDIATE")
         try:
             connection.set_authorizer(_keep_transaction)
-            for step in _steps(version):
-                step.change(connection)
+            apply_steps(connection, version)
             connection.set_authorizer(None)
-            connection.execute(f"PRAGMA user_version = {SCHEMA_VERSION}")
             connection.execute("COMMIT")
         finally:
             connection.set_authorizer(None)
@@ -481,6 +479,13 @@ def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
             connection.execute("PRAGMA foreign_keys = ON")
             connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
     log.info("store_migration_finished", version=SCHEMA_VERSION, seconds=round(time.monotonic() - began, 1))
+
+
+def apply_steps(connection: sqlite3.Connection, version: int) -> None:
+    """Change the tables of schema `version` into this release's, within the caller's transaction."""
+    for step in _steps(version):
+        step.change(connection)
+    connection.execute(f"PRAGMA user_version = {SCHEMA_VERSION}")
 
 
 def _steps(version: int) -> tuple[Migration, ...]:

@@ -51,6 +51,7 @@ PACKAGES = {
         "recovery",
         "backup",
         "firm_move",
+        "upgrade",
     ),
     "web": ("trade_actions", "uploads", "users", "action_handlers", "audit_trail", "api", "page"),
     "daemon": (),

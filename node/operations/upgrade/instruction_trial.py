@@ -1,0 +1,90 @@
+"""Pass sent instructions through the node's checks and writers again, and count those that it would hold."""
+
+import sqlite3
+from collections.abc import Mapping, Sequence
+
+from typing_extensions import override
+
+from canonical.release.finding import LATE_RELEASE, OWN_REQUEST, Finding
+from canonical.result import OUTCOME, Result
+from canonical.settlement.instruction import SettlementInstruction
+from node.consortium.network_state.state import NetworkState
+from node.core.store import instruction_table
+from node.operations.upgrade.trial_report import Change, TrialReport
+from node.pipeline.clients.client import Client
+from node.pipeline.contracts.records import MatchStateCache
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.settlement.checks import InstructionChecks
+from node.pipeline.settlement.contradictions import OUTDATED_SSI
+from node.pipeline.settlement.dispatch import InstructionDispatcher
+from node.pipeline.settlement.facts import FactLoader
+from node.pipeline.settlement.fund_status import describe_finding
+from node.pipeline.settlement.holds import InstructionHold, find_hold, get_need
+from node.pipeline.settlement.records import find_instruction
+
+
+class InstructionTrial:
+    """Tries the instructions in an extract of the store. Nothing reads the extract's outbox."""
+
+    def __init__(
+        self,
+        connection: sqlite3.Connection,
+        state: NetworkState,
+        sp: str,
+        clients: Mapping[str, Client],
+        report: TrialReport,
+    ) -> None:
+        self._connection, self._report = connection, report
+        self._deliveries = deliveries = DeliveryRouter(sp, clients, state.id.hex(), state)
+        deliveries.set_record_source(MatchStateCache().get)
+        facts = FactLoader(state, deliveries)
+        checks = _LastingChecks(state, deliveries, facts)
+        self._dispatcher = InstructionDispatcher(state, deliveries, facts, checks)
+
+    def try_instruction(self, reference: str) -> None:
+        """Decide an instruction again, with the result for which it was sent."""
+        connection = self._connection
+        record = find_instruction(connection, reference)
+        text = instruction_table.latest_result(connection, reference)
+        if record is None or text is None:
+            return
+        # A removed custodian gets no more instructions, and `check` reports funds without one by itself.
+        if not (custodians := self._deliveries.find_recipients(connection, record.instruction)):
+            return
+        result, client = OUTCOME.validate_json(text), custodians[0].name
+        assert isinstance(result, Result), "as asked for"
+        self._dispatcher.send(connection, result, record.instruction)
+        self._report.instructions[client] += 1
+        if (hold := find_hold(connection, reference)) is not None:
+            cause, reason = _describe_hold(hold)
+            self._report.add(client, Change.HELD, cause, f"trade {record.trade}: {reason}")
+
+
+class _LastingChecks(InstructionChecks):
+    """The node's checks, without the findings that only say what has happened since an instruction left."""
+
+    @override
+    def run(
+        self,
+        connection: sqlite3.Connection,
+        result: Result,
+        instruction: SettlementInstruction,
+        custodians: Sequence[Client],
+    ) -> tuple[Finding, ...]:
+        findings = super().run(connection, result, instruction, custodians)
+        return tuple(finding for finding in findings if not _is_of_later_event(finding))
+
+
+def _is_of_later_event(finding: Finding) -> bool:
+    """Return whether a finding follows from a further trade, a request, a new SSI, a recovery or the date."""
+    return finding.is_of_position or finding.code in (OWN_REQUEST, OUTDATED_SSI, "quarantine", LATE_RELEASE)
+
+
+def _describe_hold(hold: InstructionHold) -> tuple[str, str]:
+    """Return a name for a hold's cause, and its reason with the remedy."""
+    if not hold.findings:
+        text = ": ".join((hold.reason.value, *hold.details)).replace("_", " ")
+        return text, text
+    finding = hold.findings[0]
+    (reason, _), (remedy, _) = describe_finding(finding)
+    return get_need(finding) or finding.text_code, f"{reason.rstrip('.')}. {remedy}"
