@@ -52,14 +52,14 @@ class ArchivedDay:
     upto: dict[str, int]
 
 
-def read_store(path: Path) -> sqlite3.Connection:
+def read_store(path: Path, oldest: int | None = None) -> sqlite3.Connection:
     """Open the store read-only, with archived days included, whether or not the node runs.
 
     Raises StoreError if there is no store. A query that needs an unreadable day's file raises
     sqlite3.OperationalError; `node.core.store.connections.find_udf_error` returns the ArchivedDayError behind
-    it.
+    it. oldest: as in `connect_for_reading`.
     """
-    connection = connect_for_reading(path)
+    connection = connect_for_reading(path, oldest)
     days = ArchivedDayReader(connection)
     connection.beside = days.close
     connection.create_function("in_sealed_day", 3, days.content_for_sql)

@@ -143,7 +143,7 @@ def close_store(connection: sqlite3.Connection, path: Path, progress: ProgressCa
             if busy or (wal_path(path).exists() and wal_path(path).stat().st_size):
                 log.warning("store_closed_without_seal", reason="another program holds it open")
             else:
-                write_seal(path, SCHEMA_VERSION, progress)
+                write_seal(path, connection.execute("PRAGMA user_version").fetchone()[0], progress)
             connection.execute("ROLLBACK")
     except (OSError, sqlite3.Error) as error:
         log.warning("store_closed_without_seal", reason=str(error))

@@ -414,6 +414,7 @@ def _add_journal(connection: sqlite3.Connection) -> None:
     """Each firm's own messages are indexed by deal, so that stored trades are checked against them too."""
     from node.core.store.journal_rows import fill_journal  # noqa: PLC0415 - most commands need no matching
 
+    connection.execute("DROP VIEW IF EXISTS journal")  # left by node.core.store.reversal
     connection.execute(
         "CREATE TABLE journal (deal TEXT NOT NULL, position INTEGER NOT NULL, traits INTEGER NOT NULL,"
         " doubted INTEGER NOT NULL, due TEXT NOT NULL, watchers TEXT NOT NULL, entry TEXT NOT NULL,"

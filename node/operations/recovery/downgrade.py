@@ -4,6 +4,7 @@
 """
 
 import sqlite3
+from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Final
@@ -20,6 +21,7 @@ from node.core.store.file import as_store_error
 from node.core.store.history import iter_bundles
 from node.core.store.lifetimes import TABLES, list_tables
 from node.core.store.migrations import FIRST_VERSION
+from node.core.store.reversal import PREVIOUS_RELEASE, PREVIOUS_VERSION
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import WriteLock
@@ -35,6 +37,7 @@ ADDED: Final = {name: table.added_columns for name, table in TABLES.items() if t
 NETWORK: Final = "network"
 """The one setting that `yakujo restore` keeps."""
 NEW_FILE: Final = f"{STORE_FILE}.downgraded"
+TO_PREVIOUS: Final = f"To go back to {PREVIOUS_RELEASE}, name the folder of that release with --to"
 
 
 # The first release publishes 'ordered' messages again that it cannot read on the ledger, also rejected ones.
@@ -64,8 +67,9 @@ def downgrade(data_folder: Path) -> Path:
     """
     with lock_data_folder(data_folder), WriteLock(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
-        with closing(read_store(store)) as reading:  # also checks that it is intact and current
-            _check_supported(reading)
+        with closing(read_store(store, PREVIOUS_VERSION)) as reading:
+            if reason := next(_iter_unsupported(reading), None):
+                raise StoreError(f"{reason}. {TO_PREVIOUS}")
         new.unlink(missing_ok=True)
         try:
             _write(new, store)
@@ -81,50 +85,37 @@ def downgrade(data_folder: Path) -> Path:
         return aside
 
 
-def _check_supported(reading: sqlite3.Connection) -> None:
-    """Raise StoreError if the store has anything that some earlier release would lose or reject."""
+def _iter_unsupported(reading: sqlite3.Connection) -> Iterator[str]:
+    """Describe all in the store that some earlier release would lose or reject."""
     if reading.execute(_TAKEOVER_ENABLED).fetchone():
-        raise StoreError(
-            "the members have enabled takeover, which releases before 0.4.0 do not support:"
-            " stay on this release"
-        )
+        yield "the members have enabled takeover, which releases before 0.4.0 do not support"
     if reading.execute(_RELATIONSHIP_ENDED).fetchone():
-        raise StoreError(
-            "a firm has ended a relationship, which releases before 0.5.0 do not support:"
-            " stay on this release"
-        )
+        yield "a firm has ended a relationship, which releases before 0.5.0 do not support"
     if reading.execute(_NODE_ADDED).fetchone():
-        raise StoreError(
-            "a member has added a node, which releases before 0.7.0 do not support: stay on this release"
-        )
+        yield "a member has added a node, which releases before 0.7.0 do not support"
     if reading.execute(_MANDATES_USED).fetchone():
-        raise StoreError("a firm has given a mandate or declined rules, which needs this release: stay on it")
+        yield "a firm has given a mandate or declined rules, which releases before 0.8.0 do not support"
     if reading.execute(_RULES_BACKDATED).fetchone():
-        raise StoreError(
-            "a firm has signed backdated rules, which an earlier release would reject: stay on this release"
-        )
+        yield "a firm has signed backdated rules, which releases before 0.7.0 would reject"
     if list_institutions(reading):
-        raise StoreError(
+        yield (
             "messages wait for unknown codes, and an earlier release would lose them: run the node "
             "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
         )
     if any(one.code == CONFLICT for _, _, hold, _ in list_bases(reading) for one in hold.findings):
-        raise StoreError(
+        yield (
             "a trade is held because it contradicts a firm's own message, and an earlier release would send"
             " its instructions: run the node until the firm has answered it in its work queue"
         )
     if read_guests_revision(reading) >= 0:
-        raise StoreError("a firm has guests, which releases before 0.6.0 do not serve: stay on this release")
+        yield "a firm has guests, which releases before 0.6.0 do not serve"
     if reading.execute(_FUNDS_MANAGED).fetchone():
-        raise StoreError(
-            "a client manages funds on the page: an earlier release would lack their SSIs,"
-            " so stay on this release"
-        )
+        yield "a client manages funds on the page, and releases before 0.5.0 would lack their SSIs"
 
 
 def _write(new: Path, store: Path) -> None:
     """Copy the tables in the first release's schema, including the content of archived days."""
-    with closing(read_store(store)) as reading:
+    with closing(read_store(store, PREVIOUS_VERSION)) as reading:
         new.touch(mode=0o600)
         with closing(connect(new, "rwc")) as connection:
             for table in KEPT:

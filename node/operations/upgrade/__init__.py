@@ -6,4 +6,7 @@ trial_report         the counts and causes that a trial finds
 message_trial        reads stored messages again
 instruction_trial    checks and writes sent instructions again
 trial                runs both for `yakujo check`
+rollback_limits      finds what the previous release would skip, lose, misread or send
+previous_check       has the previous release check the node's settings
+rollback             converts the store in place for `yakujo node downgrade --to`
 """

@@ -31,10 +31,11 @@ _RECORDS: Final = "SELECT source, fate, echo FROM submission WHERE raw = ?"
 _POSITION: Final = "SELECT MIN(position) FROM submission JOIN said USING (source) WHERE raw = ?"
 _PARTS: Final = """SELECT COUNT(*) FROM submission
     WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ? AND client = ?"""
-_FROM_HISTORY: Final = frozenset(
-    ("reference", "replaces", "cancels", "answers", "about", "links", "parts", "remarks", "as_stated")
+_FROM_HISTORY: Final = (
+    *("reference", "replaces", "cancels", "answers", "about", "links", "parts", "refused_accounts"),
+    *("place", "remarks", "as_stated"),
 )
-"""The fields that intake rewrites from earlier messages, or that carry its own notes."""
+"""The fields that intake rewrites from earlier messages or SSIs, or that carry its own notes."""
 _FUND_LISTS: Final = ("allocations", "funds")
 
 
@@ -114,7 +115,8 @@ class MessageTrial:
                 return None
             parts = sorted((part.decoded for part in gathered), key=lambda part: not is_head(rule, part))
         elif not client.is_part(item.name, item.decoded):
-            partners = self._parser.partners(client.institution)
+            is_response = mapping.looks_up or mapping.looks_up_own
+            partners = self._parser.partners(client.institution) if is_response else ()
             found = find_counterparty(self._connection, client.institution, mapping, item.decoded, partners)
             if found is None:
                 return None

@@ -31,8 +31,8 @@ _INSTRUCTIONS: Final = """
     WHERE instruction.rowid > (SELECT MAX(rowid) FROM instruction) - ? AND queued >= ?
     AND +standing IN ('instructed', 'settled') AND latest = position ORDER BY instruction.rowid DESC"""
 _POSITIONS_OF_ARRIVAL: Final = "SELECT position FROM submission CROSS JOIN said USING (source) WHERE raw = ?"
-_POSITIONS_OF_TRADE: Final = """SELECT position FROM outcome
-    WHERE trade IN (?1, (SELECT json_extract(value, '$.other') FROM state WHERE key = 'half/' || ?1))"""
+_POSITIONS_OF_TRADE: Final = "SELECT position FROM outcome WHERE trade = ?"
+_SIDES: Final = "SELECT ?1 UNION SELECT json_extract(value, '$.other') FROM state WHERE key = 'half/' || ?1"
 # One reminder has results for many unrelated trades.
 _OUTCOMES: Final = """SELECT trade, outcome FROM outcome
     WHERE position = ? AND json_extract(outcome, '$.deadline') IS NULL"""
@@ -119,9 +119,10 @@ class _HistoryCollector:
             positions.add(position)
             for trade, text in fetch_all(self._connection, _OUTCOMES, position):
                 self._bytes_read += len(text)
-                if trade is not None and trade not in trades:
-                    trades.add(trade)
-                    pending += self._list_positions(_POSITIONS_OF_TRADE, trade)
+                for (side,) in fetch_all(self._connection, _SIDES, trade) if trade not in trades else ():
+                    if side is not None:
+                        trades.add(side)
+                        pending += self._list_positions(_POSITIONS_OF_TRADE, side)
                 cited = set(_CITED_SOURCE.findall(text)) - sources
                 sources |= cited
                 query = "SELECT position FROM json_each(?) CROSS JOIN said WHERE source = value"

@@ -32,8 +32,8 @@ _SAMPLED: Final = {
         WHERE {_POSITIONS} AND fault IS NULL AND key = 'reference')""",  # noqa: S608 - constants
     "journal": f"deal IN (SELECT deal FROM journal WHERE {_POSITIONS})",  # noqa: S608 - constants
     "state": """rowid IN (
-        SELECT state.rowid FROM json_each(:trades) AS trade CROSS JOIN json_each('["half/", "change/"]') AS kind
-        CROSS JOIN state
+        SELECT state.rowid FROM json_each(:trades) AS trade
+        CROSS JOIN json_each('["half/", "change/"]') AS kind CROSS JOIN state
         ON state.key >= kind.value || trade.value AND state.key < kind.value || trade.value || '0')""",
     "instruction": f"institution IN (SELECT institution FROM instructing) AND {_TRADES}",  # noqa: S608 - constants
     "clearance": _TRADES,
