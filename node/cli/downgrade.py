@@ -17,6 +17,7 @@ from node.operations.recovery.downgrade import TO_PREVIOUS
 from node.operations.recovery.downgrade import downgrade as downgraded
 from node.operations.upgrade.previous_check import list_settings_errors
 from node.operations.upgrade.rollback import roll_back
+from node.trials.demo.errors import DemoError
 from node.trials.demo.program import YakujoProgram, current_program, find_program
 
 
@@ -45,7 +46,10 @@ def downgrade(
     """
     settings = load_owner_settings(folder)
     if to is not None:
-        _convert_for_previous(settings, find_program(to), confirm or ())
+        try:
+            _convert_for_previous(settings, find_program(to), confirm or ())
+        except (DemoError, OSError) as error:
+            raise SettingsError(f"cannot go back to the release in {to}: {error}") from error
     elif confirm:
         raise SettingsError(f"--confirm needs --to. {TO_PREVIOUS}")
     else:

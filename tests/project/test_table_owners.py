@@ -29,6 +29,8 @@ WRITE_ANY_TABLE = {
     "node/core/store/migrations.py": "upgrades the tables of an earlier release",
     "node/core/store/position_migration.py": "the same",
     "node/core/store/answer_migration.py": "the same",
+    "node/core/store/reversal.py": "gives the previous release its tables back",
+    "node/operations/upgrade/store_extract.py": "copies a sample of each table into its own database",
     "node/operations/recovery/salvage.py": "copies what is left of a damaged store into a new one",
     "node/trials/bench/store_filler.py": "fills a benchmark's scratch store with copies of rows",
 }
@@ -69,6 +71,8 @@ READERS = {
     "node/pipeline/trade_view/trade_ids.py": "the parties of a cancelled trade",
     "node/pipeline/trade_view/store_snapshot.py": "follows the outcomes row by row",
     "node/reporting/stats/store_extract.py": "copies some trades' rows for the reports",
+    "node/operations/upgrade/recent_work.py": "chooses a sample in the tables of any release",
+    "node/operations/upgrade/message_trial.py": "finds an arrival's ledger position in that sample",
 }
 """The modules that may query the guarded tables, beside those that write any table."""
 

@@ -414,12 +414,11 @@ def _list_columns(connection: sqlite3.Connection, table: str) -> list[str]:
 
 def _copy_definition(connection: sqlite3.Connection, table: str, copy: str) -> None:
     """Create an empty temporary table like one of the store's, with its indexes."""
-    query = (
-        "SELECT type, name, sql FROM main.sqlite_master WHERE tbl_name = ? AND sql NOT NULL ORDER BY 1 DESC"
-    )
+    query = """SELECT type, name, sql FROM main.sqlite_master
+        WHERE tbl_name = ? AND sql NOT NULL AND type IN ('table', 'index') ORDER BY 1 DESC"""
     for kind, name, sql in run_live(connection, query, table):
         body = sql[sql.index("(") :].replace(" REFERENCES raw (id)", "")
         if kind == "table":
             run_live(connection, f"CREATE TEMP TABLE {copy} {body}")
-        elif kind == "index":
+        else:
             run_live(connection, f"CREATE INDEX temp.{copy.removesuffix(table)}{name} ON {copy} {body}")

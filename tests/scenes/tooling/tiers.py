@@ -71,6 +71,7 @@ RELEASE_PARTS = {
         "whole/test_joining.py",
         "whole/test_planted_bugs.py",
         "whole/test_rebuild.py",
+        "whole/test_rolling_upgrade.py",
         "whole/test_standby_hosts.py",
         "whole/test_stopped_by_a_member.py",
     ),

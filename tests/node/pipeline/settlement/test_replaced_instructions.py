@@ -20,6 +20,7 @@ from adapters.messages import TEXTS
 from canonical.settlement import cancellation_reasons
 from canonical.settlement.answer import Stage
 from node.core.store.store import STORE_FILE
+from node.operations.upgrade.rollback_limits import list_unguarded
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.decisions import confirm_cancellation
 from node.pipeline.settlement.records import find_instruction
@@ -206,3 +207,12 @@ async def test_an_incomplete_instruction_ends_and_returns_with_its_fund(tmp_path
         for steps, fund in ((AGREED, "A"), (MOVED[:1], "A"), (MOVED[1:], "B"), (returned, "A")):
             await manager.play(*steps)
             assert [one.account for one in settled(manager.node) if one.is_stuck or one.lacks] == [fund]
+
+
+@pytest.mark.parametrize("is_replaced", [True, False])
+async def test_going_back_needs_a_confirmation_while_a_correction_waits_for_successors(manager, is_replaced):
+    if is_replaced:
+        await manager.receive(0, "IPRC//CAND", "//CANZ")
+    await manager.play(*CORRECTED)
+    with closing(manager.node.reading()) as connection:
+        assert list(list_unguarded(connection)) == manager.references[:1] * is_replaced
