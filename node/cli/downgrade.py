@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Annotated
@@ -10,10 +11,12 @@ import typer
 
 from node.cli.options import HERE, Folder, load_owner_settings, make_console
 from node.consortium.network.loader import load_network
+from node.consortium.network_state.replay import load_network_state
 from node.consortium.setup.settings import EmbeddedLedger, NodeSettings, SettingsError
 from node.core.base.exit_codes import FOUND
-from node.core.store.reversal import PREVIOUS_RELEASE
-from node.operations.recovery.downgrade import TO_PREVIOUS
+from node.core.store.reversal import PREVIOUS_RELEASE, PREVIOUS_VERSION
+from node.core.store.store import STORE_FILE, StoreError, read_store
+from node.operations.recovery.downgrade import TO_PREVIOUS, find_shared_firm
 from node.operations.recovery.downgrade import downgrade as downgraded
 from node.operations.upgrade.previous_check import list_settings_errors
 from node.operations.upgrade.rollback import roll_back
@@ -74,13 +77,16 @@ def _run_check(program: YakujoProgram, folder: Path) -> str:
 
 
 def _convert_for_any(settings: NodeSettings) -> None:
-    ledger = settings.ledger
+    ledger, network = settings.ledger, load_network(settings.network_file)
     is_clustered = isinstance(ledger, EmbeddedLedger) and ledger.routes
-    if is_clustered and load_network(settings.network_file).lone_founder:
+    if is_clustered and network.lone_founder:
         raise SettingsError(
             "this network has begun to grow from one member, which some earlier releases do not support."
             f" {TO_PREVIOUS}"
         )
+    with closing(read_store(settings.data_folder / STORE_FILE, PREVIOUS_VERSION)) as store:
+        if obstacle := find_shared_firm(store, load_network_state(store, network).now, settings.sp):
+            raise StoreError(obstacle)
     aside = downgraded(settings.data_folder)
     make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)
     make_console().print("Next: `yakujo restore` and `yakujo run` of the earlier release.")

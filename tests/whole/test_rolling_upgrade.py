@@ -206,6 +206,8 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
 
         upgrade("sp1")
         upgrade("sp3")
+        level(network, *SERVED)
+        traffic.trade_with_guest()  # its answers are packed
         traffic.expect(HELD)
         traffic.answer_instructions()
         for lei, sp in firms.at.items():
@@ -215,6 +217,9 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
             assert firms.rows(sp, "SELECT 1 FROM set_aside UNION ALL SELECT 1 FROM hold") == []
         level(network, *SERVED)
         done("ledger", "audit", folder)
+        network.daemons["sp3"].end()
+        for options in ((), ("--to", earlier)):
+            assert "answers are packed on the ledger" in refuse(tmp_path / "sp3", *options)
         print(
             f"trades: {len(traffic.with_manager)} with the manager, {len(traffic.with_guest)} with the guest"
         )

@@ -11,6 +11,7 @@ from typing import Final
 
 from adapters.durable_files import sync_folder
 from canonical.release.finding import CONFLICT
+from node.consortium.network.network_file import Network
 from node.consortium.network_state.guests import read_guests_revision
 from node.consortium.setup.data_folder import lock_data_folder
 from node.core.store.archived_days import NUMBERS, ArchivedDayReader
@@ -27,6 +28,8 @@ from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import WriteLock
 from node.operations.recovery.restore import move_store_aside
 from node.pipeline.history.waiting_messages import list_institutions
+from node.pipeline.publishing.answer_pack import has_packs
+from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.unconfirmed_blocks import FIRST
 from node.pipeline.settlement.holds import list_bases
 
@@ -68,6 +71,8 @@ def downgrade(data_folder: Path) -> Path:
     with lock_data_folder(data_folder), WriteLock(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         with closing(read_store(store, PREVIOUS_VERSION)) as reading:
+            if obstacle := find_ledger_obstacle(reading):
+                raise StoreError(obstacle)
             if reason := next(_iter_unsupported(reading), None):
                 raise StoreError(f"{reason}. {TO_PREVIOUS}")
         new.unlink(missing_ok=True)
@@ -83,6 +88,30 @@ def downgrade(data_folder: Path) -> Path:
         new.replace(store)
         sync_folder(data_folder)
         return aside
+
+
+def find_ledger_obstacle(reading: sqlite3.Connection) -> str | None:
+    """Describe what is new on the ledger, and so rules out every earlier release."""
+    if has_packs(reading):
+        return (
+            "custodians' answers are packed on the ledger, which releases before 0.9.0 would skip:"
+            " stay on this release"
+        )
+    return None
+
+
+def find_shared_firm(reading: sqlite3.Connection, network: Network, sp: str) -> str | None:
+    """Describe a firm whose answers another node may have packed since this one has stopped."""
+    # No node packs until all have announced that they can. A stopped node's announcement stands.
+    if list_lacking(reading, Capability.ANSWER_PACKS, (node.sp for node in network.nodes)):
+        return None
+    for firm in (network.by_lei[lei] for lei in sorted(network.served_by(sp))):
+        if others := sorted({delegation.sp for delegation in firm.delegations} - {sp}):
+            return (
+                f"all nodes run this release, so {others[0]} may have packed custodians' answers for"
+                f" {firm.name}, which releases before 0.9.0 would skip: stay on this release"
+            )
+    return None
 
 
 def _iter_unsupported(reading: sqlite3.Connection) -> Iterator[str]:

@@ -77,6 +77,8 @@ class _LastingChecks(InstructionChecks):
 
 def _is_of_later_event(finding: Finding) -> bool:
     """Return whether a finding follows from a further trade, a request, a new SSI, a recovery or the date."""
+    if finding.text_code == "release_guest_details":  # they differ from the guest's present SSI
+        return True
     return finding.is_of_position or finding.code in (OWN_REQUEST, OUTDATED_SSI, "quarantine", LATE_RELEASE)
 
 

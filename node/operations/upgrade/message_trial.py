@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from adapters.clock import SYSTEM_CLOCK, use_clock
 from adapters.mapping.multipart import is_head
-from canonical.message import Message
+from canonical.message import Cancellation, Message
 from canonical.submission import Submission
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, raw_table
@@ -33,7 +33,7 @@ _PARTS: Final = """SELECT COUNT(*) FROM submission
     WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ? AND client = ?"""
 _FROM_HISTORY: Final = (
     *("reference", "replaces", "cancels", "answers", "about", "links", "parts", "refused_accounts"),
-    *("place", "remarks", "as_stated"),
+    *("settlement", "remarks", "as_stated"),
 )
 """The fields that intake rewrites from earlier messages or SSIs, or that carry its own notes."""
 _FUND_LISTS: Final = ("allocations", "funds")
@@ -150,13 +150,29 @@ def _iter_differences(stored: Sequence[Message], read: Sequence[Message]) -> Ite
     """Yield each field that is read differently, with its stored and its new value."""
     if not read:
         yield "the message", "matched", "only recorded"
-    by_kind = {message.kind: message for message in stored}
+    # Intake builds a change from the trade's earlier messages too, so the ledger lacks its plain reading.
+    if any(message.replaces is not None or isinstance(message, Cancellation) for message in stored):
+        return
+    by_kind, derived = {message.kind: message for message in stored}, _list_derived(read)
     for message in read:
         if (before := by_kind.get(message.kind)) is not None:
-            yield from _compare_fields("", before.model_dump(), message.model_dump())
-        # Intake turns a message into an amendment or a consent, but never into a new trade of another kind.
-        elif all(hasattr(other, "terms") and other.replaces is None for other in stored):
+            yield from _compare_fields("", before.model_dump(), message.model_dump(exclude=derived))
+        # Intake may turn a response into a consent, but keeps the kind of a new trade.
+        elif all(hasattr(other, "terms") for other in stored):
             yield "the kind", stored[0].kind.value, message.kind.value
+
+
+def _list_derived(read: Sequence[Message]) -> dict[str, Any]:
+    """Name the fields that intake may derive from other messages, in the form of pydantic's `exclude`."""
+    # A block's totals grow as its funds come one by one, and so does its average price.
+    if any(hasattr(message, "funds") for message in read):
+        return {"block": True}
+    if any(hasattr(message, "allocations") for message in read):
+        return {"block": {"quantity", "gross"}}
+    if any(hasattr(message, "terms") for message in read):
+        return {}
+    # A response takes these from the message that it cites.
+    return {"broker": True, "investor": True, "account": True}
 
 
 def _compare_fields(path: str, before: Any, now: Any) -> Iterator[tuple[str, Any, Any]]:

@@ -12,6 +12,7 @@ from node.core.store import rejected_deliveries, swift_table
 from node.core.store.reversal import PREVIOUS_RELEASE
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.operations.recovery.downgrade import find_ledger_obstacle, find_shared_firm
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.table_answers import load_answers
 from node.pipeline.clients.table_client import TableClient
@@ -27,11 +28,18 @@ def iter_obstacles(
     connection: sqlite3.Connection, settings: NodeSettings, state: NetworkState
 ) -> Iterator[str]:
     """Describe all that rules out the previous release now, each with its remedy."""
+    if obstacle := find_ledger_obstacle(connection) or find_shared_firm(connection, state.now, settings.sp):
+        yield obstacle
     yield from _iter_lost_data(connection, settings)
     yield from _iter_ignored_answers(connection, settings, state)
 
 
 def _iter_lost_data(connection: sqlite3.Connection, settings: NodeSettings) -> Iterator[str]:
+    if fetch_all(connection, "SELECT 1 FROM setting WHERE name GLOB 'due/*' LIMIT 1"):
+        yield (
+            f"instructions are due to be checked or sent, which {PREVIOUS_RELEASE} would forget: run the"
+            " node until it has worked them off"
+        )
     rejecting = {reject.client for reject in rejected_deliveries.list_open(connection)}
     rejecting.update(name for (name,) in fetch_all(connection, declare(_UNREAD_REJECTS, "raw"), REJECTS))
     for name in sorted(rejecting.intersection(client.name for client in settings.clients)):

@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 import pytest
 from scenes.messages.table_links import MANAGER, table
-from scenes.nodes.network_setup import BROKER
+from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, founded
 from scenes.nodes.running_node import yakujo
 from scenes.nodes.scene import running
 from scenes.releases.released_nodes import RELEASED, unpacked
@@ -19,11 +19,13 @@ from adapters.origin_marks import REJECTS
 from node.consortium.network.loader import load_network
 from node.consortium.setup.node_folder import write_toml_data
 from node.consortium.setup.settings import load_settings
+from node.core.ledger.entry import CapabilitiesEntry
 from node.core.store.seal import read_seal
 from node.core.store.store import STORE_FILE, StoreError, close_store, open_store
-from node.operations.recovery.downgrade import downgrade
+from node.operations.recovery.downgrade import downgrade, find_shared_firm
 from node.operations.upgrade.rollback import roll_back
 from node.pipeline.clients.client import clear_mapping_cache
+from node.pipeline.publishing.capabilities import record_capabilities
 
 
 @pytest.fixture
@@ -81,6 +83,8 @@ def test_a_store_that_was_never_migrated_can_be_backed_up_and_downgraded(store: 
 
 
 OBSTACLES = {
+    "due work": ("INSERT INTO setting VALUES ('due/firm/plan/trade', '')", "instructions are due"),
+    "a pack": ("INSERT INTO setting VALUES ('first answer pack', '9')", "answers are packed on the ledger"),
     "an unread reject": (
         f"INSERT INTO raw VALUES (99, 'manager-fix', '9{REJECTS}1', 0, '', x'00', 'stored', NULL)",  # noqa: S608
         "client manager-fix has rejected messages",
@@ -106,7 +110,7 @@ def test_a_refusal_names_every_obstacle_and_changes_nothing(store: Path, name: s
 @pytest.mark.heavy
 def test_a_declared_block_account_is_an_obstacle(store: Path, tmp_path: Path):
     folder, sample = store.parents[1], tmp_path / "trades.csv"
-    sample.write_bytes(table("Account,Quantity", "F1,100"))
+    sample.write_bytes(table("Side,Account,Quantity", "Buy,F1,100"))
     upgrade(store)
     with patch("node.operations.rehearsal.rehearse.MARKETS_MAX", 0):  # saves the go-live cases
         yakujo("client", "add", "desk", folder, "--sample", sample, "--institution", MANAGER)
@@ -142,3 +146,16 @@ async def test_each_held_instruction_needs_its_confirmation(tmp_path: Path, step
         assert node.rows("SELECT instr(hold, 'conflict'), awaits_release FROM hold") == [(0, 1)] * 2
         await node.start()  # the operator stays on this release after all
         await firms.expect({1: "held"})
+
+
+@pytest.mark.parametrize(
+    ("sp", "upgraded", "is_refused"), [("sp2", "123", True), ("sp2", "23", False), ("sp1", "123", False)]
+)
+def test_a_firms_other_provider_may_pack_once_all_are_upgraded(tmp_path: Path, sp, upgraded, is_refused):
+    network = founded({"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}, "matching/8")
+    with closing(open_store(tmp_path / STORE_FILE)) as connection:
+        for number in upgraded:
+            record_capabilities(
+                connection, f"sp{number}", 1, CapabilitiesEntry(("answer-packs",)), has_run=True
+            )
+        assert ("sp3 may have packed" in str(find_shared_firm(connection, network, sp))) == is_refused
