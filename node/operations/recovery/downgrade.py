@@ -32,6 +32,7 @@ from node.pipeline.publishing.answer_pack import has_packs
 from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.unconfirmed_blocks import FIRST
 from node.pipeline.settlement.holds import list_bases
+from node.pipeline.settlement.instructing_range import load_instructing_range
 
 KEPT: Final = list_tables(lambda table: table.added_columns is not None)
 """The first release's tables. It has one unconfirmed block; `yakujo restore` resolves a second."""
@@ -106,6 +107,8 @@ def find_shared_firm(reading: sqlite3.Connection, network: Network, sp: str) -> 
     if list_lacking(reading, Capability.ANSWER_PACKS, (node.sp for node in network.nodes)):
         return None
     for firm in (network.by_lei[lei] for lei in sorted(network.served_by(sp))):
+        if load_instructing_range(reading, firm.lei) is None:  # it has no custodian that could answer
+            continue
         if others := sorted({delegation.sp for delegation in firm.delegations} - {sp}):
             return (
                 f"all nodes run this release, so {others[0]} may have packed custodians' answers for"

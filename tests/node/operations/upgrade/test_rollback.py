@@ -158,4 +158,6 @@ def test_a_firms_other_provider_may_pack_once_all_are_upgraded(tmp_path: Path, s
             record_capabilities(
                 connection, f"sp{number}", 1, CapabilitiesEntry(("answer-packs",)), has_run=True
             )
+        assert find_shared_firm(connection, network, sp) is None, "no firm instructs yet"
+        connection.executemany("INSERT INTO instructing VALUES (?, 0)", [(BROKER,), (INVESTOR,)])
         assert ("sp3 may have packed" in str(find_shared_firm(connection, network, sp))) == is_refused
