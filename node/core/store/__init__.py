@@ -7,6 +7,7 @@ Opening and writing:
     sqlite_version                          the oldest SQLite that runs the queries
     migrations                              upgrade an earlier store to the tables of schema.sql
     position_migration, answer_migration    those of instructions, and of custodians' answers
+    reversal                                undoes the migrations since the previous release
     lifetimes                               what each table and setting survives, and who writes it
 
 The writes and queries of each table, in the order of a message:
