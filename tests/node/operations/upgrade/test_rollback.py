@@ -86,7 +86,7 @@ OBSTACLES = {
     "due work": ("INSERT INTO setting VALUES ('due/firm/plan/trade', '')", "instructions are due"),
     "a pack": ("INSERT INTO setting VALUES ('first answer pack', '9')", "answers are packed on the ledger"),
     "an unread reject": (
-        f"INSERT INTO raw VALUES (99, 'manager-fix', '9{REJECTS}1', 0, '', x'00', 'stored', NULL)",  # noqa: S608
+        f"INSERT INTO raw VALUES (99, 'manager-fix', '9{REJECTS}1', 0, '', x'00', 'stored', NULL)",  # noqa: S608 - a constant
         "client manager-fix has rejected messages",
     ),
     "a failed delivery": (
