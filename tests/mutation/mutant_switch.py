@@ -1,4 +1,4 @@
-"""Compiles all mutants of a file into one source, in which an environment variable switches one on.
+"""Compiles all mutants of a file into one source, in which an environment variable switches them on.
 
 The source is the same with and without a mutant, so no digest or style check can tell them apart. Nothing is
 imported again for a mutant, and the processes that a test starts inherit the switch.
@@ -9,7 +9,7 @@ import os
 from collections import defaultdict
 from pathlib import Path
 
-ACTIVE = "MUTANT_NUMBER"
+ACTIVE = "MUTANT_NUMBERS"
 REACH_LOG = "MUTANT_REACH_LOG"
 # The determinism lint allows no new import statement in the matching, and nodes run it at their start.
 _CONDITION = "__builtins__['__import__']('mutant_switch').is_on('{}')"
@@ -19,7 +19,7 @@ _logged: set[tuple[str, str]] = set()
 def is_on(number: str) -> bool:
     """Return whether a mutant is active. In a run without any, log which test has reached it."""
     if active := os.environ.get(ACTIVE):
-        return active == number
+        return number in active.split()
     test = os.environ.get("PYTEST_CURRENT_TEST", "")
     if (number, test) not in _logged and REACH_LOG in os.environ:
         _logged.add((number, test))

@@ -1,33 +1,24 @@
-"""Tries mutants against tests, always taking the step that promises most catches for its time.
+"""Tries mutants against test files, always taking the file that promises most catches for its time.
 
-run_mutants.py starts this inside the copy. A step is either a test file's run without mutants, which shows
-the tests that pass and the mutants that each reaches; or a trial of one mutant against those tests.
+run_mutants.py starts this inside the copy. A file first runs without mutants, which shows the tests that pass
+and the mutants that each reaches. Most of those survive any one file, so they are switched on together, and
+are halved only for a test that fails. A catch always comes from a run with one mutant.
 """
 
 import gc
 import os
+import re
 import sys
 from collections import defaultdict
-from dataclasses import dataclass
+from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 
 import pytest
-from forked_tests import FAILED, PASSED, run_forked
-from mutant_records import ROOT, load_results, save_results
+from forked_tests import FAILED, PASSED, ForkResult, run_forked
+from mutant_records import ROOT, Mutant, load_results, save_results
 from mutant_switch import ACTIVE, REACH_LOG
 from nearest_tests import estimate_chance, estimate_seconds
-
-FORK_SECONDS = 0.3
-
-
-@dataclass
-class MutantTrial:
-    """A mutant, and the tests of one file that reach it, with their seconds."""
-
-    number: int
-    file: str
-    tests: dict[str, float]
 
 
 class TrialScheduler:
@@ -37,7 +28,6 @@ class TrialScheduler:
         self._results = results
         self._seconds = 60 * minutes
         self._mutants = load_results(results)
-        self._trials: list[MutantTrial] = []
         self._untried: dict[str, list[int]] = {file: [] for file in files}
         for number, mutant in enumerate(self._mutants):
             for file in set(files).difference(mutant.survived, mutant.missed_by):
@@ -51,72 +41,91 @@ class TrialScheduler:
         return True
 
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
-        """Take steps until none is left, or the processor time is used up."""
+        """Try files until none is left, or the processor time is used up."""
         while sum(os.times()[:4]) < self._seconds:
             file = max(self._untried, key=self._rate_file, default=None)
-            trial = max(self._trials, key=self._rate_trial, default=None)
-            file_rate = self._rate_file(file) if file else 0
-            if trial and self._rate_trial(trial) >= file_rate:
-                self._run_trial(session, trial)
-            elif file_rate:
-                self._run_unmutated(session, file)
-            else:
+            if file is None or not self._rate_file(file):
                 return True
+            FileTrial(session, file, self._mutants).run(self._untried.pop(file))
             save_results(self._results, self._mutants)
         print("The time is used up. --retry continues with further tests.")
         return True
 
     def _rate_file(self, file: str) -> float:
         mutants = (self._mutants[number] for number in self._untried[file])
-        catches = sum(
-            estimate_chance(mutant.path, file) / (1 + len(mutant.survived))
-            for mutant in mutants
-            if not mutant.caught_by
-        )
-        return catches / estimate_seconds(file) / 2  # its trials take about as long again
+        catches = sum(estimate_chance(mutant.path, file) for mutant in mutants if not mutant.caught_by)
+        return catches / estimate_seconds(file) ** 0.5  # a longer file also tests more
 
-    def _rate_trial(self, trial: MutantTrial) -> float:
-        """A mutant that has survived often probably changes nothing, so it waits for the others."""
-        mutant = self._mutants[trial.number]
-        chance = (0.5 + estimate_chance(mutant.path, trial.file)) / (1 + len(mutant.survived)) ** 2
-        return chance / (FORK_SECONDS + sum(trial.tests.values()) / 2)
 
-    def _run_unmutated(self, session: pytest.Session, file: str) -> None:
+class FileTrial:
+    """The runs of one test file. Mutants go by their numbers."""
+
+    def __init__(self, session: pytest.Session, file: str, mutants: list[Mutant]) -> None:
+        self._session, self._file, self._mutants = session, file, mutants
+        self._seconds: dict[str, float] = {}
+        self._reaching: dict[int, set[str]] = defaultdict(set)
+
+    def run(self, numbers: list[int]) -> None:
+        """Record in each of these mutants what the file makes of it."""
+        _import_helpers(self._file)
+        self._run_unmutated()
+        numbers = [number for number in numbers if not self._mutants[number].caught_by]
+        self._try_together(numbers, set(self._seconds))
+        for number in numbers:
+            mutant = self._mutants[number]
+            if mutant.caught_by:
+                print(f"caught {mutant.path}:{mutant.line}")
+            elif self._reaching[number] & self._seconds.keys() or mutant.timed_out_in:
+                mutant.survived.append(self._file)
+            else:
+                mutant.missed_by.append(self._file)
+
+    def _run_unmutated(self) -> None:
         log = ROOT / "reached.txt"
         log.write_text("")
-        passed = {}
-        for result in run_forked(session, file, {REACH_LOG: str(log)}):
+        for result in run_forked(self._session, self._file, {REACH_LOG: str(log)}):
             if result.outcome == PASSED:
-                passed[result.test] = result.seconds
+                self._seconds[result.test] = result.seconds
             else:
                 print(f"left out, as it {result.outcome} without a mutant: {result.test}")
-        reaching = defaultdict(set)
         for line in log.read_text(encoding="utf-8").splitlines():
             number, _, phase = line.partition(" ")
             # Any test of the file may look at what a fixture or the import has computed.
-            tests = [phase.removesuffix(" (call)")] if phase.endswith(" (call)") else passed
-            reaching[int(number)].update(tests)
-        for number in self._untried.pop(file):
-            if self._mutants[number].caught_by:
-                continue
-            if tests := {test: passed[test] for test in reaching[number] & passed.keys()}:
-                self._trials.append(MutantTrial(number, file, tests))
-            else:
-                self._mutants[number].missed_by.append(file)
+            tests = [phase.removesuffix(" (call)")] if phase.endswith(" (call)") else self._seconds
+            self._reaching[int(number)].update(tests)
 
-    def _run_trial(self, session: pytest.Session, trial: MutantTrial) -> None:
-        mutant = self._mutants[trial.number]
-        results = run_forked(session, trial.file, {ACTIVE: str(trial.number)}, trial.tests)
-        last = results[-1] if results else None
-        if last and last.outcome == FAILED:
-            mutant.caught_by = last.test
-            self._trials = [other for other in self._trials if other.number != trial.number]
-            print(f"caught {mutant.path}:{mutant.line}")
-            return
-        if last and last.outcome != PASSED:
-            mutant.timed_out_in = last.test
-        mutant.survived.append(trial.file)
-        self._trials.remove(trial)
+    def _try_together(self, numbers: list[int], tests: set[str]) -> None:
+        while numbers := [number for number in numbers if self._reaching[number] & tests]:
+            tests = tests & set().union(*(self._reaching[number] for number in numbers))
+            seconds = {test: self._seconds[test] for test in tests}
+            results = run_forked(self._session, self._file, {ACTIVE: " ".join(map(str, numbers))}, seconds)
+            if not results or results[-1].outcome == PASSED:
+                return
+            last = results[-1]
+            if len(numbers) == 1:
+                self._record(numbers[0], last)
+                return
+            # If the whole file has failed or hung, any of its tests may be the cause.
+            failed = {last.test} if last.test in tests else tests
+            suspects = [number for number in numbers if self._reaching[number] & failed]
+            self._try_together(suspects[::2], failed)
+            self._try_together(suspects[1::2], failed)
+            tests = tests - failed - {result.test for result in results}
+
+    def _record(self, number: int, result: ForkResult) -> None:
+        if result.outcome == FAILED:
+            self._mutants[number].caught_by = result.test
+        else:
+            self._mutants[number].timed_out_in = result.test
+        self._reaching[number].clear()  # it takes no part in the file's further runs
+
+
+def _import_helpers(file: str) -> None:
+    """Import once what each fork for a test file would import again."""
+    for name in re.findall(r"^(?:from|import) ([\w.]+)", (ROOT / file).read_text("utf-8"), re.MULTILINE):
+        with suppress(Exception, pytest.skip.Exception):  # the fork meets it again, and reports it
+            import_module(name)
+    gc.freeze()
 
 
 if __name__ == "__main__":

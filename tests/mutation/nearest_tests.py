@@ -20,6 +20,8 @@ def estimate_chance(source_file: str, test_file: str) -> float:
         chance += 0.03
     if module.rpartition(".")[0] in imports:
         chance += 0.02
+    if module.startswith("canonical.contracts") and "canonical.contracts" in imports:
+        chance *= 3  # tests reach the matching's modules only through that package
     if module in imports:
         chance += 0.1
     if _list_stems(source) & _list_stems(test):

@@ -11,16 +11,19 @@ functions change: no constant, table, annotation, assertion or text.
 
 Only the gate's tests count, so none that starts a browser. The nearest and
 quickest files go first. Each runs once unmutated, and a test that fails there
-is left out. A mutant then meets the tests that reach its code, until one
-fails. Both runs have the same source, so no digest or style check catches one.
+is left out. The mutants then meet the tests that reach them, together; one is
+caught once a test fails with it alone. All runs have the same source, so no
+digest or style check catches one.
 
 Each mutant that was not caught is printed with its diff:
   survived     tests ran the changed code, and passed
   not reached  no test that was tried runs the code
   timed out    a test ran out of time, which load can cause too
 
-The score is a lower bound: a survivor may change no behaviour, or its test may
-not have had its turn. Otherwise, add a row to the guard's table test.
+The score is a lower bound: a survivor may change no behaviour, another mutant
+may hide it, or its test may not have had its turn. All files take hours, so
+retry with the likely ones, such as test_replay.py for the matching. If a
+mutant still survives, add a row to the guard's table test.
 Exits with 0 if all were caught, and with 1 if not.
 """
 

@@ -52,7 +52,7 @@ def test_words():
 def test_locks_are_plain_and_agree():
     """No lock names an index; every file has a hash; both locks pin the same."""
     pins = {}
-    for name in ("runtime", "dev"):
+    for name in ("runtime", "dev", "mutate"):
         text = (ROOT / "requirements" / f"{name}.txt").read_text()
         assert not re.search(r"^\s*-(?!-hash=sha256:)|://", text, re.MULTILINE)
         entries = [each.split() for each in re.split(r"\n(?=\w)", text) if each[0] != "#"]
