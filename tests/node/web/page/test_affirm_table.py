@@ -246,3 +246,13 @@ async def test_nothing_invites_an_affirmation_while_the_firms_messages_are_unrea
     assert (await user.get("/affirm")).to == "/"
     for path in ("/", "/trades/B1"):
         assert not re.search('To affirm|href="/affirm"', (await user.get(path)).text)
+
+
+async def test_equal_trades_that_were_answered_as_separate_are_all_instructed(provider):
+    _, login = await add_guest(provider, "NARA", "Q1", "Q2", "Q3", order="MANUAL")
+    user = await provider.visit(login)
+    form = fill_review((await user.get("/affirm")).text)
+    form[max(name for name in form if name.startswith("chosen-"))] = ""  # "Do not affirm"
+    await user.post("/bulk/send", **form)
+    await provider.settle()
+    assert count_instructions(provider, "NARA") == 4  # two trades with two funds each

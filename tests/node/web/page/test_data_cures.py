@@ -195,14 +195,9 @@ async def test_only_the_chosen_rejected_trade_is_read_again(tmp_path):
         [offer] = await offers(manager)
         today = plain((await manager.clerk.get("/")).text)
         assert ("has since been added" in today, "send it again" in today) == (True, False)
-        async with chromium() as browser:
-            for name in ("tanaka", "suzuki"):
-                async with signed_in(browser, manager.page, name) as tab:
-                    await tab.goto(offer["link"])
-                    assert await barriers(tab) == []
-                    await tab.screenshot(path=tmp_path / f"{name}.png", full_page=True)
-                await propose_rereading(manager, offer["link"], "S1")
-                assert await firms.instructed() == [[], []]
+        for _ in range(2):
+            await propose_rereading(manager, offer["link"], "S1")
+            assert await firms.instructed() == [[], []]
         assert "85,458,901" in await approve(manager, "/questions")
         assert await firms.instructed() == [[], AT_10]
         await firms.broker.press("S1", SEND)
@@ -391,3 +386,20 @@ async def test_a_trade_without_a_date_is_read_again_by_a_signed_calendar(tmp_pat
         await firms.next_day()
         assert "23 Nov 2026" in await accept_rereading(firms.broker, "/questions")
         assert await firms.instructed() == [AT_10, []]
+
+
+async def test_the_choice_of_rejected_trades_is_accessible(tmp_path):
+    async with open_firms(tmp_path) as firms:
+        manager = firms.manager
+        await firms.send(confirm("S1"), file(block("S1", fund="OURS"), block("S2", fund="OURS")))
+        await firms.next_day()
+        await accept_alias(manager, (await offers(manager))[0]["link"], "F1")
+        [offer] = await offers(manager)
+        async with chromium() as browser:
+            for name in ("tanaka", "suzuki"):
+                async with signed_in(browser, manager.page, name) as tab:
+                    await tab.goto(offer["link"])
+                    assert await barriers(tab) == []
+                    await tab.screenshot(path=tmp_path / f"{name}.png", full_page=True)
+                await propose_rereading(manager, offer["link"], "S1")
+                assert await firms.instructed() == [[], []]

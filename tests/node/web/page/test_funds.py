@@ -197,3 +197,28 @@ async def test_the_effect_names_the_receivers_of_drop_copies(firms: dict[str, De
     monkeypatch.setattr(firm.node, "clients", (*firm.node.clients, bank))
     for code, expected in (("D1", ["bank"]), ("D2", [])):
         assert (await call_api(firm, {"account": {"code": code}, **new}))["drop_copies"] == expected
+
+
+async def test_a_new_fund_is_instructed_to_its_custodian_once_it_is_approved(scene, firms: dict[str, Desk]):
+    firm, isin = firms[INVESTOR], "JP3756600007"
+    allocation = file(block("W2", fund="NEW2", security=isin)).replace("銘柄コード".encode("cp932"), b"ISIN")
+    await scene.sp1.arrives("broker", confirm("W2", "NEW2", isin=isin))
+    await scene.sp2.arrives("investor", allocation)
+    await scene.settled()
+    form = read_form((await firm.clerk.get(f"{PATH}/new")).text) | {"code": "NEW2", "custodian": "second"}
+    ssi = {"since": "2020-01-01", "place": "JJSDJPJT", "agent": "CUSTJPJT", "safekeeping": "SAFE-88"}
+    form |= {f"ssi_{name}": value for name, value in ssi.items()}
+    assert (await firm.clerk.post(PATH, **form, step="confirm")).to.endswith("=proposed")
+    await scene.settled()
+    query = "SELECT client FROM delivery WHERE instr(CAST(expand(bytes) AS TEXT), 'SAFE//SAFE-88')"
+    assert scene.sp2.rows(query) == []
+    assert await approve(firm) == "done"
+    await __import__("asyncio").sleep(5)
+    print(
+        form,
+        scene.sp2.rows("select * from hold"),
+        scene.sp2.rows("select account,standing from instruction"),
+        [x.raw[-300:] for n in (scene.sp1, scene.sp2) for x in n.link.sent[:2]],
+    )
+    await until(lambda: scene.sp2.rows(query))
+    assert scene.sp2.rows(query) == [("second",)]

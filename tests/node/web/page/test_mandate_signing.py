@@ -226,3 +226,15 @@ async def test_the_review_of_a_future_tariff_offers_signing(sides: Sides):
     review = await browser.post(editor, **form, since=str(SINCE))
     [document] = re.findall('name="document" value="(.*?)"', review.text)
     assert await sign_at_both(sides, html.unescape(document)) == ["proposed", "done"]
+
+
+@pytest.mark.parametrize(("first", "second", "answered"), [([0], [1], []), ([0, 1], [1], [1])])
+async def test_a_trade_counts_as_not_instructed_only_if_both_people_say_so(sides, first, second, answered):
+    await grant(sides, "JPY=1")
+    trades = sorted(set(re.findall(r'href="/trades/([^?"#/]+)', await read(sides, "tanaka", "/"))))
+    first, second, answered = ([trades[number] for number in ticks] for ticks in (first, second, answered))
+    signed = await ask(sides, "tanaka", "sign rules", document=tolerating(sides, 1), not_instructed=first)
+    assert not sides.scene.sp1.desk.get_rules(), "the counterparty cannot read a draft"
+    await ask(sides, "suzuki", "answer rules", id=signed.more["id"], approve=True, not_instructed=second)
+    rows = sides.scene.sp2.rows("SELECT deed ->> 'trade' FROM deed WHERE deed ->> 'act' = ?", ADVANCE_ANSWER)
+    assert [trade for (trade,) in rows] == answered
