@@ -4,7 +4,7 @@ import json
 from datetime import date, timedelta
 
 import pytest
-from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded, identity_of
+from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded, identity_of
 
 from canonical.rules import Rules
 from node.consortium.network.act import AgreeRules, InstalledContracts, Revoke, decode_act, encode_act
@@ -39,8 +39,8 @@ def rules(rate: str = "", currency: str = "USD", agreeing: dict | None = None, *
 class _Ledger:
     """The states of a node that reads the rules, and of one that cannot. They must judge each act alike."""
 
-    def __init__(self) -> None:
-        self.network, self.position, self.day = founded(SERVED), 0, TODAY
+    def __init__(self, until: date | None = None) -> None:
+        self.network, self.position, self.day = founded(SERVED, until=until), 0, TODAY
         self.reader, self.outsider = NetworkState(self.network), NetworkState(self.network)
         for sp in SERVED:
             self.apply(sp, InstalledContracts(contracts=(f"matching/8:{'0' * 64}",)))
@@ -225,3 +225,38 @@ def test_all_else_needs_the_key(old, new):
 def test_an_unclear_bound_is_rejected(text):
     with pytest.raises(MandateError, match="is not a bound"):
         bounds(text)
+
+
+@pytest.mark.parametrize(("days_later", "outcome"), [(0, False), (1, "sp2 does not act for the firm")])
+def test_a_provider_signs_until_the_last_day_of_its_delegation(days_later, outcome):
+    ledger = _Ledger(until=TODAY)
+    ledger.state(GrantMandate, INVESTOR, bounds=bounds("USD=1"))
+    ledger.day += timedelta(days=days_later)
+    act = SignByMandate(institution=INVESTOR, note="0" * 64, uses=bounds("USD=1"), **ledger.draft(rules()))
+    assert ledger.apply("sp2", act) == outcome
+
+
+@pytest.mark.parametrize(
+    ("firm", "reason"), [(RIVAL, "only the two firms"), ("5493001KJTIIGC8Y1R12", "does not act for")]
+)
+def test_no_other_firm_decides_on_a_relationships_rules(ledger, firm, reason):
+    ledger.state(AgreeRules, INVESTOR, **(draft := ledger.draft(rules())))
+    provider = next(sp for sp, firms in SERVED.items() if RIVAL in firms)
+    assert reason in ledger.apply(provider, DeclineRules(institution=firm, note="0" * 64, **draft))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_accepted"), [("USD=1", "", True), ("USD=1", "USD=2", False), ("", "", False)]
+)
+def test_beside_an_earlier_release_a_mandate_can_only_be_revoked(ledger, before, after, is_accepted):
+    if before:
+        ledger.grant(before)
+    ledger.apply("sp3", InstalledContracts(contracts=(f"matching/7:{'0' * 64}",)))
+    assert (ledger.grant(after) is True) == is_accepted
+
+
+def test_a_wider_mandate_keeps_a_waiting_signature(ledger):
+    ledger.grant("USD=0.05")
+    ledger.sign(draft := ledger.draft(rules(net=within("0.05"))), "USD=0.05")
+    ledger.grant("USD=1")
+    assert ledger.state(AgreeRules, INVESTOR, **draft) is True

@@ -37,7 +37,7 @@ from node.core.store.store import STORE_FILE
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.capabilities import list_lacking
 from node.pipeline.settlement.ssi_enrichment import find_market_day
-from node.pipeline.trade_notes.clearance import give_clearance, list_open_requests
+from node.pipeline.trade_notes.clearance import CLEARANCE, give_clearance, list_open_requests
 from node.reporting.audit.audit import audit
 from node.reporting.trade_index.file import INDEX_FILE
 from node.reporting.trade_index.index import TradeIndex
@@ -415,3 +415,33 @@ async def test_a_firm_that_instructs_elsewhere_is_asked_to_approve_its_account(t
         assert list_sent_to(scene.sp1, "agent", THEIRS) == (
             [] if has_moved else ["NEWM", "CUSTJPJT", "JJSDJPJT"]
         )
+
+
+async def agree_for_two_funds(scene: Scene, by_broker: str = "") -> None:
+    """Agree a trade for F2 and F1. by_broker: further fields of F1."""
+    split = ("78=1|79=F1|80=1000000", "78=2|79=F2|80=400000|154=800000|79=F1|80=600000")
+    await send(scene, scene.sp2, "fix", allocation("6=2", "154=1200000"), split)
+    await send(scene, scene.sp1, "broker", report("6=2", f"154=1200000|{by_broker}"), split)
+
+
+async def test_only_the_requested_funds_ssi_is_disclosed(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path)):
+        await approve_ssis(scene, scene.sp2, INVESTOR, ssi("CUSTJPJT"))
+        await agree_for_two_funds(scene, ELSEWHERE)
+        await approve_ssis(scene, scene.sp1, BROKER, ssi("ELSEJPJT"))
+        [asked], disclosed = (CLEARANCE.validate_json(note).ssis for _, note in scene.sp2.rows(NOTES))
+        assert [entry.fund for entry in disclosed] == [asked.fund]
+
+
+async def test_a_second_late_ssi_asks_again(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path)):
+        await approve_ssis(scene, scene.sp2, INVESTOR, ssi("CUSTJPJT"))
+        await agree_for_two_funds(scene)
+        for number, fund in enumerate(("F1", "F2")):
+            let_days_pass(scene, 2 + number)
+            unrelated = ssi("CUSTUS33", "DTCYUS33", {"market": "US", "account": fund})
+            await approve_ssis(scene, scene.sp2, INVESTOR, unrelated)  # its block advances the ledger's time
+            await approve_ssis(scene, scene.sp1, BROKER, ssi("BAGTJPJT", keys={"account": fund}))
+            assert sent(scene) == SENT * number
+            await approve_details(scene, scene.sp2)
+            assert sent(scene) == SENT * (number + 1)

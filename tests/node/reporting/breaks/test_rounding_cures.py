@@ -13,7 +13,7 @@ from node.core.rules.mandate import measure_change, parse_bounds
 from node.core.rules.rounding_term import build_rounding_term, describe_loss, fit_to_mandate
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, withdraw_cure
 from node.reporting.breaks.cures import CURES, choose_step, describe_cure, name_cause
-from node.reporting.breaks.rounding import find_rounding
+from node.reporting.breaks.rounding import choose_holder, find_rounding
 from node.reporting.breaks.touch_causes import TouchCause
 
 TARIFF = Rules.model_validate({"commission": {"tariffs": [{"bands": [{"rate": "0.001"}]}]}}, strict=False)
@@ -183,3 +183,27 @@ def test_the_term_stays_within_a_mandate_that_covers_the_difference(mandate, nee
 def test_only_a_step_that_can_apply_is_chosen(cause, signed, can_accept, step):
     rules = Rules.model_validate({"commission": TARIFF.commission, "agreeing": signed}, strict=False)
     assert choose_step(TouchCause(cause), rules, can_accept=can_accept) == step
+
+
+@pytest.mark.parametrize(
+    ("limit", "commissions"), [({"minimum": "305"}, (305, 305, 401)), ({"maximum": "400"}, (300, 300, 400))]
+)
+def test_a_limit_of_the_tariff_that_one_side_ignores_is_no_rounding(limit, commissions):
+    tariff = {"bands": [{"rate": "0.001"}], **limit}
+    result = match(Rules.model_validate({"commission": {"tariffs": [tariff]}}, strict=False), commissions)
+    assert (result.status, result.diagnosis.causes[0].kind, find_rounding(result)) == (
+        "MISM",
+        "explained",
+        (),
+    )
+
+
+@pytest.mark.parametrize(
+    ("rules", "rounding", "holder"),
+    [(Rules(), "down", "broker"), (TARIFF, "down", "investor"), (TARIFF, "half_up", "broker")],
+)
+def test_the_brokers_amounts_settle_unless_only_the_managers_follow_the_tariff(rules, rounding, holder):
+    if rules.commission:
+        commission = {"tariffs": rules.commission.tariffs, "rounding": rounding}
+        rules = Rules.model_validate({"commission": commission}, strict=False)
+    assert choose_holder(match(rules, (301, 301, 401))) == holder
