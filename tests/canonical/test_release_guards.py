@@ -248,3 +248,13 @@ def test_securities_are_compared_by_a_code_that_both_have(recorded, stated, show
 def test_the_currency_of_amounts_that_state_none(rules, is_in_tokyo, currency, amounts, is_covered):
     signed = TradeRules(Rules.model_validate(rules, strict=False), is_in_tokyo=is_in_tokyo)
     assert signed.covers(currency, None, *map(Decimal, amounts.split())) is is_covered
+
+
+@pytest.mark.parametrize(("currency", "fields"), [("EUR", []), ("JPY", ["settlement_amount"])])
+def test_a_converted_amount_takes_the_limits_of_the_currency_that_is_paid(currency, fields):
+    tolerance = within("0", "0", by_currency=[{"currency": currency, "below": "5", "above": "5"}])
+    rules = Rules.model_validate(
+        {"compare": {"second_currency": {"settlement_amount": tolerance}}}, strict=False
+    )
+    claims = (Claim(BUY, part(text)) for text in ("paid=1000", "paid=1001"))
+    assert [found.field for found in compare_claim(*claims, Role.INVESTOR, TradeRules(rules))] == fields

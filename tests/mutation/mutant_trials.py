@@ -71,6 +71,8 @@ class FileTrial:
         self._run_unmutated()
         numbers = [number for number in numbers if not self._mutants[number].caught_by]
         self._try_together(numbers, set(self._seconds))
+        if any(self._mutants[number].caught_by for number in numbers):
+            self._try_together(numbers, set(self._seconds))  # a caught mutant may have hidden another
         for number in numbers:
             mutant = self._mutants[number]
             if mutant.caught_by:

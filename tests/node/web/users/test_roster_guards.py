@@ -23,6 +23,7 @@ from node.web.action_handlers.people_requests import handle_decision, handle_pro
 from node.web.action_handlers.protocol import HandlerContext
 from node.web.users.checks import find_unserved_users
 from node.web.users.guest_users import act_for_guest
+from node.web.users.invitations import digest_code
 from node.web.users.roster_entry import RosterEntry, apply_changes, digest_password
 from node.web.users.sessions import PageSessions, Way
 
@@ -48,7 +49,7 @@ DAY = 86_400
 
 def step(name: str, days_ago: int = 0) -> PeopleStep:
     at = epoch_microseconds() - days_ago * DAY * 1_000_000
-    return PeopleStep(person=name, full_name=name.title(), at=at, code=name)
+    return PeopleStep(person=name, full_name=name.title(), at=at, code=digest_code(name))
 
 
 def propose(action: str = "remove", name: str = "clerk", by: str = "ann", days_ago: int = 0, **fields):
@@ -289,3 +290,12 @@ def test_a_quarantine_ends_old_sessions_and_prevents_new_ones(tmp_path, firm, un
 def test_a_user_of_a_firm_that_is_not_served_is_reported(firm, warnings):
     entries = {"sato": RosterEntry(person=person("sato", firm))}
     assert len(list(find_unserved_users(entries, {INVESTOR}))) == warnings
+
+
+@pytest.mark.parametrize(
+    ("codes", "days", "is_accepted"), [("bob ann", 2, True), ("bob ann", 3, False), ("ann ann", 0, False)]
+)
+def test_an_invitation_needs_both_codes_within_three_days_of_its_approval(codes, days, is_accepted):
+    records = number_records(propose("add", "new", days_ago=2, roles=["act"]), approval := decide("bob"))
+    invitation = apply_changes(FILES, list_people_changes(records))["new"].invitation
+    assert invitation.accepts(codes.split(), approval.by.at + days * DAY * 1_000_000) is is_accepted
