@@ -30,11 +30,11 @@ from node.pipeline.clients.permissions import PageRole
 from node.reporting.inspection.store_reader import open_reader
 from node.reporting.inspection.user_activity import UserActivity, list_user_activity
 from node.web.page.export import csv_bytes, text
-from node.web.users.files import PersonSettings, load_user_settings, user_file
-from node.web.users.origins import list_origins
-from node.web.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, hash_password
-from node.web.users.roster import Roster
-from node.web.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
+from node.workflow.users.files import PersonSettings, load_user_settings, user_file
+from node.workflow.users.origins import list_origins
+from node.workflow.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, hash_password
+from node.workflow.users.roster import Roster
+from node.workflow.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 
 TRIAL = "trial"
 REMOVAL_SECONDS = 30.0

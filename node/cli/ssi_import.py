@@ -16,7 +16,7 @@ from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_nu
 from node.pipeline.settlement.ssi_merge import SsiFunds
 from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import open_reader
-from node.web.users.roster import Roster
+from node.workflow.users.roster import Roster
 
 
 def propose_details(

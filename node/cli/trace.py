@@ -21,7 +21,7 @@ from node.reporting.inspection.trade_trace import iter_raw_files
 from node.reporting.inspection.trade_trace import trace as traced
 from node.reporting.inspection.user_activity import UserActivity
 from node.web.api.trade_explanation import explain_with_approvals
-from node.web.users.guest_users import is_entered, split_login
+from node.workflow.users.guest_users import is_entered, split_login
 
 
 def trace(

@@ -20,7 +20,7 @@ def describe_origin(view: StoreReader, trade: str, language: str = "en") -> str:
     """Say who sent a guest's side; empty between members, and while the guest has sent nothing."""
     if not any(map(is_guest_id, find_parties(view.connection, trade) or ())):
         return ""
-    from node.web.audit_trail import guests  # noqa: PLC0415 - slow to import
+    from node.workflow.audit_trail import guests  # noqa: PLC0415 - slow to import
 
     sources = guests.list_guest_sources(view, trade) or ()
     return escape_controls(" ".join(guests.describe_sources(sources, language, with_people=True)))

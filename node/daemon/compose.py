@@ -101,13 +101,13 @@ from node.reporting.inspection.heartbeat import (
     write_heartbeats,
 )
 from node.reporting.trade_index.background_update import purge_destroyed_days
-from node.web.action_handlers import notes
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import HandlerContext
 from node.web.api.service import ApiService, build_api
 from node.web.page.api_exports import export_for_api
 from node.web.page.child import PageSupervisor
-from node.web.users.publisher import publish_people
+from node.workflow.action_handlers import notes
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import HandlerContext
+from node.workflow.users.publisher import publish_people
 
 log = structlog.get_logger(__name__)
 

@@ -52,7 +52,7 @@ from node.pipeline.replica.replica import Replica
 from node.reporting.audit.nightly import scrub_nightly
 from node.reporting.inspection.heartbeat import collect_sessions, write_heartbeats
 from node.reporting.trade_index.background_update import purge_destroyed_days
-from node.web.users.roster import Roster
+from node.workflow.users.roster import Roster
 
 Serve = Callable[[], Coroutine[Any, Any, None]]
 

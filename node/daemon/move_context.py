@@ -24,9 +24,9 @@ from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.service import ApiService
-from node.web.uploads import saved_layouts, storage
-from node.web.users.origins import list_origins
-from node.web.users.roster import SIGN_INS
+from node.workflow.uploads import saved_layouts, storage
+from node.workflow.users.origins import list_origins
+from node.workflow.users.roster import SIGN_INS
 
 PROTOCOL: Final = [SCHEMA_VERSION, 2]
 """Both nodes must have the same: rows travel as they are stored. Since 2, FIX sessions move too."""

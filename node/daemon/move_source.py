@@ -26,7 +26,7 @@ from node.pipeline.inbound.steps.unapproved_details import read_choice
 from node.pipeline.publishing.recovery_state import read_verdicts_lost
 from node.pipeline.publishing.replicated_files import FilePiece
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.users.roster import Roster
+from node.workflow.users.roster import Roster
 
 
 async def respond(node: MoveContext, lei: str, target: str, topic: str, arguments: list[Any]) -> Any:

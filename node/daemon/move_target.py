@@ -40,7 +40,7 @@ from node.operations.governance.key_grants import announce_day_keys
 from node.pipeline.inbound.steps.unapproved_details import save_choice
 from node.pipeline.publishing.recovery_state import mark_verdicts_lost
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.users.roster import Roster
+from node.workflow.users.roster import Roster
 
 
 def locate_fetched(settings: NodeSettings, lei: str) -> Path:

@@ -35,7 +35,7 @@ from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
 from node.pipeline.settlement.silent_custodians import raise_silence_alarms
 from node.pipeline.settlement.upgrade_review import review_inherited, review_replaced
-from node.web.uploads.storage import delete_expired_uploads, delete_uploads
+from node.workflow.uploads.storage import delete_expired_uploads, delete_uploads
 
 AGAIN = 0.1  # fraction of the usual interval while reminders are being sent, or work is due
 ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # enough for a node that is down over a long weekend

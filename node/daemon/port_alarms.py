@@ -13,7 +13,7 @@ from node.core.store.alarms import sync_alarms
 from node.core.store.file import StoreFullError
 from node.core.store.store import Store
 from node.daemon.ports import ListeningPort, optional_ports
-from node.web.users.checks import find_page_problems
+from node.workflow.users.checks import find_page_problems
 
 LOOK_SECONDS = 60.0
 SOON_SECONDS = 5.0

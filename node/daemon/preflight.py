@@ -78,9 +78,9 @@ from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
 from node.web.api.service import http_settings
-from node.web.users.checks import find_page_problems, find_unserved_users
-from node.web.users.origins import list_origins
-from node.web.users.roster import build_roster
+from node.workflow.users.checks import find_page_problems, find_unserved_users
+from node.workflow.users.origins import list_origins
+from node.workflow.users.roster import build_roster
 
 FREE_BYTES_MIN = 1024**3
 

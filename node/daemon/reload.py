@@ -50,11 +50,11 @@ from node.pipeline.clients.exposed_clients import load_exposed_clients
 from node.pipeline.clients.settings_files import LoadedSettings, digest_settings_files
 from node.pipeline.inbound.client_changes import Clients, ClientServices
 from node.web.api.service import ApiService
-from node.web.users.checks import find_page_problems
-from node.web.users.files import FOLDER, load_user_settings
-from node.web.users.roster import build_roster
-from node.web.users.roster_entry import Entries
-from node.web.users.sessions import PageSessions
+from node.workflow.users.checks import find_page_problems
+from node.workflow.users.files import FOLDER, load_user_settings
+from node.workflow.users.roster import build_roster
+from node.workflow.users.roster_entry import Entries
+from node.workflow.users.sessions import PageSessions
 
 log = structlog.get_logger(__name__)
 

@@ -20,8 +20,8 @@ from node.pipeline.publishing.lease import HostLease
 from node.pipeline.publishing.replicated_files import FileGroup
 from node.pipeline.publishing.replication import LedgerReplication
 from node.pipeline.publishing.standby_updates import PEOPLE
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.service import ApiService
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 
 def build_replication(  # noqa: PLR0917 - the parts built by `serve`

@@ -19,8 +19,8 @@ from node.pipeline.publishing.lease import HostLease
 from node.pipeline.publishing.recovery_state import read_recovery
 from node.pipeline.publishing.replication import LedgerReplication
 from node.reporting.inspection.possible_loss import narrow_possible_loss
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.service import ApiService
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 
 async def start_serving(

@@ -8,7 +8,7 @@ from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.settings_files import files_named_in
 from node.pipeline.inbound.client_changes import Clients
-from node.web.users.roster_entry import Entries
+from node.workflow.users.roster_entry import Entries
 
 
 class SettingsChange(OutputModel):

@@ -25,7 +25,7 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client, clear_mapping_cache
 from node.pipeline.clients.exposed_clients import ExposedClients, load_exposed_clients
 from node.pipeline.publishing.host_state import describe_standby
-from node.web.users.checks import find_page_problems
+from node.workflow.users.checks import find_page_problems
 
 
 @dataclass(slots=True)

@@ -14,9 +14,9 @@ from node.pipeline.publishing.host_records import RecordHandler
 from node.pipeline.publishing.outbox import remove_public_rows
 from node.pipeline.publishing.replicated_files import FileGroup
 from node.pipeline.publishing.standby_updates import PEOPLE, TOPIC, StandbyUpdates, prepare_takeover
-from node.web.uploads import saved_layouts, storage
-from node.web.users import files
-from node.web.users.roster import RECEIPTS_FILE, SIGN_INS
+from node.workflow.uploads import saved_layouts, storage
+from node.workflow.users import files
+from node.workflow.users.roster import RECEIPTS_FILE, SIGN_INS
 
 _IN_DATA = "data"  # a group of such a name lies in the data folder, whether or not the standby has its client
 

@@ -31,8 +31,8 @@ from adapters.link import Delivery
 from canonical.contracts import NEWEST
 from node.consortium.network.guest import Guest
 from node.reporting.breaks.queue_models import QueueItem
-from node.web.trade_actions.available_actions import find_available_actions
-from node.web.users.guest_users import list_guest_users
+from node.workflow.trade_actions.available_actions import find_available_actions
+from node.workflow.users.guest_users import list_guest_users
 
 NEXT_MORNING = CLOSE + timedelta(hours=16)  # trades that are still open are then overdue
 GUEST_ROUNDS = 6

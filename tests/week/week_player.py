@@ -39,11 +39,11 @@ from node.reporting.breaks.models import SettlementState
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.touches import list_touches
 from node.reporting.breaks.trade_settlement import read_settlement_state
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.trades import load_trade_details
-from node.web.trade_actions.available_actions import find_available_actions
-from node.web.users.guest_users import list_guest_users
-from node.web.users.user import User
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.trade_actions.available_actions import find_available_actions
+from node.workflow.users.guest_users import list_guest_users
+from node.workflow.users.user import User
 
 STEP = timedelta(minutes=5)  # the messages of one step arrive together
 PATIENCE = timedelta(minutes=20)  # from a trade's last message of a day until people look at their queues

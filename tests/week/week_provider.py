@@ -39,8 +39,8 @@ from node.pipeline.inbound.part_assembly import HEAD_SECONDS
 from node.reporting.breaks.queue_models import QueueItem, WorkQueue
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 _BUSY = f"""
     SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored') OR EXISTS (SELECT 1 FROM outbox)

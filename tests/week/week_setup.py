@@ -22,8 +22,8 @@ from node.core.rules.document import load_rules
 from node.core.rules.rule_cures import apply_cure, read_cure
 from node.onboarding.fix_tools.recorded_log import reframe
 from node.operations.governance.documents import format_rules
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import load_guests
+from node.workflow.action_handlers.protocol import ActionStatus
 
 HOME = Path("sp1")
 PROVIDER_BIC = "SPAAJPJT"

@@ -13,7 +13,7 @@ from scenes.nodes.running_node import as_data, free_ports, until
 from scenes.settlement.instructed_custodians import status
 from two_nodes import FOUR_EYES, NEW, NODES, OLD, TwoNodes, build_report, edit, read
 
-from node.web.users.roster import Roster
+from node.workflow.users.roster import Roster
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 

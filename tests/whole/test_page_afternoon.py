@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, Page, expect, sync_playwright
 from scenes.nodes.running_node import as_data, yakujo
 
 from node.trials.demo.secrecy import search_files
-from node.web.users.sessions import SIGN_IN_PATH, PageSessions
+from node.workflow.users.sessions import SIGN_IN_PATH, PageSessions
 from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 expect.set_options(timeout=30_000)  # a guard against hangs, as in chromium.py

@@ -21,9 +21,9 @@ from node.consortium.setup.node_folder import write_toml
 from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.user_files import read_user_files
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page.child import PageSupervisor
-from node.web.users.sessions import PageSessions
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.users.sessions import PageSessions
 
 
 @pytest.mark.process

@@ -19,7 +19,7 @@ from scenes.page.page_browser import Browser
 
 from node.trials.demo.program import find_program
 from node.trials.drill.release_setup import found_providers
-from node.web.users.passwords import hash_password
+from node.workflow.users.passwords import hash_password
 
 pytestmark = pytest.mark.timeout(300)  # four daemons, and each command is a process of its own
 

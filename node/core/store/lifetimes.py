@@ -155,7 +155,7 @@ TABLES: Final = {
         destroyed=_SEPARATELY,
         has_client=True,
     ),
-    "lapsed_approval": StoreTable("web.action_handlers.lapses", Rows.TRANSIENT),
+    "lapsed_approval": StoreTable("workflow.action_handlers.lapses", Rows.TRANSIENT),
     "swift_message": StoreTable(
         "core.store.swift_table", Rows.TRANSIENT, destroyed=_BY_MESSAGE, has_client=True
     ),

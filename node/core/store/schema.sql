@@ -633,7 +633,7 @@ CREATE TABLE IF NOT EXISTS set_aside (
     state TEXT NOT NULL
 ) STRICT;
 
--- Approvals that this node took and did not carry out, because the trade had changed (node.web.action_handlers.lapses).
+-- Approvals that this node took and did not carry out, because the trade had changed (node.workflow.action_handlers.lapses).
 CREATE TABLE IF NOT EXISTS lapsed_approval (
     institution TEXT NOT NULL,
     proposal TEXT NOT NULL,

@@ -1,4 +1,4 @@
-"""The ledger's records of how a firm manages its users of the page. node.web.users applies them.
+"""The ledger's records of how a firm manages its users of the page. node.workflow.users applies them.
 
 Each is a private document that only this provider can read, so a restored node and a standby know every
 leaver. It has the kind of SSI documents, because an earlier release cannot start with an unknown kind.

@@ -16,7 +16,7 @@ from canonical.result import Source
 from canonical.submission import Submission
 from node.core.store import decrypted_table, outcome_table
 
-_GENERATED: Final = re.compile(r"P[A-Z2-7]{13}[A-Z0-9]{2}")  # see node.web.trade_actions.offers
+_GENERATED: Final = re.compile(r"P[A-Z2-7]{13}[A-Z0-9]{2}")  # see node.workflow.trade_actions.offers
 _OWN: Final = "@own_references"  # echo key: the sender's references by the generated ones, as JSON
 
 

@@ -42,6 +42,6 @@ Whose work comes next?
     `turns` chooses the arrivals and node.pipeline.publishing.block_shares the outbox's rows, by the estimates
     in node.pipeline.publishing.workload.
 What has a firm sent that matching has not seen?
-    Its `backlog`, for breaks and reminders. node.web.action_handlers.earlier_messages says which
+    Its `backlog`, for breaks and reminders. node.workflow.action_handlers.earlier_messages says which
     actions wait for it.
 """

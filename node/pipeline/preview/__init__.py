@@ -25,6 +25,6 @@ one preview at a time, and nothing else meanwhile. It makes none while over 200 
 This question has one mechanism. Extend it, and add no second one.
 
 What would an action do?
-    `dry_run` runs the pipeline and rolls back; node.web.action_handlers.previews repeats it at the
+    `dry_run` runs the pipeline and rolls back; node.workflow.action_handlers.previews repeats it at the
     click.
 """

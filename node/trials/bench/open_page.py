@@ -32,7 +32,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.trials.bench.browser import HOST, SECONDS_MAX, fetch_page
 from node.trials.ports import claim_ports
-from node.web.users.sessions import PageSessions, Way
+from node.workflow.users.sessions import PageSessions, Way
 
 READER = "reader"
 MEGABYTE = 1_000_000

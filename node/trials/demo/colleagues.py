@@ -18,9 +18,9 @@ from node.trials.demo.errors import DemoError
 from node.trials.demo.market import BROKER, MANAGER_A, DemoFirm
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.stall_watch import ProgressProbe, StallWatch
-from node.web.action_handlers.protocol import ActionStatus
-from node.web.users.files import user_file
-from node.web.users.sessions import SIGN_IN_PATH, PageSessions
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.files import user_file
+from node.workflow.users.sessions import SIGN_IN_PATH, PageSessions
 
 LOOK_SECONDS: Final = 0.25
 _BUSY: Final = (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.TOO_MANY_REQUESTS)

@@ -19,8 +19,8 @@ from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.trials.practise.counterparty import NAMES
 from node.trials.practise.steps import PracticeSituation
-from node.web.trade_actions.offers import build_actions
-from node.web.trade_actions.party_state import load_party_state
+from node.workflow.trade_actions.offers import build_actions
+from node.workflow.trade_actions.party_state import load_party_state
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,7 +30,7 @@ from node.trials.practise.messages import (
     shift_commission,
 )
 from node.trials.practise.outcomes import PracticeOutcome
-from node.web.trade_actions.offers import TradeAction
+from node.workflow.trade_actions.offers import TradeAction
 
 REST, ASK = "rest", "ask"
 FIRST, TAKE, CONSENT, REFUSE, BACK = "first", "take", "consent", "refuse", "back"

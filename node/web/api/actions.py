@@ -17,26 +17,26 @@ from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.decisions import DECISIONS
 from node.pipeline.trade_view.sides import list_cancelled_funds
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.protocol import (
+from node.web.api.operation import ApiCall, operation, or_404
+from node.web.api.parameters import NoParameters
+from node.web.api.trades import load_trade_details
+from node.workflow.action_handlers.protocol import (
     PREVIEWED,
     ActionResponse,
     ActionStatus,
     request_action,
     request_approval,
 )
-from node.web.api.operation import ApiCall, operation, or_404
-from node.web.api.parameters import NoParameters
-from node.web.api.trades import load_trade_details
-from node.web.trade_actions.amendments import build_figure_form
-from node.web.trade_actions.approval import list_proposals
-from node.web.trade_actions.available_actions import find_available_actions
-from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
-from node.web.trade_actions.corrections import CorrectionForm, FigureFault
-from node.web.trade_actions.offers import PartyTradeState, TradeAction
-from node.web.trade_actions.party_state import load_party_state
-from node.web.trade_actions.preview import list_changes
-from node.web.trade_actions.rule_breaches import find_rule_breaches
-from node.web.users.user import User
+from node.workflow.trade_actions.amendments import build_figure_form
+from node.workflow.trade_actions.approval import list_proposals
+from node.workflow.trade_actions.available_actions import find_available_actions
+from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
+from node.workflow.trade_actions.corrections import CorrectionForm, FigureFault
+from node.workflow.trade_actions.offers import PartyTradeState, TradeAction
+from node.workflow.trade_actions.party_state import load_party_state
+from node.workflow.trade_actions.preview import list_changes
+from node.workflow.trade_actions.rule_breaches import find_rule_breaches
+from node.workflow.users.user import User
 
 PATH: Final = "/v1/trades/{name:.+}/acts"
 FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds

@@ -9,9 +9,9 @@ from node.pipeline.clients.permissions import AccessRights
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.parameters import Day
-from node.web.audit_trail.entries import load_audit_page
-from node.web.audit_trail.models import ENTRIES_MAX, TEXT_CHARACTERS_MAX, AuditPage, AuditSearch
-from node.web.audit_trail.records import TRADES_MAX, TooManyTradesError
+from node.workflow.audit_trail.entries import load_audit_page
+from node.workflow.audit_trail.models import ENTRIES_MAX, TEXT_CHARACTERS_MAX, AuditPage, AuditSearch
+from node.workflow.audit_trail.records import TRADES_MAX, TooManyTradesError
 
 
 class AuditQuery(BaseModel):

@@ -12,10 +12,10 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.models import ActionPreview
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.protocol import PREVIEWED, ActionStatus, request_action
 from node.web.api.actions import ChangedFigure, Reason, Text, dispatch, with_right_to_act
 from node.web.api.operation import ApiCall, operation
-from node.web.trade_actions.bulk import (
+from node.workflow.action_handlers.protocol import PREVIEWED, ActionStatus, request_action
+from node.workflow.trade_actions.bulk import (
     TRADES_MAX,
     BulkAction,
     ExcludedTrade,
@@ -24,8 +24,8 @@ from node.web.trade_actions.bulk import (
     review_trades,
     total_by_currency,
 )
-from node.web.trade_actions.preview import list_amounts, list_changes
-from node.web.trade_actions.rule_breaches import find_rule_breaches
+from node.workflow.trade_actions.preview import list_amounts, list_changes
+from node.workflow.trade_actions.rule_breaches import find_rule_breaches
 
 
 class BulkReviewWanted(OutputModel):

@@ -32,7 +32,7 @@ from node.reporting.breaks.waiting_items import describe_fund_step
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.unknown_codes import list_awaited_codes
 from node.reporting.trade_index.index import TradeIndex
-from node.web.uploads.rejected_messages import CurableRejection, MissingData, list_rejected
+from node.workflow.uploads.rejected_messages import CurableRejection, MissingData, list_rejected
 
 HELD_MAX: Final = 100  # trades that are searched for a missing SSI; the others follow as these go on
 _FUNDS_NAMED_MAX: Final = 10

@@ -18,12 +18,12 @@ from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.ssi import find_ssis, list_pending_changes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
-from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import dispatch, preview_request
 from node.web.api.operation import ApiCall, operation
-from node.web.audit_trail.changes import compare_details, compare_fund
-from node.web.audit_trail.models import AuditChange
+from node.workflow.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.audit_trail.changes import compare_details, compare_fund
+from node.workflow.audit_trail.models import AuditChange
 
 PATH: Final = "/v1/funds"
 

@@ -20,12 +20,12 @@ from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.guest_changes import GuestRequests, draft_guests
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import dispatch
 from node.web.api.operation import ApiCall, operation
 from node.web.api.parameters import NoParameters
-from node.web.users.guest_users import split_login
+from node.workflow.action_handlers.guest_changes import GuestRequests, draft_guests
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.guest_users import split_login
 
 PATH: Final = "/v1/guests"
 PAGE_PATH: Final = "/settings/guests"

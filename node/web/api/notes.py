@@ -13,10 +13,10 @@ from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.trade_notes.trade_note import NAME_CHARACTERS, TEXT_CHARACTERS, Saying, TradeNoteRecord
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import explain_ambiguous_id, find_trade_ids
-from node.web.action_handlers.notes import NoteRequest, NoteThread, load_note_thread
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.operation import ApiCall, operation, or_404
 from node.web.api.parameters import NoParameters
+from node.workflow.action_handlers.notes import NoteRequest, NoteThread, load_note_thread
+from node.workflow.action_handlers.protocol import ActionStatus
 
 PATH = "/v1/trades/{name:.+}/notes"
 

@@ -19,13 +19,13 @@ from canonical.base import Model
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.inspection.heartbeat import CatchUpProgress
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.notes import NoteRequest
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.events import EventEndpoint
 from node.web.api.parameters import CashExportQuery, FundExportQuery
 from node.web.api.query_runner import QueryRunner
 from node.web.api.rules import RulesLookup
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.notes import NoteRequest
+from node.workflow.action_handlers.protocol import ActionStatus
 
 NAME_CHARACTERS_MAX: Final = 128
 Found = TypeVar("Found")

@@ -14,13 +14,13 @@ from node.pipeline.clients.permissions import PageRole
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
-from node.web.action_handlers.people_requests import PersonWanted
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import dispatch
 from node.web.api.operation import ApiCall, operation
 from node.web.api.parameters import NoParameters
-from node.web.users.roster import Roster
-from node.web.users.roster_entry import RosterEntry
+from node.workflow.action_handlers.people_requests import PersonWanted
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.roster import Roster
+from node.workflow.users.roster_entry import RosterEntry
 
 PATH: Final = "/v1/people"
 PAGE_PATH: Final = "/settings/people"

@@ -15,9 +15,9 @@ from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.api.queue_rules import list_rule_changes
-from node.web.trade_actions.approval import DAYS_BACK, ActionProposal, list_proposals
-from node.web.uploads.approval import UPLOAD_ACTION, list_upload_proposals
-from node.web.uploads.link_questions import list_open_proposals
+from node.workflow.trade_actions.approval import DAYS_BACK, ActionProposal, list_proposals
+from node.workflow.uploads.approval import UPLOAD_ACTION, list_upload_proposals
+from node.workflow.uploads.link_questions import list_open_proposals
 
 SSI_ACTION: Final = "ssi"
 

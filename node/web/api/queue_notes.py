@@ -15,7 +15,7 @@ from node.reporting.breaks.queue_models import (
 )
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
-from node.web.action_handlers.notes import NoteThread, load_note_thread
+from node.workflow.action_handlers.notes import NoteThread, load_note_thread
 
 
 def list_open_threads(view: StoreReader, institution: str, halves: set[str]) -> Iterator[NoteThread]:

@@ -15,8 +15,8 @@ from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.audit_trail.action_messages import list_proposed
-from node.web.trade_actions.approval import DAYS_BACK
+from node.workflow.audit_trail.action_messages import list_proposed
+from node.workflow.trade_actions.approval import DAYS_BACK
 
 REFERENCES_MAX: Final = 20  # named of one upload
 _UNSENT: Final = """

@@ -30,7 +30,7 @@ from node.web.api.touches import TouchesQuery, load_touch_report
 from node.web.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
 from node.web.api.trades import load_trade_list, load_trade_with_outcome
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
-from node.web.audit_trail.models import AuditPage
+from node.workflow.audit_trail.models import AuditPage
 
 
 class ToldAnswer(OutputModel):

@@ -27,9 +27,6 @@ from node.pipeline.clients.permissions import AccessRights, get_access_rights
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.heartbeat import CatchUpProgress
 from node.reporting.inspection.store_reader import KnownRules
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.notes import NoteRequest
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.document import openapi_bytes
 from node.web.api.events import EventEndpoint
 from node.web.api.mailbox import NodeMailbox
@@ -37,6 +34,9 @@ from node.web.api.operation import ApiBackend, Exporter, NoteSubmitter
 from node.web.api.query_runner import QueryRunner
 from node.web.api.reference_page import HEADERS, HTML, render_reference
 from node.web.api.routes import OPERATIONS
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.notes import NoteRequest
+from node.workflow.action_handlers.protocol import ActionStatus
 
 MAILBOX_QUESTIONS = 2  # concurrent queries per client
 MAILBOX_SECONDS = 10.0

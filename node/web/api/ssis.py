@@ -19,11 +19,11 @@ from node.pipeline.settlement.ssi_input import format_ssi
 from node.pipeline.settlement.ssi_merge import MergedSsis, SsiFault, select_current
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import dispatch, preview_request
 from node.web.api.operation import ApiCall, operation
 from node.web.api.parameters import NoParameters
 from node.web.api.ssi_review import SsiReview, SsiReviewer
+from node.workflow.action_handlers.protocol import ActionStatus
 
 PATH: Final = "/v1/ssis"
 BYTES_MAX: Final = 2 * 1024 * 1024

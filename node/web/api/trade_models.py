@@ -29,7 +29,7 @@ from node.reporting.breaks.models import FirmOutcome, SettlementState
 from node.reporting.inspection.released_state import ReleasedState
 from node.reporting.inspection.trades import TradeRow
 from node.web.api.parameters import Day
-from node.web.audit_trail.guests import GuestSource
+from node.workflow.audit_trail.guests import GuestSource
 
 TRADES_MAX = 100
 

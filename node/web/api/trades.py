@@ -34,7 +34,7 @@ from node.web.api.trade_models import (
     build_agreement,
     list_fund_states,
 )
-from node.web.audit_trail.guests import list_guest_sources
+from node.workflow.audit_trail.guests import list_guest_sources
 
 LOOKED_AT_MAX = 2_000  # submissions scanned per page
 

@@ -16,10 +16,10 @@ from node.pipeline.clients.permissions import Permission
 from node.web.page.multipart import parse_text_fields
 from node.web.page.renderer import HEADERS, render_page
 from node.web.page.views import Viewer
-from node.web.users.origins import Origin, list_origins
-from node.web.users.proxy import AuthProxy
-from node.web.users.sessions import SIGN_IN_PATH, PageSessions, Way
-from node.web.users.user import User
+from node.workflow.users.origins import Origin, list_origins
+from node.workflow.users.proxy import AuthProxy
+from node.workflow.users.sessions import SIGN_IN_PATH, PageSessions, Way
+from node.workflow.users.user import User
 
 FORM_BYTES_MAX = 64 * 1024
 FORM_FIELDS_MAX = 1_100  # enough for per-fund figures, and for two fields in each row of a bulk review

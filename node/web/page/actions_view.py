@@ -23,7 +23,6 @@ from node.reporting.breaks.queue_models import ComparedTrade, TradeConflict
 from node.reporting.breaks.ssi_items import build_keep_key
 from node.reporting.breaks.values import format_price, format_value
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess, safe_local_path
 from node.web.page.amendment_warnings import AmendmentWarnings, find_amendment_warnings
 from node.web.page.change_tables import ChangeTable, sum_net_change, sum_paid_change, tabulate_changes
@@ -33,15 +32,16 @@ from node.web.page.fund_table import FundTable, tabulate_pairs
 from node.web.page.node_client import ActionClient
 from node.web.page.previews import read_previewed
 from node.web.page.views import Viewer
-from node.web.trade_actions.amendments import build_figure_form
-from node.web.trade_actions.amounts import WrongAmount
-from node.web.trade_actions.available_actions import AvailableActions, find_available_actions
-from node.web.trade_actions.bulk import find_own_trade
-from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
-from node.web.trade_actions.corrections import CorrectionForm
-from node.web.trade_actions.offers import PartyTradeState, TradeAction
-from node.web.trade_actions.preview import TradeAmount, list_amounts, list_changes
-from node.web.trade_actions.rule_breaches import RuleBreaches, find_rule_breaches
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.trade_actions.amendments import build_figure_form
+from node.workflow.trade_actions.amounts import WrongAmount
+from node.workflow.trade_actions.available_actions import AvailableActions, find_available_actions
+from node.workflow.trade_actions.bulk import find_own_trade
+from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
+from node.workflow.trade_actions.corrections import CorrectionForm
+from node.workflow.trade_actions.offers import PartyTradeState, TradeAction
+from node.workflow.trade_actions.preview import TradeAmount, list_amounts, list_changes
+from node.workflow.trade_actions.rule_breaches import RuleBreaches, find_rule_breaches
 
 NAME_CHARACTERS_MAX = 64
 BACK = "back"  # the parameter that holds the address of the queue that the user came from

@@ -33,7 +33,7 @@ from node.web.page.previews import Previews, fetch_previews
 from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, PreviewRequest, Viewer, ViewResult
-from node.web.trade_actions.bulk import (
+from node.workflow.trade_actions.bulk import (
     BulkAction,
     Exclusion,
     IncludedTrade,
@@ -41,7 +41,7 @@ from node.web.trade_actions.bulk import (
     review_trades,
     total_by_currency,
 )
-from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
+from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
 
 PATH: Final = "/affirm"
 ROWS_MAX: Final = 100  # each costs a dry run

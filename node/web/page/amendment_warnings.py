@@ -8,9 +8,9 @@ from typing import NamedTuple
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.trade_view.dry_run import try_messages
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.trade_actions.available_actions import AvailableActions, would_reopen
-from node.web.trade_actions.offers import TradeAction
-from node.web.trade_actions.restatement import Stating
+from node.workflow.trade_actions.available_actions import AvailableActions, would_reopen
+from node.workflow.trade_actions.offers import TradeAction
+from node.workflow.trade_actions.restatement import Stating
 
 
 class AmendmentWarnings(NamedTuple):

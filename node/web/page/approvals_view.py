@@ -15,16 +15,16 @@ from node.reporting.breaks.models import Words
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
-from node.web.action_handlers.lapses import list_lapses
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
 from node.web.page.actions_view import ActionButton, describe_action, redirect_to_trade
 from node.web.page.node_client import ActionClient
 from node.web.page.previews import read_previewed
 from node.web.page.renderer import in_language
 from node.web.page.views import Viewer
-from node.web.trade_actions.approval import DAYS_BACK, ActionProposal, find_proposal, list_proposals
-from node.web.uploads.approval import WHOLE_UPLOAD
+from node.workflow.action_handlers.lapses import list_lapses
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.trade_actions.approval import DAYS_BACK, ActionProposal, find_proposal, list_proposals
+from node.workflow.uploads.approval import WHOLE_UPLOAD
 
 ID_CHARACTERS_MAX = 300
 

@@ -14,17 +14,6 @@ from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.audit_trail.entries import load_audit_page
-from node.web.audit_trail.models import (
-    ENTRIES_MAX,
-    TEXT_CHARACTERS_MAX,
-    AuditChange,
-    AuditEntry,
-    AuditPage,
-    AuditSearch,
-    AuditStep,
-)
-from node.web.audit_trail.records import TRADES_MAX, TooManyTradesError
 from node.web.page import workbook
 from node.web.page.day_fields import parse_day
 from node.web.page.digits import Pieces, highlight_difference
@@ -34,6 +23,17 @@ from node.web.page.renderer import Translator, get_translator, in_language
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.page.workbook import Cell
+from node.workflow.audit_trail.entries import load_audit_page
+from node.workflow.audit_trail.models import (
+    ENTRIES_MAX,
+    TEXT_CHARACTERS_MAX,
+    AuditChange,
+    AuditEntry,
+    AuditPage,
+    AuditSearch,
+    AuditStep,
+)
+from node.workflow.audit_trail.records import TRADES_MAX, TooManyTradesError
 
 PATH: Final = "/audit"
 FIELDS: Final = ("person", "trade", "first", "last", "before")

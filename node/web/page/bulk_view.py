@@ -26,13 +26,6 @@ from node.reporting.breaks.reasons import CHARGES
 from node.reporting.breaks.ssi_items import SSI_GROUP
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.protocol import (
-    PREVIEWED,
-    ActionResponse,
-    ActionStatus,
-    request_action,
-    request_approval,
-)
 from node.web.page.access import Form, PageAccess
 from node.web.page.actions_view import (
     NAME_CHARACTERS_MAX,
@@ -48,7 +41,14 @@ from node.web.page.previews import Previews, fetch_previews
 from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, PreviewRequest, Viewer, ViewResult
-from node.web.trade_actions.bulk import (
+from node.workflow.action_handlers.protocol import (
+    PREVIEWED,
+    ActionResponse,
+    ActionStatus,
+    request_action,
+    request_approval,
+)
+from node.workflow.trade_actions.bulk import (
     LATE_ANSWERS,
     TRADES_MAX,
     BulkAction,
@@ -59,7 +59,7 @@ from node.web.trade_actions.bulk import (
     review_trades,
     total_by_currency,
 )
-from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
+from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
 
 PATH: Final = "/bulk"
 APPROVE: Final = "approve"  # beside the values of BulkAction: approve colleagues' proposals

@@ -8,7 +8,7 @@ from itertools import groupby
 from canonical.amounts import difference, total
 from node.pipeline.preview.models import add_by_currency
 from node.web.page.fund_figures import FigureRow, build_figure_row, field_order, split_fees
-from node.web.trade_actions.preview import FigureChange
+from node.workflow.trade_actions.preview import FigureChange
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,15 +14,15 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
 from node.core.keys.keyring import KeyRing
 from node.core.store.internal_errors import report_request_error
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import (
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import (
     REQUEST_BYTES_MAX,
     ActionRequest,
     ActionResponse,
     ActionStatus,
     ResponseEnvelope,
 )
-from node.web.users.checks import find_page_problems
+from node.workflow.users.checks import find_page_problems
 
 RULES_SECONDS = 1.0  # between checks for new rules documents
 _PROGRAM: Final = "node.web.page.server"

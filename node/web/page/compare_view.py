@@ -30,9 +30,9 @@ from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import PreviewPage, describe
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
-from node.web.trade_actions.bulk import TRADES_MAX
-from node.web.uploads.arrivals import NAME_CHARACTERS
-from node.web.uploads.blotter_upload import preview_blotter, submit_blotter
+from node.workflow.trade_actions.bulk import TRADES_MAX
+from node.workflow.uploads.arrivals import NAME_CHARACTERS
+from node.workflow.uploads.blotter_upload import preview_blotter, submit_blotter
 
 SHOWN_MAX: Final = 50  # differences; the queue leads to each of the others
 _FORM_BYTES_MAX: Final = 256 * 1024

@@ -17,7 +17,6 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
-from node.web.audit_trail.guests import describe_guest_side
 from node.web.page.confirmation_layout import ConfirmationLayout, lay_out
 from node.web.page.day_fields import TypedDay
 from node.web.page.export import PREPARE_SECONDS, table_response
@@ -26,7 +25,8 @@ from node.web.page.sources import PageData
 from node.web.page.trade_lists import wait_for_full_index
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.page.workbook import Cell
-from node.web.trade_actions.bulk import find_own_trade
+from node.workflow.audit_trail.guests import describe_guest_side
+from node.workflow.trade_actions.bulk import find_own_trade
 
 PATH: Final = "/confirmations"
 TRADES_AT_ONCE: Final = 100  # on one page, and in one query of a spreadsheet

@@ -12,7 +12,6 @@ from node.pipeline.clients.permissions import Permission
 from node.pipeline.trade_view.dry_run import PredictedResult
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.protocol import PREVIEWED, ActionStatus
 from node.web.page.access import TOKEN, Form, PageAccess
 from node.web.page.actions_view import BACK, build_action_panel, read_back, redirect_to_trade
 from node.web.page.day_fields import to_iso_day
@@ -21,7 +20,8 @@ from node.web.page.previews import add_previews, fetch_previews
 from node.web.page.sources import PageData
 from node.web.page.trade_view import TradeScreen, build_trade_page, show_trade_page
 from node.web.page.views import Framed, Viewer, ViewResult
-from node.web.trade_actions.amendments import DATE_FIELD
+from node.workflow.action_handlers.protocol import PREVIEWED, ActionStatus
+from node.workflow.trade_actions.amendments import DATE_FIELD
 
 FORM_BYTES_MAX = 256 * 1024
 SEEN, SEEN_DIGITS_MAX = "seen", 18

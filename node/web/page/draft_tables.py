@@ -9,8 +9,8 @@ from node.consortium.setup.page_settings import Act
 from node.reporting.breaks.open_trade import OTHER
 from node.web.page.change_tables import tabulate_changes
 from node.web.page.fund_table import FundTable, tabulate_pairs
-from node.web.trade_actions.offers import PartyTradeState, TradeAction
-from node.web.trade_actions.preview import FigureChange, list_changes
+from node.workflow.trade_actions.offers import PartyTradeState, TradeAction
+from node.workflow.trade_actions.preview import FigureChange, list_changes
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,12 +14,12 @@ from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.trade_models import TradeShown
 from node.web.api.trades import load_trade_details
-from node.web.audit_trail.guests import describe_guest_side
 from node.web.page.fund_figures import field_label, split_fees
 from node.web.page.fund_pairs import FundPair, FundSide, list_stepped_out, pair_funds
 from node.web.page.renderer import Translator, in_language
 from node.web.page.trade_lists import TradeLine
 from node.web.page.workbook import Cell
+from node.workflow.audit_trail.guests import describe_guest_side
 
 _FEES: Final = tuple(f"fee {kind}" for kind in FeeKind if kind not in LATER_FEE_KINDS)
 _LATER_FEES: Final = tuple(f"fee {kind}" for kind in FeeKind if kind in LATER_FEE_KINDS)  # appended

@@ -11,8 +11,8 @@ from pydantic import ValidationError
 
 from node.pipeline.funds.records import Fund, format_code, split_code
 from node.pipeline.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi
-from node.web.action_handlers.fund_changes import FundRequest
 from node.web.page.day_fields import to_iso_day
+from node.workflow.action_handlers.fund_changes import FundRequest
 
 EDITABLE: Final = ("name", "aliases", "custodian", "last_trade_date")
 SSI_FIELDS: Final = tuple(name for name in FIELDS if name != "account")

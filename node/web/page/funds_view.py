@@ -23,8 +23,6 @@ from node.pipeline.settlement.ssi_input import CHAIN
 from node.pipeline.settlement.ssi_readers import supports_chains
 from node.pipeline.terms.code_lookup import try_validate
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
-from node.web.action_handlers.protocol import PREVIEWED, ActionStatus
 from node.web.api.funds import FundsQuery, describe_effect, load_funds
 from node.web.page.access import Form, PageAccess
 from node.web.page.fund_form import EDITABLE, NAMES, SSI_FIELDS, fill_form, parse_form
@@ -32,6 +30,8 @@ from node.web.page.node_client import ActionClient
 from node.web.page.previews import add_previews, read_previewed
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
+from node.workflow.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
+from node.workflow.action_handlers.protocol import PREVIEWED, ActionStatus
 
 PATH: Final = "/settings/funds"
 _Text = Annotated[str, Field(max_length=140)]

@@ -30,10 +30,10 @@ from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 from node.web.page.guest_receipts import GuestReceipts, Receipt
 from node.web.page.sources import PageData
-from node.web.users.guest_users import build_guest_login
-from node.web.users.origins import list_origins
-from node.web.users.roster import SIGN_INS
-from node.web.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
+from node.workflow.users.guest_users import build_guest_login
+from node.workflow.users.origins import list_origins
+from node.workflow.users.roster import SIGN_INS
+from node.workflow.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 
 PATH: Final = "/guest"
 SPONSOR, NOTICE = "from", "notice"  # the parameters of mailed links

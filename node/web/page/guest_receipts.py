@@ -23,12 +23,12 @@ from node.core.store.bundle_names import NUMBER_MAX
 from node.reporting.inspection.confirmations import list_confirmations
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.audit_trail.guests import find_guest, list_guest_sources
 from node.web.page.confirmation_layout import ConfirmationLayout, lay_out
 from node.web.page.export import table_bytes
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
-from node.web.users.roster import RECEIPTS_FILE, SIGN_INS
+from node.workflow.audit_trail.guests import find_guest, list_guest_sources
+from node.workflow.users.roster import RECEIPTS_FILE, SIGN_INS
 
 QUIET_SECONDS: Final = 300.0  # between two receipts to one address, so that a batch takes few mails
 TRADES_MAX: Final = 100  # in one receipt

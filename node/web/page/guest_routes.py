@@ -12,8 +12,8 @@ from typing import Final
 from adapters.links.http.call import Handler, HttpRequest, HttpResponse, Route, http_error
 from node.web.api.guests import ACTING_PATH
 from node.web.page.renderer import HTML
-from node.web.users.guest_users import build_sponsor_login, is_at_guest
-from node.web.users.roster import Roster
+from node.workflow.users.guest_users import build_sponsor_login, is_at_guest
+from node.workflow.users.roster import Roster
 
 _TRADE: Final = ("/trades/{name}", "/trades/{name}/act", "/trades/{name}/check")
 _LISTS: Final = (

@@ -23,9 +23,9 @@ from node.pipeline.settlement.ssi_input import (
     parse_ssi_rows,
 )
 from node.pipeline.settlement.ssi_lists import SsiListReader
-from node.web.action_handlers.guest_changes import GuestRequest, list_wrong_fields
 from node.web.page.day_fields import to_iso_day
 from node.web.page.renderer import Translator
+from node.workflow.action_handlers.guest_changes import GuestRequest, list_wrong_fields
 
 FIRM_FIELDS: Final = {
     "name": ColumnField("name guest guestname client clientname counterparty firm 名称 会社名 取引先"),

@@ -28,11 +28,8 @@ from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_input import COLUMNS, format_ssi
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeScope, find_impact
-from node.web.action_handlers.guest_changes import GuestRequest, draft_guests, list_errors
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import BYTES_MAX, PAGE_PATH, load_guests
 from node.web.api.ssi_review import review_guest_ssis
-from node.web.audit_trail.guests import format_guest, list_guest_entries
 from node.web.page.access import Form, PageAccess
 from node.web.page.audit_view import format_change
 from node.web.page.export import CSV, csv_bytes
@@ -43,6 +40,9 @@ from node.web.page.previews import read_previewed
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
+from node.workflow.action_handlers.guest_changes import GuestRequest, draft_guests, list_errors
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.audit_trail.guests import format_guest, list_guest_entries
 
 ROWS_MAX: Final = 40  # of the form; a spreadsheet takes more
 _FIRM: Final = ("id", "closed", "receipt_figures", *FIRM_FIELDS, *SUCCESSOR_FIELDS)

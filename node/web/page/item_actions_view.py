@@ -7,14 +7,14 @@ from urllib.parse import parse_qsl
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.queue_models import QueueItem
-from node.web.action_handlers.assignments import list_assignees
-from node.web.action_handlers.dismissals import REASON_CHARACTERS_MAX
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess, safe_local_path
 from node.web.page.node_client import ActionClient
 from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, Viewer, ViewResult
+from node.workflow.action_handlers.assignments import list_assignees
+from node.workflow.action_handlers.dismissals import REASON_CHARACTERS_MAX
+from node.workflow.action_handlers.protocol import ActionStatus
 
 FORM_BYTES_MAX: Final = 64 * 1024
 

@@ -7,12 +7,12 @@ from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
-from node.web.uploads.saved_layouts import LayoutFolder
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.uploads.saved_layouts import LayoutFolder
 
 PATH: Final = "/layouts"
 

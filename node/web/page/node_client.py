@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from itertools import count
 from typing import Any
 
-from node.web.action_handlers.protocol import (
+from node.workflow.action_handlers.protocol import (
     REQUEST_BYTES_MAX,
     ActionRequest,
     ActionResponse,

@@ -11,12 +11,12 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.trade_note import TEXT_CHARACTERS, Saying, TradeNoteRecord
 from node.reporting.breaks.assignments import find_assignments, is_in_force
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.notes import load_note_thread
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
 from node.web.page.node_client import ActionClient
 from node.web.page.views import Framed, Viewer, ViewResult
-from node.web.trade_actions.available_actions import may_act
+from node.workflow.action_handlers.notes import load_note_thread
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.trade_actions.available_actions import may_act
 
 NAME_CHARACTERS_MAX = 64
 

@@ -8,14 +8,14 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.people_changes import APPROVALS, FIRM_ROLES, is_about
 from node.pipeline.clients.people_records import PeopleAction
 from node.pipeline.clients.permissions import PageRole, Permission
-from node.web.action_handlers.protocol import ActionResponse, ActionStatus
 from node.web.api.people import PAGE_PATH, load_people
 from node.web.page.access import Form, PageAccess
 from node.web.page.node_client import ActionClient
 from node.web.page.sign_in_view import JOIN_PATH
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
-from node.web.users.roster import Roster
+from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus
+from node.workflow.users.roster import Roster
 
 _STATUSES = (ActionStatus.DONE, ActionStatus.PROPOSED, ActionStatus.LATER)
 

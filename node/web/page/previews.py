@@ -7,10 +7,10 @@ from dataclasses import replace
 from typing import Final, Literal
 
 from node.pipeline.preview.models import UNKNOWN, ActionPreview
-from node.web.action_handlers.late_answers import NOT_INSTRUCTED
-from node.web.action_handlers.protocol import PREVIEWED, ActionStatus
 from node.web.page.node_client import OFFLINE, ActionClient
 from node.web.page.views import PreviewRequest, Viewer, ViewResult
+from node.workflow.action_handlers.late_answers import NOT_INSTRUCTED
+from node.workflow.action_handlers.protocol import PREVIEWED, ActionStatus
 
 REUSE_SECONDS: Final = 10.0
 Previews = dict[str, ActionPreview | Literal[False]]  # False: the request would send nothing

@@ -12,14 +12,14 @@ from node.pipeline.clients.permissions import Permission
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.protocol import ActionStatus, request_approval
 from node.web.page.access import Form, PageAccess
 from node.web.page.approvals_view import submit_approval
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult
-from node.web.uploads.approval import find_proposed_upload, list_upload_proposals
+from node.workflow.action_handlers.protocol import ActionStatus, request_approval
+from node.workflow.uploads.approval import find_proposed_upload, list_upload_proposals
 
 PATH: Final = "/lists"
 _ANSWERS: Final = frozenset(ActionStatus) - {ActionStatus.PROPOSED}

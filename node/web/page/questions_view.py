@@ -25,24 +25,24 @@ from node.pipeline.tables.questions import Question
 from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.protocol import ActionStatus, request_approval
-from node.web.action_handlers.table_answers import list_older_providers
 from node.web.page.access import Form, PageAccess
 from node.web.page.approvals_view import submit_approval
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import describe, format_number
 from node.web.page.views import PageView, Viewer, ViewResult
-from node.web.trade_actions.approval import DAYS_BACK
-from node.web.uploads.link_questions import (
+from node.workflow.action_handlers.protocol import ActionStatus, request_approval
+from node.workflow.action_handlers.table_answers import list_older_providers
+from node.workflow.trade_actions.approval import DAYS_BACK
+from node.workflow.uploads.link_questions import (
     fill_form,
     find_proposal_client,
     iter_table_clients,
     list_open_proposals,
     name_form_field,
 )
-from node.web.uploads.rejected_messages import CurableRejection, RereadVerdict, judge_rejected
-from node.web.uploads.stopped_files import Continuation, StoppedFile, StoppedFiles, StoppedTrade
+from node.workflow.uploads.rejected_messages import CurableRejection, RereadVerdict, judge_rejected
+from node.workflow.uploads.stopped_files import Continuation, StoppedFile, StoppedFiles, StoppedTrade
 
 TRADES_SHOWN_MAX: Final = 20  # of one file
 _TERMS: Final = {

@@ -48,8 +48,8 @@ from node.web.page.renderer import Translator, in_language
 from node.web.page.requested_changes import RequestedChanges
 from node.web.page.sources import PageData
 from node.web.page.views import Viewer
-from node.web.trade_actions.bulk import LATE_ANSWERS
-from node.web.users.user import User
+from node.workflow.trade_actions.bulk import LATE_ANSWERS
+from node.workflow.users.user import User
 
 PAGE_ITEMS: Final = 100
 _INDEX_SECONDS: Final = 2.0

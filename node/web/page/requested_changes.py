@@ -13,9 +13,9 @@ from node.reporting.breaks.open_trade import OTHER
 from node.reporting.breaks.queue_models import ColumnValues, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.change_tables import sum_net_change
-from node.web.trade_actions.offers import PartyTradeState, TradeAction
-from node.web.trade_actions.party_state import load_party_state
-from node.web.trade_actions.preview import FigureChange, list_changes
+from node.workflow.trade_actions.offers import PartyTradeState, TradeAction
+from node.workflow.trade_actions.party_state import load_party_state
+from node.workflow.trade_actions.preview import FigureChange, list_changes
 
 READ_MAX: Final = 100  # new requests in one reading of the queue; the others follow in later ones
 _TERMS: Final = ("side", "instrument", "currency", "quantity", "price", "trade_date", "settlement_date")

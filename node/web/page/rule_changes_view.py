@@ -27,9 +27,6 @@ from node.reporting.inspection.rule_proposals import (
 )
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.late_answers import NOT_INSTRUCTED
-from node.web.action_handlers.protocol import ActionStatus
-from node.web.action_handlers.rule_signatures import may_answer
 from node.web.page.access import Form, PageAccess
 from node.web.page.multipart import MULTIPART, find_uploaded_file
 from node.web.page.node_client import ActionClient
@@ -40,6 +37,9 @@ from node.web.page.rule_trial import FUNDS_MAX, RuleTrial, try_rules
 from node.web.page.rule_versions import SignedVersion, list_relationships, list_versions
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
+from node.workflow.action_handlers.late_answers import NOT_INSTRUCTED
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.action_handlers.rule_signatures import may_answer
 
 PATH: Final = "/rules"
 _DOCUMENT_POLLS, _POLL_SECONDS = 15, 0.2

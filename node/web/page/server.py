@@ -28,7 +28,6 @@ from node.core.store.internal_errors import report_request_error
 from node.pipeline.clients.client import clear_mapping_cache
 from node.reporting.inspection.store_reader import KnownRules, load_current_network
 from node.reporting.trade_index.background_update import index_updater
-from node.web.action_handlers.protocol import ResponseEnvelope
 from node.web.api.query_runner import QueryRunner
 from node.web.page.change_watcher import StoreChangeWatcher
 from node.web.page.guest_mail import GuestMail
@@ -36,8 +35,9 @@ from node.web.page.node_client import ActionClient
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
 from node.web.page.sources import PageData
-from node.web.users.roster import build_roster
-from node.web.users.sessions import PageSessions, session_lifetime
+from node.workflow.action_handlers.protocol import ResponseEnvelope
+from node.workflow.users.roster import build_roster
+from node.workflow.users.sessions import PageSessions, session_lifetime
 
 AGAIN_SECONDS = 10.0
 # Anonymous users can post forms too, and each open page holds an event stream.

@@ -17,21 +17,27 @@ from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.settlement.quarantine import read_quarantine
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page import affirm_view, confirmations_view, guest_mail
 from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
 from node.web.page.guest_mail import NOTICE, SPONSOR
 from node.web.page.node_client import OFFLINE, ActionClient
 from node.web.page.renderer import render_page
 from node.web.page.views import Viewer
-from node.web.users.files import fold_name
-from node.web.users.guest_users import is_at_guest, split_login
-from node.web.users.login_throttle import LoginThrottledError, PasswordLogin, TotpNotEnrolledError
-from node.web.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, ScryptCost, hash_password
-from node.web.users.proxy import AuthProxy
-from node.web.users.second_factor import TotpStore, build_provisioning_uri, new_secret, render_qr_code
-from node.web.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions, Way
-from node.web.users.user import User
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.files import fold_name
+from node.workflow.users.guest_users import is_at_guest, split_login
+from node.workflow.users.login_throttle import LoginThrottledError, PasswordLogin, TotpNotEnrolledError
+from node.workflow.users.passwords import (
+    CHARACTERS_MAX,
+    CHARACTERS_MIN,
+    DEFAULT_COST,
+    ScryptCost,
+    hash_password,
+)
+from node.workflow.users.proxy import AuthProxy
+from node.workflow.users.second_factor import TotpStore, build_provisioning_uri, new_secret, render_qr_code
+from node.workflow.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions, Way
+from node.workflow.users.user import User
 
 SECOND_FACTOR_PATH = "/second-factor"
 JOIN_PATH = "/join"

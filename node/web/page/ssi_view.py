@@ -38,7 +38,6 @@ from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_nu
 from node.pipeline.settlement.ssi_merge import CHANGES_MAX, MergedSsis, select_current
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.text_folding import fold_text
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.ssi_review import SsiReview, SsiReviewer
 from node.web.api.ssis import ROWS_MAX, build_requests
 from node.web.page.access import Form, PageAccess
@@ -50,6 +49,7 @@ from node.web.page.previews import add_previews, read_previewed
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
 from node.web.page.workbook import Cell
+from node.workflow.action_handlers.protocol import ActionStatus
 
 PATH: Final = "/settlement"
 FILE_BYTES_MAX: Final = 5 * 1024 * 1024

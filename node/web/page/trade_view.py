@@ -35,11 +35,9 @@ from node.reporting.inspection.confirmations import list_confirmations, list_con
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.protocol import ActionStatus, request_action, request_approval
 from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.trade_models import ListedTrade, TradeShown, build_agreement
 from node.web.api.trades import load_trade_details
-from node.web.audit_trail.guests import describe_guest_side, find_guest
 from node.web.page.actions_view import ActionPanel, build_action_panel, read_back
 from node.web.page.approvals_view import (
     ProposalCard,
@@ -53,7 +51,9 @@ from node.web.page.notes_view import NotesPanel, build_notes_panel
 from node.web.page.sources import PageData
 from node.web.page.trade_timeline import TimelineEvent, build_timeline
 from node.web.page.views import PageView, Viewer, ViewResult
-from node.web.trade_actions.offers import ACCEPTING
+from node.workflow.action_handlers.protocol import ActionStatus, request_action, request_approval
+from node.workflow.audit_trail.guests import describe_guest_side, find_guest
+from node.workflow.trade_actions.offers import ACCEPTING
 
 CANDIDATES_MAX = 5
 _OWN_TERMS = ("settlement_date", "side", "isin", "japan_code", "currency", "bond")

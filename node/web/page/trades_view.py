@@ -27,7 +27,6 @@ from node.reporting.trade_index.search_query import (
     parse_typed_amount,
 )
 from node.reporting.trade_index.search_totals import TOTALLED_MAX, SearchTotals
-from node.web.audit_trail.guests import describe_guest_side
 from node.web.page import workbook
 from node.web.page.day_fields import parse_day
 from node.web.page.export import PREPARE_SECONDS, Rows, csv_response, table_response, text
@@ -38,6 +37,7 @@ from node.web.page.renderer import Translator, get_translator
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import TradeLine, TradeLines, search_trade_lines, wait_for_full_index
 from node.web.page.views import PageView, Viewer, ViewResult
+from node.workflow.audit_trail.guests import describe_guest_side
 
 PATH, FILE = "/trades", "/trades.csv"
 FUND_FILES = ("/funds.xlsx", "/funds.csv")

@@ -28,8 +28,8 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
 from node.web.page.renderer import Translator, in_language
 from node.web.page.views import ViewResult
-from node.web.uploads.changes import Outcome, PreviewedTrade
-from node.web.uploads.plausibility import (
+from node.workflow.uploads.changes import Outcome, PreviewedTrade
+from node.workflow.uploads.plausibility import (
     RECENT_DAYS,
     RECENT_TRADES_MAX,
     collect_trades,
@@ -38,8 +38,8 @@ from node.web.uploads.plausibility import (
     find_tariff_departures,
     find_warnings,
 )
-from node.web.uploads.preview import Preview
-from node.web.uploads.worked_rows import WorkedRow
+from node.workflow.uploads.preview import Preview
+from node.workflow.uploads.worked_rows import WorkedRow
 
 QUESTIONS_SHOWN_MAX: Final = 500  # the rest follow on the next screen
 _INDEX_SECONDS: Final = 0.5

@@ -14,7 +14,6 @@ from node.pipeline.tables.meanings import label_of
 from node.pipeline.tables.questions import Scope
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.guests import ACTING_PATH, load_guests
 from node.web.page.access import Form, PageAccess
 from node.web.page.day_fields import to_iso_day
@@ -25,13 +24,14 @@ from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult
-from node.web.uploads.changes import Outcome
-from node.web.uploads.pasted_rows import parse_pasted_rows
-from node.web.uploads.prefilled_rows import answer_own_columns, build_prefilled_rows
-from node.web.uploads.preview import Preview, Upload, preview_upload
-from node.web.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
-from node.web.uploads.storage import discard_sent, load_answers, load_upload, save_answers, save_upload
-from node.web.uploads.template import COLUMNS, write_template
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.uploads.changes import Outcome
+from node.workflow.uploads.pasted_rows import parse_pasted_rows
+from node.workflow.uploads.prefilled_rows import answer_own_columns, build_prefilled_rows
+from node.workflow.uploads.preview import Preview, Upload, preview_upload
+from node.workflow.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
+from node.workflow.uploads.storage import discard_sent, load_answers, load_upload, save_answers, save_upload
+from node.workflow.uploads.template import COLUMNS, write_template
 
 PATH: Final = "/send"
 _WORKBOOK: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"

@@ -14,8 +14,8 @@ from typing import Any
 from adapters.links.http.call import HttpRequest, HttpResponse
 from node.consortium.network.guest import Guest
 from node.pipeline.clients.permissions import AccessRights, Permission
-from node.web.users.guest_users import is_entered
-from node.web.users.user import User
+from node.workflow.users.guest_users import is_entered
+from node.workflow.users.user import User
 
 PreviewRequest = tuple[str, Mapping[str, Any]]
 """The name of an action handler, and the arguments that a button would send it."""

@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 from scenes.messages.table_links import Link, add, agree_to_all, list_sides, table
 
-from node.web.uploads.stopped_files import StoppedFiles
+from node.workflow.uploads.stopped_files import StoppedFiles
 
 pytestmark = pytest.mark.heavy
 BROKERS = {"A": "YAKUJOTRIALBROKER023", "B": "YAKUJOTRIALRIVAL0083"}

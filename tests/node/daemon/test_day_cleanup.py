@@ -36,8 +36,8 @@ from node.operations.recovery.backup_start import restore_node_store
 from node.operations.recovery.restore import restore_store
 from node.pipeline.replica import day_shredder
 from node.reporting.trade_index.index import TradeIndex
-from node.web.uploads.preview import Upload
-from node.web.uploads.storage import save_upload
+from node.workflow.uploads.preview import Upload
+from node.workflow.uploads.storage import save_upload
 
 MONDAY, TUESDAY = date(2026, 11, 23), date(2026, 11, 24)
 HOUR = 3_600_000_000

@@ -16,8 +16,8 @@ from scenes.peers.mqtt_broker import Broker
 from scenes.tooling.waits import until
 
 from adapters.links.http.access import token_digest
-from node.web.users.second_factor import TotpStore
-from node.web.users.sessions import PageSessions
+from node.workflow.users.second_factor import TotpStore
+from node.workflow.users.sessions import PageSessions
 
 MAPPINGS = Path(__file__).parents[3] / "mappings" / "delimited"
 SECRET, CODE = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ", "287082"  # RFC 6238, appendix B, at 59 seconds

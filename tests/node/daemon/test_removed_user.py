@@ -8,7 +8,7 @@ from reload_operator import served
 from scenes.nodes.running_node import yakujo
 from scenes.nodes.scene import until
 
-from node.web.users.roster import Roster
+from node.workflow.users.roster import Roster
 
 
 @pytest.mark.heavy

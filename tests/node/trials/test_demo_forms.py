@@ -30,8 +30,8 @@ from node.trials.demo.guest import add_guest_on_page, add_guest_trade, affirm_fo
 from node.trials.demo.market import BROKER as DEMO_BROKER
 from node.trials.demo.scenario import Scenario, ScenarioBlock
 from node.trials.demo.stall_watch import STALL_SECONDS, StallWatch
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionResponse, ActionStatus
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus
 
 pytestmark = pytest.mark.real_time
 NEW_GUEST = "/settings/guests/new", "//main//form"

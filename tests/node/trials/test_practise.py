@@ -21,7 +21,7 @@ from node.consortium.setup.trial import make_trial
 from node.trials.practise.outcomes import PracticeOutcome
 from node.trials.practise.steps import PracticeSituation, choose_next_step
 from node.trials.practise.trial_check import NoTrialError, check_trial
-from node.web.trade_actions.offers import PartyTradeState, build_actions
+from node.workflow.trade_actions.offers import PartyTradeState, build_actions
 
 LEIS = {Role.BROKER: BROKER, Role.INVESTOR: INVESTOR}
 FUNDS = ["F1 20000", "F2 10000"]

@@ -7,7 +7,7 @@ from node.reporting.books.results import BooksResult, load_result
 from node.reporting.books.tracker import BooksTracker
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.uploads.blotter_upload import preview_blotter
+from node.workflow.uploads.blotter_upload import preview_blotter
 
 
 def read_blotter(

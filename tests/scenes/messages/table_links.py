@@ -18,7 +18,7 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.sides import list_messages_in_force
 from node.pipeline.preview.dry_run import DryRun
-from node.web.uploads.preview import Upload, preview_upload
+from node.workflow.uploads.preview import Upload, preview_upload
 from scenes.nodes.running_node import yakujo
 
 MANAGER = "YAKUJOTRIALFUNDS0017"

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.manual.conversations import framed
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, client, founded

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from canonical.contracts import NEWEST
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, client, founded
 from scenes.nodes.scene import Scene, in_folder

@@ -51,7 +51,7 @@ from node.daemon.periodic_tasks import TaskIntervals
 from node.daemon.workers import MakeWorkers
 from node.pipeline.replica.assembly import MakeHandlers, build_handlers
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.inline_workers import ALONE
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.memory_link import MemoryLink

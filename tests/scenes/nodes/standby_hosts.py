@@ -21,7 +21,7 @@ from node.daemon.operator_commands import TAKE_OVER, OperatorCommand
 from node.daemon.reload import OperatorResult
 from node.pipeline.publishing import replication
 from node.pipeline.publishing.lease import HostLease, LeaseTiming
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import keys_of
 from scenes.nodes.scene import PACE, Node, Scene, in_folder, running, until

@@ -22,9 +22,9 @@ from node.reporting.breaks.models import OpenCause
 from node.reporting.breaks.open_trade_reader import build_viewer, read_open_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.trade_models import TradeListQuery
 from node.web.api.trades import load_trade_details, load_trade_list
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.api_routes import call_operation
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded

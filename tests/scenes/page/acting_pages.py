@@ -7,9 +7,9 @@ from pathlib import Path
 
 from canonical.message import Kind
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from node.web.page.node_client import ActionClient
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import INVESTOR, OPEN_FIGURES, RIVAL, SERVED, founded
 from scenes.nodes.scene import Scene, in_folder, running

@@ -26,8 +26,8 @@ from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer
-from node.web.users.passwords import ScryptCost
-from node.web.users.sessions import PageSessions, session_lifetime
+from node.workflow.users.passwords import ScryptCost
+from node.workflow.users.sessions import PageSessions, session_lifetime
 from scenes.nodes.http_scene import listening
 from scenes.nodes.running_node import free_ports
 

@@ -3,9 +3,9 @@
 import asyncio
 import re
 
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from node.web.page.node_client import ActionClient
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from scenes.page.page_browser import Browser, Page
 
 

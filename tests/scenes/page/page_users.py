@@ -5,9 +5,9 @@ from pathlib import Path
 
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
-from node.web.users.roster_entry import RosterEntry
-from node.web.users.sessions import PageSessions, Way
-from node.web.users.user import User
+from node.workflow.users.roster_entry import RosterEntry
+from node.workflow.users.sessions import PageSessions, Way
+from node.workflow.users.user import User
 from scenes.nodes.network_setup import BROKER, INVESTOR
 
 

@@ -19,8 +19,8 @@ from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer
-from node.web.users.sessions import PageSessions
-from node.web.users.user import User
+from node.workflow.users.sessions import PageSessions
+from node.workflow.users.user import User
 from scenes.nodes.scene import Node
 from scenes.page.page_users import person
 

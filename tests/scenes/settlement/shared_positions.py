@@ -10,7 +10,7 @@ import pytest_asyncio
 from canonical.contracts import NEWEST
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scenes.nodes.scene import in_folder, running, until

@@ -53,7 +53,8 @@ PACKAGES = {
         "firm_move",
         "upgrade",
     ),
-    "web": ("trade_actions", "uploads", "users", "action_handlers", "audit_trail", "api", "page"),
+    "workflow": ("trade_actions", "uploads", "users", "action_handlers", "audit_trail"),
+    "web": ("api", "page"),
     "daemon": (),
     "trials": (),
     "cli": (),
@@ -67,7 +68,7 @@ SPEAKERS = (
     *(
         "node/web/api/*",
         "node/web/page/*",  # with the API's server
-        "node/web/users/*",  # the same
+        "node/workflow/users/*",  # the same
         "node/pipeline/clients/canonical_client.py",
         "node/pipeline/clients/staff.py",
         "node/cli/keys_api.py",
@@ -79,7 +80,7 @@ SPEAKERS = (
     "node/operations/translation/reader.py",  # reads the canonical layout, which has no mapping
     "node/trials/*",  # plays clients
     "node/onboarding/fix_tools/*",  # what people need of FIX
-    "node/web/uploads/*",  # reads uploaded spreadsheets
+    "node/workflow/uploads/*",  # reads uploaded spreadsheets
     "node/pipeline/tables/*",  # the same, also from links
     "node/pipeline/clients/table_client.py",
     "node/onboarding/new_client/new_mapping.py",  # shares their vocabulary of headers and units
@@ -120,7 +121,7 @@ OWNERS = {
     "openpyxl": (
         "adapters/formats/delimited/workbook_xls.py",
         "adapters/formats/delimited/workbook_numbers.py",
-        "node/web/uploads/template.py",
+        "node/workflow/uploads/template.py",
         "node/web/page/workbook.py",  # writes the exports
     ),
     "pkcs11": ("node/core/keys/pkcs11.py",),

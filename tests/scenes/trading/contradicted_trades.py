@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from node.consortium.setup.settings import ClientSettings
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.api_routes import call_operation
 from scenes.nodes.api_scene import BLOCK, fund, terms
 from scenes.nodes.memory_ledger import MemoryLedger

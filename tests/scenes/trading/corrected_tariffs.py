@@ -19,7 +19,7 @@ from node.consortium.network.act import SetCalendar
 from node.core.keys.keyring import KeyRing
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.ledger.adopted_markets import market
 from scenes.ledger.forged_blocks import act, publish_entries
 from scenes.ledger.rule_agreements import agreement, document, sealed

@@ -34,7 +34,7 @@ from node.operations.proofs.proof import read_proof
 from node.operations.proofs.terms import TermsProof
 from node.operations.proofs.terms_export import prove_terms
 from node.reporting.inspection.trade_trace import TraceNotFoundError
-from node.web.audit_trail.guests import list_guest_sources
+from node.workflow.audit_trail.guests import list_guest_sources
 
 
 def export(node: Node, reference: str) -> dict:

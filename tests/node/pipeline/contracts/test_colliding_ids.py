@@ -27,7 +27,7 @@ from node.pipeline.trade_view.trade_ids import find_parties
 from node.reporting.audit.audit import audit
 from node.reporting.inspection.trade_trace import TraceNotFoundError, trace
 from node.reporting.inspection.trades import explain_ambiguous_id, find_trade_ids
-from node.web.action_handlers.notes import load_note_thread
+from node.workflow.action_handlers.notes import load_note_thread
 
 SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR,), "sp3": (RIVAL,)}
 CLIENTS = {"sp1": ["broker"], "sp2": ["investor"], "sp3": ["rival"]}

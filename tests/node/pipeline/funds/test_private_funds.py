@@ -29,7 +29,7 @@ from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.funds.table import StoredFundRows, refresh_rows
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal, apply_ssi_document, find_ssis
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 NAMES = "SELECT code, record ->> '$.fund.name' FROM fund ORDER BY code"
 

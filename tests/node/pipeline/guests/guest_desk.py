@@ -17,8 +17,8 @@ from scenes.settlement.instructed_custodians import status
 from scenes.stores.archiving import Archiver
 
 from node.pipeline.guests.updates import GuestUpdate
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page.sources import PageData
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 ADDRESS = "ops@hinoki.example"
 

@@ -15,7 +15,7 @@ from node.consortium.network.guest import Successor
 from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.guest_changes import list_errors
+from node.workflow.action_handlers.guest_changes import list_errors
 
 MEMBER = "ASMGJPJT"
 EARLIER = ("75=20261120", "75=20261119")

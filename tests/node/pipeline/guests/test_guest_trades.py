@@ -20,7 +20,7 @@ from node.consortium.network.guest import Successor
 from node.pipeline.guests.checks import check_sponsor
 from node.pipeline.guests.updates import GuestUpdate
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.guest_changes import list_errors
+from node.workflow.action_handlers.guest_changes import list_errors
 
 
 async def test_a_trade_with_a_guest_is_instructed_and_other_members_learn_no_name(tmp_path):

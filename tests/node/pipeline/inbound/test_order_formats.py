@@ -27,8 +27,8 @@ from node.consortium.setup.package_data import shared_folder
 from node.core.store import decrypted_table
 from node.pipeline.clients.client import Client
 from node.pipeline.compatibility.known_fields import has_unsupported_fields
-from node.web.trade_actions.amendments import DATE_FIELD, build_figure_form
-from node.web.trade_actions.party_state import load_party_state
+from node.workflow.trade_actions.amendments import DATE_FIELD, build_figure_form
+from node.workflow.trade_actions.party_state import load_party_state
 
 RATES = {"discretionary": "0.0007", "algorithmic": "0.0004", "program": "0.0003"}
 MIXED, PROGRAM, ALGORITHMIC = [56_953_820, 28_467_520], [56_928_780, 28_464_389], [56_935_040, 28_467_520]

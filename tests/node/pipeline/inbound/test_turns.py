@@ -22,10 +22,10 @@ from node.pipeline.preview import dry_run
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.publishing import workload
 from node.pipeline.replica.replica import Replica
-from node.web.action_handlers.protocol import PREVIEWED, ActionStatus
 from node.web.api.trades import load_trade_details
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
-from node.web.trade_actions.available_actions import find_available_actions
+from node.workflow.action_handlers.protocol import PREVIEWED, ActionStatus
+from node.workflow.trade_actions.available_actions import find_available_actions
 
 BURST = range(300, 316)
 CLERK = person("tanaka", INVESTOR, "act")

@@ -25,8 +25,8 @@ from canonical.encoding import canonical_bytes
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import get_access_rights
 from node.web.api.trades import load_trade_details
-from node.web.trade_actions.offers import build_actions
-from node.web.trade_actions.party_state import load_party_state
+from node.workflow.trade_actions.offers import build_actions
+from node.workflow.trade_actions.party_state import load_party_state
 
 CANONICAL = {"format": "canonical", "mappings": "canonical", "reads": {"submission": "canonical"}}
 COPIES = {"fix": "AK", "mt": "MT518", "iso": "setr.027", "investor": "confirmation"}

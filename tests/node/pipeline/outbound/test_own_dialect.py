@@ -20,7 +20,7 @@ from canonical.contracts import NEWEST
 from node.consortium.securities.cross_reference import write_cross_reference
 from node.consortium.securities.record import Listing, SecurityRecord
 from node.consortium.setup.settings import ClientSettings
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 BP = "GB0007980591"
 HEADER = "49=CLIENT|56=YAKUJO|34=2|52=20261120-06:31:02|"

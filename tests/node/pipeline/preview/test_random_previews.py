@@ -25,10 +25,10 @@ from node.pipeline.preview import previewer
 from node.pipeline.preview.models import ActionPreview
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import find_trade_ids
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.trade_actions.amendments import build_figure_form
-from node.web.trade_actions.approval import list_proposals
-from node.web.trade_actions.available_actions import find_available_actions
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.trade_actions.amendments import build_figure_form
+from node.workflow.trade_actions.approval import list_proposals
+from node.workflow.trade_actions.available_actions import find_available_actions
 
 FUNDS = tuple(f"P{number}" for number in range(8))
 TOGETHER = {"sp1": (BROKER, INVESTOR, RIVAL)}

@@ -39,8 +39,8 @@ from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.day_shredder import DayShredder
 from node.reporting.inspection.trades import list_trades
 from node.reporting.stats.report_builder import StatsQuery, build_report
-from node.web.uploads.preview import Upload
-from node.web.uploads.storage import load_upload, save_upload
+from node.workflow.uploads.preview import Upload
+from node.workflow.uploads.storage import load_upload, save_upload
 
 CLEAR = ("said", "outcome", "reference")
 

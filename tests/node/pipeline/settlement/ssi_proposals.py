@@ -6,8 +6,8 @@ from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
 from scenes.nodes.scene import Node
 from scenes.page.page_users import person
 
-from node.web.action_handlers.protocol import ActionStatus
-from node.web.users.user import User
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.user import User
 
 WITH_BACKUP = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
 TANAKA, SUZUKI = person("tanaka", INVESTOR, "act", "approve"), person("suzuki", INVESTOR, "approve")

@@ -16,8 +16,8 @@ from scenes.trading.late_trades import YESTERDAY, agree_by_rules, expect, open_b
 from canonical.contracts import NEWEST
 from node.consortium.setup.page_settings import PageSettings
 from node.core.store.store import STORE_FILE, open_store
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.late_answers import answer_in_advance
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.late_answers import answer_in_advance
 
 
 async def test_the_successor_sends_only_the_named_trade(tmp_path, monkeypatch):

@@ -39,7 +39,7 @@ from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
 from node.pipeline.writers.instruction_writer import InstructionWriter
 from node.pipeline.writers.read_back import UnfitError
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 JSCC, LCH, EUREX = "JSCCJPJT", "LCHLGB2L", "EUXCDEFFXXX"
 NET = "154=2000000"

@@ -13,7 +13,7 @@ from node.consortium.setup.page_settings import PageSettings
 from node.core.store.store import StoreError
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 HELD, SENT, ANSWERED, AFFIRMED_LATER = 1, 2, 3, 4
 

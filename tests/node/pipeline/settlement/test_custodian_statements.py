@@ -43,8 +43,8 @@ from node.pipeline.settlement.decisions import build_cancelled, is_uncancelled
 from node.pipeline.settlement.records import find_instruction
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 MATCHED, UNMATCHED = Status("MTCH", "MACH"), Status("MTCH", "NMAT", "CMIS")
 FUTURE, LACKING = Status("SETT", "PEND", "FUTU"), Status("SETT", "PENF", "LACK")

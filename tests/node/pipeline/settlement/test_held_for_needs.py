@@ -20,8 +20,8 @@ from canonical.contracts import NEWEST
 from node.consortium.setup.profiles import SettlementProfile
 from node.daemon.profile_checks import describe_needs
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SERVED = {"sp1": (BROKER, INVESTOR, RIVAL)}
 NET = "154=2000000"

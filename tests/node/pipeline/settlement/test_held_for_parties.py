@@ -17,7 +17,7 @@ from scenes.trading.amended_trades import figures
 from scenes.trading.amended_trades import report as canonical_report
 from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 WHERE = r"(?:\{2:I541|SAFE//|DEAG//)([A-Z]{8}|\w+)"
 NET = "154=2000000"

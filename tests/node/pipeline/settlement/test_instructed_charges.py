@@ -14,8 +14,8 @@ from stated_messages import with_own_mapping
 from canonical.contracts import NEWEST
 from node.pipeline.clients.staff import staff_name
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.uploads.preview import Upload, preview_upload
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.uploads.preview import Upload, preview_upload
 
 CHARGES, NETS = r":19A::(?!DEAL|EXEC|SETT)(\w+//\w+)", r":19A::SETT//JPY(\d+)"
 FIX_CODES = {"regulatory": 1, "tax": 2, "stamp": 5, "levy": 6, "other": 7, "consumption": 9}

@@ -20,8 +20,8 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.trades import load_trade_details
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 
 @pytest.fixture

@@ -17,8 +17,8 @@ from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, 
 
 from adapters.clock import epoch_microseconds
 from node.operations.recovery.restore import restore_store
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionStatus
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionStatus
 
 DAYS = 2 * 86_400_000_000
 STANDING = """

@@ -19,7 +19,7 @@ from ssi_proposals import JONES, SMITH, SUZUKI, TANAKA, asked, proposed
 from canonical.contracts import NEWEST
 from node.consortium.setup.profiles import SettlementProfile
 from node.consortium.setup.shipped_markets import with_shipped_markets
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 BRITISH, RECEIPT, NUMBERS = "GB0007980591", "US7960508882", itertools.count(1)

@@ -24,7 +24,7 @@ from node.pipeline.inbound.steps.unapproved_details import save_choices
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 PRICE, NET = "6=2", "154=2000000"
 TRADE_DAY = datetime(2026, 11, 20, 8, tzinfo=UTC)

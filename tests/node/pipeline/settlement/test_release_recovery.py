@@ -23,7 +23,7 @@ from scenes.tooling import virtual_time
 from canonical.contracts import NEWEST
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.recovery.restore import restore_store
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SERVED = {"sp1": (INVESTOR, RIVAL), "sp2": (BROKER,), "sp3": ()}
 ON_HOLD = b"<SttlmParams><SttlmTxTp><Cd>TRAD</Cd></SttlmTxTp><HldInd>true</HldInd></SttlmParams><SttlmAmt>"

@@ -26,7 +26,7 @@ from scenes.trading.trades import message
 
 from node.pipeline.clients.people_records import list_people_records
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 
 async def test_the_upgrade_ends_no_hold_and_the_waiting_message_continues(tmp_path: Path):

@@ -13,8 +13,8 @@ from adapters.clock import current_time
 from canonical.contracts import NEWEST
 from node.pipeline.history.references import resolve_sent
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 TENCENT = "48=KYG875721634|15=HKD|207=XHKG"
 

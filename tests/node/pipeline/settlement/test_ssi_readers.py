@@ -16,7 +16,7 @@ from node.operations.governance.act_submission import ActSubmissionError, build_
 from node.pipeline.contracts.identity import contract_id
 from node.pipeline.settlement.ssi_readers import list_ssi_findings, supports_chains
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SSI = {
     "account": "N1",

@@ -24,8 +24,8 @@ from node.operations.recovery.restore import restore_store
 from node.reporting.audit.audit import audit
 from node.reporting.audit.keys import AuditKeys
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionStatus
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionStatus
 
 OF_F1 = {"account": "F1", "own": {"agent": "CUSTJPJT", "account": "12345"}}
 BOOK = "SELECT institution, account, detail FROM standing_detail"

@@ -28,7 +28,7 @@ from node.pipeline.settlement.dispatch_record import decode_records, encode_reco
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 EUROCLEAR, CLEARSTREAM, FRANKFURT, PARIS = "MGTCBEBEECL", "CEDELULL", "DAKVDEFFXXX", "SICVFRPPXXX"
 PRICE, NET = "6=2", "154=2000000"

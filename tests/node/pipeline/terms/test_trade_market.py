@@ -24,7 +24,7 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.web.uploads.preview import Upload, preview_upload
+from node.workflow.uploads.preview import Upload, preview_upload
 
 # Without listings in master data:
 ACCENTURE, RECEIPT, DCC, APPLE = "IE00B4BNMY34", "US7960508882", "IE0002424939", "US0378331005"

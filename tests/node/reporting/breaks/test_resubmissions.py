@@ -34,9 +34,9 @@ from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader,
 from node.reporting.breaks import earlier_rejections
 from node.reporting.breaks.rejections import build_rejection_key
 from node.reporting.trade_index.index import TradeIndex
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueReader
-from node.web.uploads.arrivals import build_approved_arrival
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.uploads.arrivals import build_approved_arrival
 
 NO_DATE = "2026-13-04"
 TABLES = {

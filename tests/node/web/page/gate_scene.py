@@ -27,10 +27,10 @@ from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.trades import load_trade_details
-from node.web.trade_actions.available_actions import find_available_actions
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.trade_actions.available_actions import find_available_actions
 
 # A trade is worth 85.4 million yen and the commission of F1.
 THRESHOLD = Decimal(100_000_000)

@@ -24,9 +24,9 @@ from node.consortium.setup.monitoring_settings import AlarmSettings, MailSetting
 from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.settings import GuestSettings
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page.guest_mail import GuestMail
 from node.web.page.sources import PageData
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SETTINGS, SENDER, ADDRESS = "/settings/guests", "trades@sp1.example", "ops@hinoki.example"
 STAFF = {BROKER: ("tanaka", "sato", "ito"), INVESTOR: ("mori", "kato")}

@@ -12,7 +12,7 @@ from adapters.clock import epoch_microseconds
 from node.core.store.store import STORE_FILE
 from node.operations.recovery.restore import restore_store
 from node.reporting.trade_index.file import INDEX_FILE
-from node.web.action_handlers.late_answers import answer_in_advance
+from node.workflow.action_handlers.late_answers import answer_in_advance
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["case", "firms", "scene"]

@@ -17,7 +17,7 @@ from scenes.settlement.instructed_custodians import list_sent_to
 
 from adapters.clock import epoch_seconds
 from node.pipeline.inbound.backlog import BacklogReader
-from node.web.users.sessions import PageSessions
+from node.workflow.users.sessions import PageSessions
 
 # ruff: noqa: F811 - fixtures
 pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.real_time]

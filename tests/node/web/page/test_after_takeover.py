@@ -18,9 +18,9 @@ from scenes.page.page_users import let_in, person
 from scenes.page.page_views import sources_of
 
 from node.pipeline.replica.assembly import business_date
-from node.web.uploads import storage
-from node.web.uploads.saved_layouts import LayoutFolder
-from node.web.users.roster import Roster
+from node.workflow.uploads import storage
+from node.workflow.uploads.saved_layouts import LayoutFolder
+from node.workflow.users.roster import Roster
 
 SERVED = {"sp1": (INVESTOR, RIVAL), "sp2": (BROKER,), "sp3": ()}
 STAFF_MESSAGES = "SELECT 1 FROM raw WHERE client LIKE 'staff of %'"

@@ -17,7 +17,7 @@ from scenes.page.page_views import sources_of
 
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_actions
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

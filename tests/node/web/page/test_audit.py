@@ -36,9 +36,9 @@ from adapters.links.http.call import HttpError
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers import approvals
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page import workbook
+from node.workflow.action_handlers import approvals
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = [
     pytest.mark.asyncio(loop_scope="module"),

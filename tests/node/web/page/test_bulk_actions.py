@@ -13,7 +13,7 @@ from unmatched_trades import near_match, trade
 
 from adapters.links.http.call import HttpError
 from adapters.messages import TEXTS
-from node.web.trade_actions.bulk import Exclusion
+from node.workflow.trade_actions.bulk import Exclusion
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["desks", "firms", "scene"]

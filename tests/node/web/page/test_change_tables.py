@@ -3,7 +3,7 @@
 import pytest
 
 from node.web.page.change_tables import sum_net_change, sum_paid_change, tabulate_changes
-from node.web.trade_actions.preview import FigureChange
+from node.workflow.trade_actions.preview import FigureChange
 
 
 def test_each_fee_that_changes_has_its_own_row():

@@ -20,8 +20,8 @@ from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]

@@ -31,7 +31,7 @@ from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
 from node.reporting.books.results import load_result
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]

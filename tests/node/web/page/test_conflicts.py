@@ -19,8 +19,8 @@ from scenes.trading.trades import message
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.staff import encode_staff_messages
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]

@@ -40,7 +40,7 @@ from canonical.rules import Rules
 from node.consortium.network.act import SetCalendar, SetMarket
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.starts_at(TRADE_DAY)  # after the settlement date, an SSI sends nothing
 DAY_MICROSECONDS = 86_400_000_000

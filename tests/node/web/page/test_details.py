@@ -14,7 +14,7 @@ from scenes.page.page_forms import asking_of
 from scenes.page.page_users import let_in, person
 from scenes.page.page_views import sources_of
 
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

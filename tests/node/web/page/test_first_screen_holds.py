@@ -15,7 +15,7 @@ from scenes.trading.trades import message
 
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["browser", "firms"]

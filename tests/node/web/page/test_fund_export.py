@@ -27,12 +27,12 @@ from scenes.page.page_views import PageViewer, viewing
 
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index import search_totals
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.trades import load_trade_details
 from node.web.page import trades_view, workbook
 from node.web.page.export import table_response
-from node.web.trade_actions.corrections import build_correction
-from node.web.trade_actions.party_state import load_party_state
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.trade_actions.corrections import build_correction
+from node.workflow.trade_actions.party_state import load_party_state
 
 MAIN = "{http://schemas.openxmlformats.org/spreadsheetml/2006/main}"
 TEXTS = (

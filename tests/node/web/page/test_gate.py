@@ -28,8 +28,8 @@ from scenes.nodes.scene import Scene, until
 from scenes.page.page_users import person
 
 from node.consortium.setup.page_settings import Act
-from node.web.action_handlers import approvals
-from node.web.action_handlers.protocol import ActionStatus
+from node.workflow.action_handlers import approvals
+from node.workflow.action_handlers.protocol import ActionStatus
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

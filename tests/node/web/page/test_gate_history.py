@@ -16,11 +16,11 @@ from scenes.page.page_views import sources_of
 
 from node.consortium.setup.page_settings import ApprovalSettings, PageSettings
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers import approvals
-from node.web.action_handlers.lapses import list_lapses
-from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.approvals_view import list_lapse_notices
 from node.web.page.views import Viewer
+from node.workflow.action_handlers import approvals
+from node.workflow.action_handlers.lapses import list_lapses
+from node.workflow.action_handlers.protocol import ActionStatus
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

@@ -20,7 +20,7 @@ from scenes.settlement.settlement_views import with_custodian
 
 from canonical.contracts import NEWEST
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]

@@ -18,7 +18,7 @@ from scenes.trading.corrected_tariffs import plain
 from scenes.trading.touch_lists import list_causes
 
 from canonical.contracts import NEWEST
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.starts_at(TRADE_DAY)
 SERVED = {"sp1": (BROKER, INVESTOR, RIVAL)}

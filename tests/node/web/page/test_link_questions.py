@@ -22,8 +22,8 @@ from node.operations.recovery.backup_start import restore_node_store
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers
 from node.reporting.breaks.rejections import build_rejection_key
-from node.web.action_handlers import approvals
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers import approvals
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 HEADER = "Trade Ref,Action,Price,Broker,Fund,Side,Quantity,ISIN,Currency,Trade Date,Settle Date"
 TERMS = "19999,F1,Buy,100,JP3633400001,JPY,2026-11-20,2026-11-25"

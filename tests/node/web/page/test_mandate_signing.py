@@ -37,7 +37,7 @@ from node.operations.proofs.export import prove
 from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
 from node.reporting.audit.audit import audit
 from node.reporting.inspection.rule_proposals import list_others_drafts
-from node.web.action_handlers import rule_signatures
+from node.workflow.action_handlers import rule_signatures
 
 pytestmark = pytest.mark.asyncio
 BROKERS = {"sato": person("sato", BROKER, "act", "approve"), "kato": person("kato", BROKER, "approve")}

@@ -25,7 +25,7 @@ from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace
 from node.reporting.inspection.user_activity import list_user_activity
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

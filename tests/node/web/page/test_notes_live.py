@@ -15,8 +15,8 @@ from scenes.page.page_forms import asking_of
 from scenes.page.page_users import let_in, person
 from scenes.page.page_views import sources_of
 
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionRequest, ActionStatus
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.protocol import ActionRequest, ActionStatus
 
 pytestmark = [pytest.mark.asyncio]
 

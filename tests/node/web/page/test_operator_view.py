@@ -23,7 +23,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
 from node.reporting.inspection.store_reader import open_reader
 from node.web.page.operator_view import RejectionLine, build_node_page
-from node.web.users.user import User
+from node.workflow.users.user import User
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

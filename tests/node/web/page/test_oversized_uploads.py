@@ -11,7 +11,7 @@ from scenes.page.page_users import let_in, person
 from scenes.page.page_views import sources_of
 
 from node.pipeline.clients.blotter_folder import DRAFT, BlotterFolder
-from node.web.uploads import blotter_upload
+from node.workflow.uploads import blotter_upload
 
 pytestmark = pytest.mark.filterwarnings("ignore:Sending a large body")  # of the tests' own client
 LIMITS = {  # the file's size, and the limit in the manual

@@ -26,11 +26,11 @@ from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserActionKind, queue_proposal
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.audit_records import build_user_action
-from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.uploads.approval import list_upload_proposals
-from node.web.users.invitations import Invitation, digest_code
-from node.web.users.roster import Roster
+from node.workflow.action_handlers.audit_records import build_user_action
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.uploads.approval import list_upload_proposals
+from node.workflow.users.invitations import Invitation, digest_code
+from node.workflow.users.roster import Roster
 
 PATH, PASSWORD = "/settings/people", "a long enough password"
 CAROL = {"action": "add", "name": "carol", "full_name": "Carol King", "approve": "Y"}

@@ -28,8 +28,8 @@ from adapters.links.http.call import HttpError
 from canonical.contracts import NEWEST
 from node.pipeline.preview import dry_run, previewer
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers import approvals
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers import approvals
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SERVED = {"sp1": (BROKER, INVESTOR, RIVAL)}
 SSI = {"since": "2020-01-01", "place": "JJSDJPJT", "agent": "CUSTJPJT", "safekeeping": "SAFE-77"}

@@ -27,8 +27,8 @@ from canonical.submission import SUBMISSION
 from canonical.trade import SettlementSide
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.pipeline.replica.assembly import business_date
-from node.web.action_handlers.approvals import resume_approvals
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.approvals import resume_approvals
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module")]
 

@@ -14,9 +14,9 @@ from scenes.page.page_users import let_in
 from structlog.testing import capture_logs
 
 from adapters.clock import epoch_seconds
-from node.web.users.login_throttle import TRIES
-from node.web.users.passwords import hash_password
-from node.web.users.second_factor import build_provisioning_uri, render_qr_code
+from node.workflow.users.login_throttle import TRIES
+from node.workflow.users.passwords import hash_password
+from node.workflow.users.second_factor import build_provisioning_uri, render_qr_code
 
 PASSWORD, SECRET = "correct horse battery", "what the proxy knows"
 

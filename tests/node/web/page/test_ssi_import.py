@@ -25,7 +25,7 @@ from node.core.base.list_files import ListRow
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.ssi_input import parse_ssi
 from node.pipeline.settlement.ssi_merge import merge_ssi_rows
-from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms"]
