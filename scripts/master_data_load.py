@@ -24,7 +24,7 @@ from node.operations.governance.act_submission import submit_entries
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.funds.records import Fund, FundChange
-from node.pipeline.settlement.ssi import DETAILS_MAX, SsiDecision, SsiProposal, build_ssi_entry
+from node.pipeline.ssis.ssi import DETAILS_MAX, SsiDecision, SsiProposal, build_ssi_entry
 from node.reporting.inspection.store_reader import load_current_state
 
 YAKUJO = str(Path(sys.executable).with_name("yakujo"))

@@ -62,8 +62,8 @@ from node.operations.enrolment.sample_guests import GUEST_COLUMNS, list_guest_ro
 from node.operations.rehearsal.tariff_files import read_tariff, save_tariffs
 from node.operations.securities.importer import ImportOptions
 from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.settlement.ssi import SsiProposal
 from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.pipeline.ssis.ssi import SsiProposal
 from node.pipeline.tables.master_data import build_lookup
 from node.reporting.inspection.store_reader import load_current_state
 from node.web.page import export

@@ -12,7 +12,9 @@ writers         completes and checks instructions, answers and copies
 tables          reads tables of trades in a firm's own layout
 clients         a client's settings, mappings and rights; parses its messages
 outbound        writes, queues, delivers and resends answers and copies
-settlement      instructs custodians, and keeps standing settlement instructions (SSIs)
+ssis            keeps firms' standing settlement instructions (SSIs)
+settlement      instructs custodians, and tracks their answers
+statements      turns the new lines of custodians' statements into answers
 guests          counterparties that have not joined: private records and automatic admission
 inbound         receives, validates and completes messages, then submits or rejects them
 contracts       runs the matching versions, attests their results and releases them

@@ -27,7 +27,7 @@ from node.core.store.store import STORE_FILE
 from node.operations.recovery import rebuild
 from node.pipeline.clients.people_records import PeopleProposal, PeopleStep, build_people_entry
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.settlement.ssi import SsiProposal, build_ssi_entry
+from node.pipeline.ssis.ssi import SsiProposal, build_ssi_entry
 
 MEMBERS_MAX = 4
 _HAS_VOTED = "SELECT 1 FROM act WHERE sp = ? AND act = ?"

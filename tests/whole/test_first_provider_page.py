@@ -13,7 +13,7 @@ from scenes.tooling.waits import while_progressing
 
 from node.consortium.setup.settings import load_settings
 from node.onboarding.mapping_tools.client_file import read_client_file
-from node.pipeline.settlement.ssi import list_ssi_changes
+from node.pipeline.ssis.ssi import list_ssi_changes
 from node.reporting.inspection.store_reader import open_reader
 from scripts.manual_sections import read_section
 

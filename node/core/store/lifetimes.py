@@ -198,9 +198,9 @@ TABLES: Final = {
         "consortium.encryption.institution_secrets", destroyed=_SEPARATELY, audit=Audit.LEARNED
     ),
     "document": StoreTable("consortium.encryption.document_store", audit=Audit.LEARNED),
-    "standing_change": StoreTable("pipeline.settlement.ssi", audit=Audit.LEARNED),
-    "standing_detail": StoreTable("pipeline.settlement.ssi", audit=Audit.LEARNED),
-    "standing_index": StoreTable("pipeline.settlement.ssi"),
+    "standing_change": StoreTable("pipeline.ssis.ssi", audit=Audit.LEARNED),
+    "standing_detail": StoreTable("pipeline.ssis.ssi", audit=Audit.LEARNED),
+    "standing_index": StoreTable("pipeline.ssis.ssi"),
     "fund": StoreTable("pipeline.funds.table", audit=Audit.LEARNED),
     "fund_key": StoreTable("pipeline.funds.table"),
     # Matching.
@@ -313,7 +313,7 @@ SETTINGS: Final = {
     "due/": Setting("core.store.due_marks"),
     "held/": Setting("pipeline.settlement.holds"),
     "contradicted/": Setting("pipeline.settlement.contradictions"),
-    "markets without ssi/": Setting("pipeline.settlement.ssi_market", is_local=True),
+    "markets without ssi/": Setting("pipeline.ssis.ssi_market", is_local=True),
     "in transit/": Setting("core.store.instruction_table"),
     "instructs until/": Setting("pipeline.settlement.instructing_range"),
     "records dispatches/": Setting("pipeline.settlement.due_messages"),

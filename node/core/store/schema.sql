@@ -457,7 +457,7 @@ CREATE TABLE IF NOT EXISTS custodian_answer (
     UNIQUE (institution, about, reference)
 ) STRICT;
 
--- What institutions have written into their books of standing details (node.pipeline.settlement.ssi), by the id of its
+-- What institutions have written into their books of standing details (node.pipeline.ssis.ssi), by the id of its
 -- document; and what holds by that. account: empty where a detail is for all.
 CREATE TABLE IF NOT EXISTS standing_change (
     id BLOB PRIMARY KEY,

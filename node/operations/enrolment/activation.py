@@ -40,7 +40,7 @@ from node.operations.governance.documents import DocumentSubmissionError
 from node.operations.governance.fund_grants import build_grant_entry
 from node.pipeline.funds.checks import check_change
 from node.pipeline.funds.shared_lists import read_grant
-from node.pipeline.settlement.ssi import (
+from node.pipeline.ssis.ssi import (
     SsiChange,
     SsiDecision,
     SsiProposal,
@@ -48,8 +48,8 @@ from node.pipeline.settlement.ssi import (
     list_ssi_changes,
     next_decision_number,
 )
-from node.pipeline.settlement.ssi_merge import SsiFunds
-from node.pipeline.settlement.ssi_readers import supports_chains
+from node.pipeline.ssis.ssi_merge import SsiFunds
+from node.pipeline.ssis.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader, load_current_state, open_reader
 
 _SLOW = "an entry is not on the ledger yet: see `yakujo status`"

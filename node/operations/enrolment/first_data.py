@@ -14,9 +14,9 @@ from node.consortium.setup.cards import SetupError
 from node.core.base.toml_files import validate_model
 from node.operations.governance.master_lists import PRIVATE_FUND, read_fund_list
 from node.pipeline.funds.records import Fund, FundChange, build_key
-from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, split_details
-from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
-from node.pipeline.settlement.ssi_merge import find_named_fund
+from node.pipeline.ssis.ssi import DETAILS_MAX, SsiProposal, split_details
+from node.pipeline.ssis.ssi_lists import SsiListReader, describe_unsent_numbers
+from node.pipeline.ssis.ssi_merge import find_named_fund
 
 _ALWAYS = date(2000, 1, 1)  # a new firm's SSIs replace none, so without a date they cover its samples too
 

@@ -29,7 +29,7 @@ from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.records import FundChange, fold_code
 from node.pipeline.preview.dry_run import DryRun, scratch_run
-from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, list_ssis
+from node.pipeline.ssis.ssi import DETAILS_MAX, SsiProposal, list_ssis
 from node.reporting.breaks.relationship_items import list_missing_signatures
 from node.reporting.inspection.store_reader import load_current_state, open_reader
 

@@ -26,8 +26,8 @@ from node.operations.enrolment.terms_document import TERMS_MAX, SignedTerms, ope
 from node.operations.governance.statements import FILE_BYTES_MAX, build_statement
 from node.pipeline.funds.records import FundGrant, format_code
 from node.pipeline.funds.shared_lists import sign_grant
-from node.pipeline.settlement.ssi import SsiProposal
-from node.pipeline.settlement.ssi_input import format_ssi
+from node.pipeline.ssis.ssi import SsiProposal
+from node.pipeline.ssis.ssi_input import format_ssi
 
 FINGERPRINT_DIGITS = 32
 

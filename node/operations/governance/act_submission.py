@@ -48,7 +48,7 @@ from node.operations.governance.version_rollback import find_rollback_problem
 from node.pipeline.publishing.host_state import check_active
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.settlement.ssi_readers import find_unreadable_ssis
+from node.pipeline.ssis.ssi_readers import find_unreadable_ssis
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 
 ATTEMPTS = 3

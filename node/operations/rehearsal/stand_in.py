@@ -26,7 +26,7 @@ from node.consortium.setup.profiles import find_profile
 from node.operations.rehearsal.assumptions import MADE_UP_BIC
 from node.pipeline.history.sides import iter_open_sides, list_messages_in_force
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.settlement.ssi_market import choose_by_terms
+from node.pipeline.ssis.ssi_market import choose_by_terms
 from node.pipeline.trade_view.trade_ids import find_trade_start, resolve_trade_id
 
 TradeMessage = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation

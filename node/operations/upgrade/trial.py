@@ -23,7 +23,7 @@ from node.operations.upgrade.store_extract import copy_extract
 from node.operations.upgrade.trial_report import TrialReport
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.funds.table import refresh_rows
-from node.pipeline.settlement.ssi import index_stored_changes
+from node.pipeline.ssis.ssi import index_stored_changes
 
 
 def try_recent_work(

@@ -25,7 +25,7 @@ from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import FundChange
 from node.pipeline.guests.checks import check_updates
 from node.pipeline.guests.updates import GuestUpdate, split_updates
-from node.pipeline.settlement.ssi import SsiDecision, SsiProposal, next_decision_number
+from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, next_decision_number
 
 __all__ = ["GuestUpdate", "split_updates"]
 

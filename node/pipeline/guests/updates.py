@@ -10,7 +10,7 @@ from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network.guest import Guest
 from node.pipeline.funds.records import Fund
-from node.pipeline.settlement.ssi import DETAILS_MAX
+from node.pipeline.ssis.ssi import DETAILS_MAX
 
 PROPOSAL_BYTES_MAX: Final = 200_000  # of updates, so that a proposal fits a document
 

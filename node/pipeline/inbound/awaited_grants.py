@@ -11,7 +11,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import EntryKind
 from node.core.store.decrypted_table import last_provider
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.ssis.ssi import has_ssis
 
 
 def awaits_grant(

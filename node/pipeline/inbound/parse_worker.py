@@ -26,7 +26,7 @@ from node.pipeline.clients.message_parser import Item, UnresolvedMessage, make_p
 from node.pipeline.clients.served_clients import ServedSettings
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.inbound.fast_path import UnavailableStore, UnchangedSubmission, try_fast_path
-from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.ssis.ssi import has_ssis
 
 ParsedItems: TypeAlias = Sequence[Item | UnchangedSubmission]
 """The parsed messages of one raw message, in order."""

@@ -78,9 +78,9 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
 from node.pipeline.settlement.network_reports import apply_report
-from node.pipeline.settlement.ssi import has_ssis
-from node.pipeline.settlement.ssi_market import note_uncovered_markets
-from node.pipeline.settlement.statement_processor import StatementProcessor
+from node.pipeline.ssis.ssi import has_ssis
+from node.pipeline.ssis.ssi_market import note_uncovered_markets
+from node.pipeline.statements.statement_processor import StatementProcessor
 from node.pipeline.tables.keyed_rows import KEYED_ROWS
 from node.pipeline.trade_notes.delayed_messages import note_delay
 

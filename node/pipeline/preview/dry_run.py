@@ -82,7 +82,7 @@ from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.settlement.notes import InstructingNotice
 from node.pipeline.settlement.party_check import check_parties
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.ssi import (
+from node.pipeline.ssis.ssi import (
     SsiDecision,
     SsiProposal,
     apply_ssi_document,

@@ -13,7 +13,7 @@ from node.pipeline.guests.records import apply_guest_document, is_guest_document
 from node.pipeline.replica.announcements import AnnouncementHandler
 from node.pipeline.replica.removed_users import RemovedUsers
 from node.pipeline.settlement.instructor import SettlementInstructor
-from node.pipeline.settlement.ssi import apply_ssi_document, index_stored_changes
+from node.pipeline.ssis.ssi import apply_ssi_document, index_stored_changes
 
 
 class OwnDocumentHandler:

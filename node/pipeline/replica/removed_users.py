@@ -17,7 +17,7 @@ from node.pipeline.clients.people_records import PeopleStep, list_people_records
 from node.pipeline.guests.records import GuestDecision, build_guest_entry, list_guest_changes
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.replica.skipped_entries import load_entry
-from node.pipeline.settlement.ssi import SsiDecision, build_ssi_entry, next_decision_number
+from node.pipeline.ssis.ssi import SsiDecision, build_ssi_entry, next_decision_number
 from node.pipeline.trade_notes.user_action import (
     UserAction,
     UserActionKind,

@@ -21,8 +21,8 @@ from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.settlement.guest_details import is_sponsors_deviation
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.ssi import find_former_ssis, find_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi, find_guest_ssi
+from node.pipeline.ssis.ssi import find_former_ssis, find_ssis
 
 
 class Contradiction(Term):

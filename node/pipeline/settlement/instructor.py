@@ -72,9 +72,9 @@ from node.pipeline.settlement.notes import HandoverInstruction
 from node.pipeline.settlement.quarantine import QUARANTINE
 from node.pipeline.settlement.records import find_instruction, load_instructions
 from node.pipeline.settlement.silent_custodians import confirm_delivered, list_delivered
-from node.pipeline.settlement.ssi import SsiUpdate
 from node.pipeline.settlement.ssi_changes import list_unsettled_trades, review_sent, review_ssi_change
 from node.pipeline.settlement.ssi_disclosure import SsiDisclosure
+from node.pipeline.ssis.ssi import SsiUpdate
 from node.pipeline.trade_notes.clearance import Clearance, find_trade
 from node.pipeline.trade_notes.user_action import UserAction
 

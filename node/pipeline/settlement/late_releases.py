@@ -48,13 +48,13 @@ from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.contradictions import was_sent
 from node.pipeline.settlement.position_check import read_agreed_orders
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.ssi import find_former_ssis, find_ssis
 from node.pipeline.settlement.ssi_enrichment import (
     choose_ssi,
     find_market_day,
     is_with_guest,
     may_be_settled_manually,
 )
+from node.pipeline.ssis.ssi import find_former_ssis, find_ssis
 from node.pipeline.trade_notes.clearance import (
     Clearance,
     list_answers,

@@ -22,8 +22,8 @@ from node.consortium.securities.trade_market import have_same_currency
 from node.pipeline.history.sides import load_side
 from node.pipeline.settlement.holds import get_need
 from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.ssi import find_ssis
 from node.pipeline.settlement.ssi_gaps import find_ssi_country, select_current
+from node.pipeline.ssis.ssi import find_ssis
 from node.pipeline.trade_notes.clearance import read_disclosures
 
 

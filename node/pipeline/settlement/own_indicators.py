@@ -7,8 +7,8 @@ from canonical.depositories import is_same_depository
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.annotations import CAPACITIES, StatedAnnotation
 from canonical.settlement.instruction import Movement, SettlementInstruction
-from node.pipeline.settlement.ssi import find_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
+from node.pipeline.ssis.ssi import find_ssis
 
 
 def list_own_indicators(

@@ -37,13 +37,13 @@ from node.pipeline.settlement.guest_details import check_guest_details, has_outd
 from node.pipeline.settlement.holds import awaits_release
 from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_enrichment import (
     enrich_instruction,
     find_disclosed,
     is_with_guest,
     may_be_settled_manually,
 )
+from node.pipeline.ssis.ssi import has_ssis
 
 
 def check_parties(

@@ -18,8 +18,8 @@ from node.pipeline.settlement.contradictions import Contradiction, differs_from_
 from node.pipeline.settlement.due_work import DueWorkQueue
 from node.pipeline.settlement.holds import HOLD
 from node.pipeline.settlement.records import find_instruction
-from node.pipeline.settlement.ssi import SsiUpdate, find_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
+from node.pipeline.ssis.ssi import SsiUpdate, find_ssis
 
 _YET_TO_SETTLE: Final = """FROM instruction WHERE institution = ?1 AND standing = 'instructed'
     AND settlement_date >= (

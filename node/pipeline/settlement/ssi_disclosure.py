@@ -47,8 +47,8 @@ from node.pipeline.settlement.facts import FactLoader, is_following
 from node.pipeline.settlement.final_results import is_agreed, last_final_result
 from node.pipeline.settlement.holds import get_need, list_lacking_needs
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_enrichment import find_own_ssi, with_stated_account
+from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.trade_notes.clearance import (
     SSI_REQUEST,
     Clearance,

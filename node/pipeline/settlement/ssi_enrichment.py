@@ -37,8 +37,8 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.market_rules import clock_for_security
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.ssi import find_ssis, list_ssi_changes
-from node.pipeline.settlement.ssi_market import choose_by_terms
+from node.pipeline.ssis.ssi import find_ssis, list_ssi_changes
+from node.pipeline.ssis.ssi_market import choose_by_terms
 from node.pipeline.trade_notes.clearance import list_answers, read_disclosures
 
 _DAYS = """

@@ -10,9 +10,9 @@ from canonical.result import TradeStatus
 from node.pipeline.inbound.steps.unapproved_details import read_choice
 from node.pipeline.settlement.contradictions import OutdatedInstruction, list_contradicted, select_outdated
 from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_gaps import describe_gap, load_gaps
-from node.pipeline.settlement.ssi_market import list_uncovered_markets
+from node.pipeline.ssis.ssi import has_ssis
+from node.pipeline.ssis.ssi_market import list_uncovered_markets
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.models import Words

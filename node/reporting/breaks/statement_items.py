@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from node.pipeline.settlement.statement_doubles import PossibleDouble, find_exposed, list_doubles
+from node.pipeline.statements.statement_doubles import PossibleDouble, find_exposed, list_doubles
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder

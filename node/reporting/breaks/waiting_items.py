@@ -9,7 +9,7 @@ from canonical.identifiers import FundAccount
 from node.consortium.securities.resolver import name_claimants
 from node.pipeline.funds.records import format_code
 from node.pipeline.history.waiting_messages import list_waiting
-from node.pipeline.settlement.ssi import list_pending_changes
+from node.pipeline.ssis.ssi import list_pending_changes
 from node.pipeline.terms.code_lookup import try_validate
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.pipeline.trade_view.waiting_corrections import list_delaying_codes

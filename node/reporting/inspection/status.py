@@ -42,7 +42,7 @@ from node.pipeline.inbound.backlog import FileProgress, list_file_progress
 from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.settlement.ssi_readers import list_ssi_findings
+from node.pipeline.ssis.ssi_readers import list_ssi_findings
 from node.reporting.audit.nightly import read_report
 from node.reporting.audit.scrub import ScrubReport
 from node.reporting.inspection.archive_status import (

@@ -15,7 +15,7 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.preview.models import ActionPreview
-from node.pipeline.settlement.ssi import find_ssis, list_pending_changes
+from node.pipeline.ssis.ssi import find_ssis, list_pending_changes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
 from node.web.api.actions import dispatch, preview_request

@@ -6,7 +6,7 @@ from typing import Final
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.ssi import list_pending_changes
+from node.pipeline.ssis.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder

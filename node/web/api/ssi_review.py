@@ -15,12 +15,12 @@ from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.contradictions import differs_from_ssi, was_sent
 from node.pipeline.settlement.guest_details import differs_from_guest_ssi
-from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
 from node.pipeline.settlement.ssi_gaps import describe_gaps
-from node.pipeline.settlement.ssi_input import KEYS, VALUES, format_ssi
-from node.pipeline.settlement.ssi_merge import MergedSsis, SsiBook, SsiFunds, merge_ssi_rows
-from node.pipeline.settlement.ssi_readers import supports_chains
+from node.pipeline.ssis.ssi import list_ssis
+from node.pipeline.ssis.ssi_input import KEYS, VALUES, format_ssi
+from node.pipeline.ssis.ssi_merge import MergedSsis, SsiBook, SsiFunds, merge_ssi_rows
+from node.pipeline.ssis.ssi_readers import supports_chains
 from node.pipeline.trade_view.stated_funds import read_funds
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.inspection.store_reader import StoreReader

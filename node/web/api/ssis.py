@@ -14,9 +14,9 @@ from canonical.settlement.standing_details import StandingDetail
 from node.consortium.encryption.document import TEXT_BYTES_MAX
 from node.core.base.list_files import FAULTS_MAX, ListRow
 from node.core.base.output_model import OutputModel
-from node.pipeline.settlement import ssi
-from node.pipeline.settlement.ssi_input import format_ssi
-from node.pipeline.settlement.ssi_merge import MergedSsis, SsiFault, select_current
+from node.pipeline.ssis import ssi
+from node.pipeline.ssis.ssi_input import format_ssi
+from node.pipeline.ssis.ssi_merge import MergedSsis, SsiFault, select_current
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.actions import dispatch, preview_request

@@ -10,7 +10,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from node.pipeline.funds.records import Fund, format_code, split_code
-from node.pipeline.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi
+from node.pipeline.ssis.ssi_input import FIELDS, SsiFieldsError, parse_ssi
 from node.web.page.day_fields import to_iso_day
 from node.workflow.action_handlers.fund_changes import FundRequest
 

@@ -18,9 +18,9 @@ from node.pipeline.funds.custodians import select_holders
 from node.pipeline.funds.directory import FundDirectory, is_counterparty, list_investors
 from node.pipeline.funds.records import format_code
 from node.pipeline.funds.shared_lists import list_outdated_providers
-from node.pipeline.settlement.ssi import find_change
-from node.pipeline.settlement.ssi_input import CHAIN
-from node.pipeline.settlement.ssi_readers import supports_chains
+from node.pipeline.ssis.ssi import find_change
+from node.pipeline.ssis.ssi_input import CHAIN
+from node.pipeline.ssis.ssi_readers import supports_chains
 from node.pipeline.terms.code_lookup import try_validate
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.funds import FundsQuery, describe_effect, load_funds

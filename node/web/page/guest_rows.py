@@ -13,8 +13,8 @@ from node.consortium.network.guest import Guest
 from node.consortium.setup.cards import SetupError
 from node.core.base.list_files import FAULTS_MAX, ListRow, read_list_rows
 from node.pipeline.funds.records import fold_code, split_code
-from node.pipeline.settlement.ssi_columns import SSI_FIELDS
-from node.pipeline.settlement.ssi_input import (
+from node.pipeline.ssis.ssi_columns import SSI_FIELDS
+from node.pipeline.ssis.ssi_input import (
     COLUMNS,
     KEYS,
     VALUES,
@@ -22,7 +22,7 @@ from node.pipeline.settlement.ssi_input import (
     is_removal,
     parse_ssi_rows,
 )
-from node.pipeline.settlement.ssi_lists import SsiListReader
+from node.pipeline.ssis.ssi_lists import SsiListReader
 from node.web.page.day_fields import to_iso_day
 from node.web.page.renderer import Translator
 from node.workflow.action_handlers.guest_changes import GuestRequest, list_wrong_fields

@@ -24,8 +24,8 @@ from node.pipeline.funds.records import format_code
 from node.pipeline.guests.checks import check_sponsor
 from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.history.waiting_messages import UnknownCode, WaitingMessage, list_waiting
-from node.pipeline.settlement.ssi import list_ssis
-from node.pipeline.settlement.ssi_input import COLUMNS, format_ssi
+from node.pipeline.ssis.ssi import list_ssis
+from node.pipeline.ssis.ssi_input import COLUMNS, format_ssi
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeScope, find_impact
 from node.web.api.guests import BYTES_MAX, PAGE_PATH, load_guests

@@ -21,9 +21,9 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.cards import SetupError
 from node.core.base.list_files import FAULTS_MAX, ListRow
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.settlement.ssi import SsiChange, list_approved_ssis, list_ssi_changes
-from node.pipeline.settlement.ssi_columns import SSI_FIELDS
-from node.pipeline.settlement.ssi_input import (
+from node.pipeline.ssis.ssi import SsiChange, list_approved_ssis, list_ssi_changes
+from node.pipeline.ssis.ssi_columns import SSI_FIELDS
+from node.pipeline.ssis.ssi_input import (
     CHAIN,
     CLEAR,
     COLUMNS,
@@ -34,8 +34,8 @@ from node.pipeline.settlement.ssi_input import (
     mark_ssi,
     normalize_ssi_fields,
 )
-from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
-from node.pipeline.settlement.ssi_merge import CHANGES_MAX, MergedSsis, select_current
+from node.pipeline.ssis.ssi_lists import SsiListReader, describe_unsent_numbers
+from node.pipeline.ssis.ssi_merge import CHANGES_MAX, MergedSsis, select_current
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.text_folding import fold_text
 from node.web.api.ssi_review import SsiReview, SsiReviewer

@@ -22,7 +22,7 @@ from node.pipeline.funds.custodians import select_holders
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange
 from node.pipeline.preview.previewer import PlannedChange
-from node.pipeline.settlement.ssi_readers import supports_chains
+from node.pipeline.ssis.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.action_handlers.ssi_changes import may_change, propose_change

@@ -36,7 +36,7 @@ from node.pipeline.guests.records import (
 )
 from node.pipeline.guests.updates import GuestUpdate, split_updates
 from node.pipeline.preview.previewer import PlannedChange, StandingChange
-from node.pipeline.settlement.ssi import find_ssis
+from node.pipeline.ssis.ssi import find_ssis
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeScope, find_impact
 from node.workflow.action_handlers.fund_changes import Aliases

@@ -5,7 +5,7 @@ A proposal from the API takes two approvers, because one of them may hold its to
     "propose details": {"details": [StandingDetail, ...]}
     "answer details": {"change": its id, "approves": "Y" or ""}
 
-Both are private documents of the institution (node.pipeline.settlement.ssi), and both are idempotent.
+Both are private documents of the institution (node.pipeline.ssis.ssi), and both are idempotent.
 DONE or PROPOSED means that the ledger has the document.
 """
 
@@ -25,7 +25,7 @@ from node.pipeline.funds.checks import check_change
 from node.pipeline.funds.records import FundChange
 from node.pipeline.preview.previewer import PlannedChange
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.settlement.ssi import (
+from node.pipeline.ssis.ssi import (
     DETAILS_MAX,
     SsiDecision,
     SsiEndorsement,
@@ -36,8 +36,8 @@ from node.pipeline.settlement.ssi import (
     list_pending_changes,
     next_decision_number,
 )
-from node.pipeline.settlement.ssi_merge import SsiFunds
-from node.pipeline.settlement.ssi_readers import supports_chains
+from node.pipeline.ssis.ssi_merge import SsiFunds
+from node.pipeline.ssis.ssi_readers import supports_chains
 from node.pipeline.trade_notes.user_action import UserAction, queue_user_action
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.late_answers import build_advance_answers

@@ -18,7 +18,7 @@ from node.pipeline.funds.records import Fund, FundChange, format_code
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.by_reference import has_same_parties
 from node.pipeline.history.trade_results import is_reply_only, read_history
-from node.pipeline.settlement.ssi import SsiChange, list_approved_ssis
+from node.pipeline.ssis.ssi import SsiChange, list_approved_ssis
 from node.pipeline.trade_notes.user_action import UserAction
 from node.pipeline.trade_view.trade_ids import resolve_trade_id
 from node.pipeline.trade_view.trade_summary import read_trade

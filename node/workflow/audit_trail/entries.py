@@ -17,7 +17,7 @@ from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.settlement.advance_answers import read_marks
 from node.pipeline.settlement.decisions import is_decision
 from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
-from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
+from node.pipeline.ssis.ssi import SsiDecision, SsiProposal
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.pipeline.trade_view.trade_ids import resolve_trade_id

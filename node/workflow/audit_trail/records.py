@@ -16,7 +16,7 @@ from canonical.identifiers import INVISIBLE
 from canonical.submission import Submission
 from node.core.store.store import fetch_all
 from node.pipeline.clients.people_records import PeopleStep
-from node.pipeline.settlement.ssi import SsiChange, list_ssi_changes
+from node.pipeline.ssis.ssi import SsiChange, list_ssi_changes
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.pipeline.trade_view.trade_ids import find_parties, list_halves

@@ -24,7 +24,7 @@ from node.pipeline.history.own_references import is_generated
 from node.pipeline.history.pending_submissions import iter_pending_submissions
 from node.pipeline.history.versions import Messages
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
-from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.earlier_trades import (

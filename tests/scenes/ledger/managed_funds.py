@@ -6,7 +6,7 @@ from node.core.keys.identity import sign_statement
 from node.core.ledger.entry import Entry, encode_entry
 from node.operations.governance.fund_grants import build_grant_entry
 from node.pipeline.funds.records import FundGrant
-from node.pipeline.settlement.ssi import list_pending_changes
+from node.pipeline.ssis.ssi import list_pending_changes
 from node.reporting.inspection.store_reader import StoreReader
 from scenes.nodes.network_setup import INVESTOR, identity_of
 from scenes.nodes.scene import Node, Scene

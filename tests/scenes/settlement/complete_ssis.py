@@ -11,7 +11,7 @@ from node.consortium.encryption.document_store import long_lived_readers
 from node.consortium.network_state.replay import load_network_state
 from node.core.store.store import STORE_FILE
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.settlement.ssi import (
+from node.pipeline.ssis.ssi import (
     SsiDecision,
     SsiProposal,
     build_ssi_entry,

@@ -29,7 +29,9 @@ PACKAGES = {
         "tables",
         "clients",
         "outbound",
+        "ssis",
         "settlement",
+        "statements",
         "guests",
         "inbound",
         "contracts",
@@ -91,8 +93,8 @@ SPEAKERS = (
     "node/operations/securities/list_reader.py",  # and those of exchanges and vendors
     "node/operations/securities/columns.py",  # gives the column recogniser the fields of a list
     "node/operations/governance/master_lists.py",  # the same
-    "node/pipeline/settlement/ssi_columns.py",  # the same
-    "node/pipeline/settlement/ssi_lists.py",  # the same
+    "node/pipeline/ssis/ssi_columns.py",  # the same
+    "node/pipeline/ssis/ssi_lists.py",  # the same
     "node/operations/recovery/custodian_list.py",  # the same
     "node/cli/quarantine.py",  # prints the problems of that list
     "node/reporting/stats/tables.py",  # guards its cells for spreadsheets

@@ -20,7 +20,7 @@ from canonical.settlement.approved_details import UnapprovedDetail, list_own_sta
 from canonical.submission import Submission
 from node.consortium.network.network_file import Institution
 from node.core.store.store import read_setting, save_setting
-from node.pipeline.settlement.ssi import find_ssis
+from node.pipeline.ssis.ssi import find_ssis
 
 _CHOICES: Final = "unapproved details"
 _UPGRADED: Final = "upgraded"  # a key among them: the store is from a release that instructed any details

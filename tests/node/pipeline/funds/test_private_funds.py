@@ -27,7 +27,7 @@ from node.operations.recovery.restore import restore_store
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.funds.table import StoredFundRows, refresh_rows
-from node.pipeline.settlement.ssi import SsiDecision, SsiProposal, apply_ssi_document, find_ssis
+from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, apply_ssi_document, find_ssis
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 

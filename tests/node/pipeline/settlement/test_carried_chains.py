@@ -29,7 +29,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
 from node.pipeline.settlement.ssi_enrichment import with_accounts
-from node.pipeline.settlement.ssi_input import SsiFieldsError, parse_ssi
+from node.pipeline.ssis.ssi_input import SsiFieldsError, parse_ssi
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.writers.settlement_read_back import list_unwritten
 

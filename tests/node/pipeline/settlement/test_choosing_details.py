@@ -10,7 +10,7 @@ from canonical.settlement.standing_details import StandingDetail, Traded, TwoFit
 from canonical.trade import SettlementSide
 from node.consortium.setup.cards import SetupError
 from node.core.base.list_files import ListRow, read_list_rows
-from node.pipeline.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi_rows
+from node.pipeline.ssis.ssi_input import FIELDS, SsiFieldsError, parse_ssi_rows
 
 TRADED = Traded("F1", "JPY", "JP3633400001", None, date(2026, 11, 25))
 

@@ -22,7 +22,7 @@ from canonical.settlement.participants import build_side
 from canonical.settlement.standing_details import StandingDetail, Traded
 from canonical.trade import Side, Terms
 from node.consortium.securities.trade_market import find_euro_listing
-from node.pipeline.settlement.ssi_market import choose_by_terms, choose_for_listing
+from node.pipeline.ssis.ssi_market import choose_by_terms, choose_for_listing
 
 DAY = date(2026, 11, 25)
 DUTCH = "NL0000226223"

@@ -24,7 +24,7 @@ from node.consortium.encryption.document import DocumentKind, new_document
 from node.core.store.store import open_store
 from node.pipeline.settlement.instructing_range import apply_range_notice, load_instructing_range
 from node.pipeline.settlement.notes import InstructingNotice
-from node.pipeline.settlement.ssi_merge import select_current
+from node.pipeline.ssis.ssi_merge import select_current
 
 SAME = instruction(Movement.RECEIVE)
 FEWER = replace(SAME, quantity=Decimal(400))

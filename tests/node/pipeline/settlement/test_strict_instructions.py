@@ -32,7 +32,7 @@ from node.consortium.setup.profiles import SettlementProfile
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.onboarding.mapping_tools.check import check_mapping_file
 from node.pipeline.clients.client import Client
-from node.pipeline.settlement.ssi_input import parse_ssi
+from node.pipeline.ssis.ssi_input import parse_ssi
 from node.pipeline.writers.read_back import UnfitError
 
 CODES = {  # those that an instruction may have, and those that it may not

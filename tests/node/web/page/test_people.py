@@ -23,7 +23,7 @@ from adapters.links.http.call import HttpError
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.people_records import PeopleProposal, PeopleStep, build_people_entry
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.settlement.ssi import list_pending_changes
+from node.pipeline.ssis.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserActionKind, queue_proposal
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.audit_records import build_user_action

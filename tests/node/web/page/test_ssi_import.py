@@ -23,8 +23,8 @@ from adapters.links.http.call import HttpError
 from canonical.contracts import NEWEST
 from node.core.base.list_files import ListRow
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement.ssi_input import parse_ssi
-from node.pipeline.settlement.ssi_merge import merge_ssi_rows
+from node.pipeline.ssis.ssi_input import parse_ssi
+from node.pipeline.ssis.ssi_merge import merge_ssi_rows
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -11,7 +11,7 @@ from canonical.contracts import WITH_AGREED_TRADE
 from node.consortium.network_state.state import NetworkState
 from node.core.store.archive_table import count_entries
 from node.pipeline.funds.shared_lists import list_outdated_providers
-from node.pipeline.settlement.ssi import list_approved_ssis, list_ssi_changes
+from node.pipeline.ssis.ssi import list_approved_ssis, list_ssi_changes
 
 
 def supports_chains(connection: sqlite3.Connection, state: NetworkState, firm: str) -> bool:

@@ -31,8 +31,8 @@ from node.core.base.list_files import (
     read_list_rows,
     recognise_list,
 )
-from node.pipeline.settlement.ssi_columns import SSI_FIELDS, assign_by_context, read_place
-from node.pipeline.settlement.ssi_input import CHAIN, CLEAR, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
+from node.pipeline.ssis.ssi_columns import SSI_FIELDS, assign_by_context, read_place
+from node.pipeline.ssis.ssi_input import CHAIN, CLEAR, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
 from node.pipeline.tables.ssi_headings import (
     ACCOUNT_AT_AGENT,
     ACCOUNT_AT_GLOBAL,

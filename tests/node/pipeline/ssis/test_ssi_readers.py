@@ -14,7 +14,7 @@ from node.consortium.network.act import InstalledContracts, encode_act
 from node.core.ledger.entry import ActEntry, encode_entry
 from node.operations.governance.act_submission import ActSubmissionError, build_act_entries
 from node.pipeline.contracts.identity import contract_id
-from node.pipeline.settlement.ssi_readers import list_ssi_findings, supports_chains
+from node.pipeline.ssis.ssi_readers import list_ssi_findings, supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 

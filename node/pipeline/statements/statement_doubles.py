@@ -31,7 +31,7 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.holds import HoldReason
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.statement_records import StatementRecords, list_labelled
+from node.pipeline.statements.statement_records import StatementRecords, list_labelled
 
 EQUALS_MAX: Final = 5  # instructions that are recorded for one line
 _TRADE_DAYS_MAX: Final = 14  # before its settlement date, for a line without a trade date

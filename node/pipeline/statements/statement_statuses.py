@@ -38,8 +38,8 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.statement_lines import ABOUT, PREPARED
 from node.pipeline.settlement.records import InstructionRecord, load_responses
-from node.pipeline.settlement.statement_doubles import PossibleDouble, end_double, record_double
-from node.pipeline.settlement.statement_records import StatementRecords
+from node.pipeline.statements.statement_doubles import PossibleDouble, end_double, record_double
+from node.pipeline.statements.statement_records import StatementRecords
 
 
 class _Listing(NamedTuple):

@@ -6,8 +6,8 @@ import pytest
 from openpyxl import Workbook
 
 from node.consortium.setup.cards import SetupError
-from node.pipeline.settlement.ssi_input import VALUES, format_ssi
-from node.pipeline.settlement.ssi_lists import SsiListReader, describe_unsent_numbers
+from node.pipeline.ssis.ssi_input import VALUES, format_ssi
+from node.pipeline.ssis.ssi_lists import SsiListReader, describe_unsent_numbers
 
 FUNDS, TODAY = {"F1": "F1", "F2": "F2", "Global Growth": "F1"}, date(2026, 11, 20)
 

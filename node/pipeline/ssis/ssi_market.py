@@ -33,7 +33,7 @@ from node.consortium.securities.trade_market import (
     list_trade_countries,
 )
 from node.core.store.store import read_setting, save_setting
-from node.pipeline.settlement.ssi import find_ssis
+from node.pipeline.ssis.ssi import find_ssis
 
 _PREFIX: Final = "markets without ssi/"
 _INTERNATIONAL: Final = ("MGTCBEBE", "CEDELULL", "DAKVDEFF", "INSECHZZ")

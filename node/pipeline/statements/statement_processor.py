@@ -47,16 +47,16 @@ from node.pipeline.settlement.custodian_responses import (
 )
 from node.pipeline.settlement.notes import CustodianResponseNote
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.statement_doubles import (
+from node.pipeline.statements.statement_doubles import (
     EQUALS_MAX,
     InstructionFinder,
     PossibleDouble,
     can_be_doubled,
     record_double,
 )
-from node.pipeline.settlement.statement_postings import find_edition, take_posting
-from node.pipeline.settlement.statement_records import StatementRecords
-from node.pipeline.settlement.statement_statuses import PendingLine
+from node.pipeline.statements.statement_postings import find_edition, take_posting
+from node.pipeline.statements.statement_records import StatementRecords
+from node.pipeline.statements.statement_statuses import PendingLine
 
 _OWN_FORM: Final = re.compile(r"Y[A-Z0-9]{15}", re.IGNORECASE)  # of the references that the nodes give
 _UNKNOWN: Final = "no instruction of yours has this reference: name the one that your answer is about"

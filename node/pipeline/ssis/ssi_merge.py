@@ -15,7 +15,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.base.list_files import ListRow
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import Fund, build_key
-from node.pipeline.settlement.ssi_input import (
+from node.pipeline.ssis.ssi_input import (
     CHAIN,
     CLEAR,
     KEYS,

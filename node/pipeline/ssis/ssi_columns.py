@@ -10,7 +10,7 @@ from adapters.formats.delimited.recogniser import IGNORED, SUGGESTIVE, ColumnFie
 from adapters.layout import SampleColumn
 from adapters.mapping.market_names import find_country
 from canonical.settlement.participants import is_bic
-from node.pipeline.settlement.ssi_input import COLUMNS
+from node.pipeline.ssis.ssi_input import COLUMNS
 from node.pipeline.tables.ssi_headings import (
     ACCOUNT_AT_AGENT,
     BANK_ACCOUNTS,

@@ -16,7 +16,7 @@ from canonical.amounts import plain
 from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.statement import POSTING_PREFIX
 from node.pipeline.clients.statement_lines import ParsedStatementLine
-from node.pipeline.settlement.statement_records import StatementRecords, digest_key
+from node.pipeline.statements.statement_records import StatementRecords, digest_key
 
 _STATEMENTS_MAX: Final = 20  # that are remembered for one posting
 
