@@ -6,7 +6,7 @@ help:
 	@echo "make demo              confirm a day's trades between three local providers"
 	@echo "make test              run the quick tests (one folder: scripts/test inbound)"
 	@echo "make test-all          run every test; after an interruption, it resumes"
-	@echo "make check             check lint, formatting and types"
+	@echo "make check             check lint, formatting, types and source style"
 	@echo "make docs              build the manual as HTML with search, in build/docs/html"
 	@echo "make bundle            build an archive for offline installation"
 	@echo "make try-installation  install it in an empty Debian, as documented (needs root)"

@@ -75,8 +75,8 @@ class Act(StrEnum):
 class ApprovalSettings(BaseModel):
     """A four-eyes rule: which of an institution's actions a second user must approve before sending.
 
-    acts: the kinds of action, however they are sent (node.workflow.trade_actions.effect); all if empty. above: the
-    threshold for the trade's amount, before or after the action: by currency, or one number for all.
+    acts: the kinds of action, however they are sent (node.workflow.trade_actions.effect); all if empty.
+    above: the threshold for the trade's amount, before or after the action: by currency, or one for all.
     """
 
     model_config = CLOSED

@@ -1,6 +1,6 @@
 -- The store of one node: the archive of the ledger, what the node could read of it, and what waits to be done.
 -- Positions and times: positions count entries from 0; times are microseconds since 1970, UTC.
--- One module writes each table: tests/project/test_table_owners.py names it.
+-- One module writes each table: tests/style/test_table_owners.py names it.
 -- The columns of type ANY, which hold JSON, and delivery.bytes may be compressed: see node.core.store.compression.
 
 CREATE TABLE IF NOT EXISTS setting (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT;

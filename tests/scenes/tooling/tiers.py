@@ -32,6 +32,7 @@ MARKERS = {
 QUICK = "quick"
 MONEY = "money, access and all unlisted tests"
 BROWSER = "Chromium"
+STYLE = "source style"  # the folder tests/style, which `make check` runs
 
 # A pattern names a folder, a file or a test below tests/. If several match, the longest decides.
 GATE_PARTS = {
@@ -189,7 +190,8 @@ def assign_tier(item: pytest.Function) -> None:
     if is_whole(item):
         names.add("heavy")
     written = {one.name for one in item.iter_markers()}
-    if "smoke" in written or not (names | written) & _LONG:
+    is_short = "smoke" in written or not (names | written) & _LONG
+    if is_short and not matches(_name_test(item), "style"):
         names.add("quick")
     item.stash[_PART] = choose_part(_name_test(item), names | written)
     if get_part(item) in (MONEY, *GATE_PARTS):
@@ -215,6 +217,8 @@ def get_part(item: pytest.Item) -> str:
 
 def choose_part(name: str, markers: set[str]) -> str:
     """Return the part of a test with these markers. name: its file below tests/, `::` and its own name."""
+    if matches(name, "style"):
+        return STYLE
     if "quick" in markers:
         return QUICK
     if "browser" in markers:
