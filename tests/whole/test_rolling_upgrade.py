@@ -98,7 +98,7 @@ class Traffic:
         self.answer_instructions()
 
     def trade_with_guest(self) -> None:
-        """Have the guest allocate and affirm. Its messages are stored as its page stores them."""
+        """Have the guest allocate and affirm. Only later traffic wakes the node for its messages."""
         self.with_guest.append(number := next(self._numbers))
         for step in SOUND.split():
             sender, message = replace(self.firms.messages, investor=self.guest).write(number, step)
@@ -207,7 +207,8 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
         upgrade("sp1")
         upgrade("sp3")
         level(network, *SERVED)
-        traffic.trade_with_guest()  # its answers are packed
+        with traffic.flowing():  # these trades' answers are packed
+            traffic.trade_with_guest()
         traffic.expect(HELD)
         traffic.answer_instructions()
         for lei, sp in firms.at.items():
