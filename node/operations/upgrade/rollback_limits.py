@@ -9,6 +9,7 @@ from canonical.release.finding import CONFLICT, OWN_TERMS, Finding, Supplier, bu
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.core.store import rejected_deliveries, swift_table
+from node.core.store.due_marks import count_marks
 from node.core.store.reversal import PREVIOUS_RELEASE
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -35,7 +36,7 @@ def iter_obstacles(
 
 
 def _iter_lost_data(connection: sqlite3.Connection, settings: NodeSettings) -> Iterator[str]:
-    if fetch_all(connection, "SELECT 1 FROM setting WHERE name GLOB 'due/*' LIMIT 1"):
+    if count_marks(connection):
         yield (
             f"instructions are due to be checked or sent, which {PREVIOUS_RELEASE} would forget: run the"
             " node until it has worked them off"

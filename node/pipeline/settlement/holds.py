@@ -21,6 +21,7 @@ from canonical.release.finding import (
     CONFLICT,
     DUPLICATE,
     LATE_RELEASE,
+    OWN_TERMS,
     UNAPPROVED,
     Finding,
     Supplier,
@@ -121,9 +122,14 @@ class InstructionHold(NamedTuple):
     def for_earlier_release(self, lacking: Collection[Capability]) -> "InstructionHold":
         """Return the hold with the nearest findings that a release without some capabilities can show."""
         codes = {new: old for one in lacking for new, old in EARLIER_CODES[one].items()}
-        return self._replace(
-            findings=tuple(replace(one, code=codes.get(one.code, one.code)) for one in self.findings)
-        )
+        findings = list[Finding]()
+        for finding in self.findings:
+            # This variant came with conflicts, so a release without them has no text for it.
+            if Capability.CONFLICTS in lacking and ("variant", OWN_TERMS) in finding.values:
+                findings.append(build_finding("record", finding.supplier))
+            else:
+                findings.append(replace(finding, code=codes.get(finding.code, finding.code)))
+        return self._replace(findings=tuple(findings))
 
     def list_findings(self) -> tuple[Finding, ...]:
         """List the findings to show, beginning with the one whose remedy applies."""
