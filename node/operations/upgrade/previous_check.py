@@ -11,9 +11,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TypeAlias
 
+from adapters.toml_text import parse_toml
 from node.consortium.setup.node_folder import write_toml_data
 from node.consortium.setup.settings import NodeSettings, SettingsError
-from node.core.base.toml_files import parse_toml
 from node.core.store.connections import connect
 from node.core.store.file import STORE_FILE, connect_for_reading
 from node.core.store.reversal import PREVIOUS_RELEASE, PREVIOUS_VERSION, revert_tables

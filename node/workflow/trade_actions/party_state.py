@@ -170,7 +170,7 @@ def _add_remedies(
     outdated = list_unkept(view.connection, lei, trade) if state.is_agreed else ()
     decisions = tuple(list_decisions(view, lei, trade, agreed))
     # A later trade may take the place of funds that the party has sent singly.
-    successors = ()
+    successors: tuple[tuple[str, AgreedTrade], ...] = ()
     if agreed and find_single_funds(state.own_groups):
         successors = _load_successors(view, trade, agreed)
     return replace(
