@@ -5,6 +5,7 @@ Before the start:
     ports, link_checks, outside_folders        free ports, clients' peers and keys, and their folders
     example_values, approval_limits,           leftover example values, limits without a currency, and
     profile_checks                             profiles that can hold
+    trial_checks                               what this release would do with recent work
     interpreter                                detects a slow build of Python
 
 The start:
