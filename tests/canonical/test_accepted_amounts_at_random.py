@@ -65,6 +65,7 @@ def add_up(reports):
     return quantity, f"{average.quantize(Decimal('0.0001')).normalize():f}"
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("first", range(0, 60, 10))
 def test_an_agreed_trade_is_the_total_of_its_orders_last_reports(first):
     checked = 0

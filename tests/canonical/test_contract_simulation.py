@@ -22,6 +22,7 @@ RULES = Rules.model_validate(  # a calculation is possible, and is reported wher
 )
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("seed", range(12))
 def test_market(seed: int):
     """Every submission is answered once, replicas agree, agreed trades stay, and the state hangs together."""

@@ -53,6 +53,7 @@ def remind(replica: Replica, chance: random.Random) -> list[tuple[AnyOutcome, ..
     raise AssertionError("a deadline comes to no end")
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("seed", range(12))
 def test_market_with_deadlines(seed: int):
     """Each deadline reports every trade that was open before it and still is, once, and changes no trade."""
@@ -117,6 +118,7 @@ def placed(key: str, bucket: OpenBucket) -> tuple[tuple[str, str], OpenBucket]:
     return (place, beginning), bucket
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("cuts", [(), (16,), (13, 14, 15, 16)])
 def test_very_many_open_halves(seed: int, cuts: tuple[int, ...], monkeypatch: pytest.MonkeyPatch):

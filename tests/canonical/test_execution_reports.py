@@ -395,6 +395,7 @@ def test_one_order_in_several_allocations_agrees_unless_they_exceed_it(executed,
     assert desks.agreed == (nets(BOTH | F3, BOOKED) if executed == 1500 else [])
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     ("count", "style"),
     [

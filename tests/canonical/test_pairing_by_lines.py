@@ -220,6 +220,7 @@ def test_a_later_allocation_joins_its_affirmed_trade_and_not_the_orders_open_blo
     check_through(desks, (BOTH, "10"), (second, "10.3"))
 
 
+@pytest.mark.heavy
 def test_more_equal_blocks_than_an_index_holds_agree():
     desks = Desks()
     for number in range(40):

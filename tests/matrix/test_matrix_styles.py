@@ -150,6 +150,7 @@ def test_the_shared_cells_keep_their_number_and_every_name_is_read_back():
     assert all(parse_cell(str(cell)) == cell for cell in (*list_shared(), *list_added()))
 
 
+@pytest.mark.heavy
 def test_the_added_cells_are_possible_and_have_the_triples_of_any_possible_cell():
     def can_happen(cell):
         return is_possible(cell) and cell.order in list_orders(cell) and is_possible_situation(cell)

@@ -19,6 +19,7 @@ ADDED_DEPTH_MAX = 3  # of the ISO 20022 elements that are added below this depth
 LISTED = tomllib.loads(Path(__file__).with_name("silent_places.toml").read_text(encoding="utf-8"))
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     "operation", [pytest.param(one, marks=() if one == "change" else pytest.mark.heavy) for one in OPERATIONS]
 )

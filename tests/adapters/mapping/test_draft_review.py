@@ -97,6 +97,7 @@ def test_a_sample_that_contradicts_itself_is_reported(tmp_path: Path, case: str)
     assert "the draft mapping rejects 1 of the sample's messages" in new.output
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("case", UNDECIDED)
 def test_a_doubtful_guess_of_a_draft_is_undecided(case: str):
     sample, expected = UNDECIDED[case]

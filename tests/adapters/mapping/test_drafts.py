@@ -13,6 +13,7 @@ from node.onboarding.new_client.new_mapping import draft_new_mapping
 SAMPLES = TESTS.parent / "conf" / "samples"
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("count", [2, 3, 4])
 def test_a_sample_that_ends_with_its_count_asks_for_one(tmp_path: Path, count: int):
     """A file that was cut off between two trades is then no shorter list. Header and trailer may count."""
@@ -105,6 +106,7 @@ def test_one_fund_alone_is_a_list_where_another_trade_has_several(tmp_path: Path
     assert values[0]["allocations/1/account/code"] == "F2"
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("between", ["-", " - ", "～"])
 def test_a_list_of_fields_may_give_places_from_and_to(between: str):
     """In one cell, with the lengths in words or without them. Else the fields stood anywhere."""

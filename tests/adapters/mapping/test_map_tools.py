@@ -192,6 +192,7 @@ LISTS = {
 }
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("case", LISTS)
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "cp932", "euc_jp", "utf-16"])
 def test_a_sample_gives_a_mapping_that_reads_it(tmp_path: Path, case: str, encoding: str):
@@ -417,6 +418,7 @@ def test_a_mainframe_s_records_are_read_as_its_people_describe_them(tmp_path: Pa
     assert {"290", "710"} <= {field.value for field in message.fields}
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     ("right", "wrong", "told"),
     [

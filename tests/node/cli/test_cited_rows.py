@@ -110,6 +110,7 @@ def test_no_change_of_a_waiting_block_is_lost(request, name, client):
         assert len(list(list_sides(link))) == len(expected.split(" | "))
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("codes", ["F8 F9", "F9 F8"])
 @pytest.mark.parametrize("before_upgrade", [False, True])
 def test_a_file_is_resent_while_a_part_of_it_still_waits(released, codes, before_upgrade):

@@ -41,6 +41,7 @@ def find_functions(root: Any, name: str) -> list[Any]:
     return [unwrap(one.callback) for one in getattr(command, "commands", {"": command}).values()]
 
 
+@pytest.mark.heavy
 def test_every_released_and_listed_name_loads_its_command():
     """test_released_surface.py compares the options and JSON of the whole tree with each release's."""
     released = {

@@ -101,6 +101,7 @@ def iter_bookings(
             yield [("NEW", changed)]
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("seed", range(SEEDS))
 @pytest.mark.parametrize("has_blocks", [True, False])
 @pytest.mark.parametrize("contract", [CHANGES, STATE], ids=["changes", "state"])

@@ -4,6 +4,7 @@ import pytest
 from scenes.messages.table_links import add, table
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     ("heading", "options", "marks"),
     [

@@ -166,6 +166,7 @@ def test_check_lists_the_codes_that_an_earlier_release_may_have_guessed():
     assert released.returncode == declared.returncode
 
 
+@pytest.mark.heavy
 def test_check_names_a_tax_that_an_earlier_release_has_guessed():
     def is_named(old: str = "", new: str = "") -> bool:
         MAPPING.write_text(MAPPING.read_text().replace(old, new))

@@ -20,6 +20,7 @@ def read_files(node: Path) -> dict[Path, bytes]:
     return {one: one.read_bytes() for one in files if one.stat().st_size}
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("archive", sorted(RELEASED.glob("*/node.tar.xz")), ids=lambda path: path.parent.name)
 def test_each_release_has_its_keys_and_clients_checked(archive: Path, tmp_path: Path):
     node = unpacked(archive, tmp_path) / "node"

@@ -99,6 +99,7 @@ ALTERED = {
 }
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("field", ALTERED)
 def test_an_altered_statement_is_refused(members: dict[str, StoppedNode], file: Path, field: str):
     """By who is to sign, by who is to enter, and at a node's start."""

@@ -133,6 +133,7 @@ def test_progress_is_reported(sealed: Path, tmp_path: Path):
     assert [done for done, _ in told] == sorted(done for done, _ in told)
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(("place", "found"), [(0, True), (2**20 + 1, False), (-1, True)])
 def test_of_a_very_large_store_the_oldest_is_left_to_the_scrub(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, place: int, *, found: bool

@@ -47,6 +47,7 @@ DAMAGES: dict[str, Callable[[Path], object]] = {
 }
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("damage", DAMAGES)
 def test_a_damaged_store_is_replaced(tmp_path: Path, damage: str):
     """The node starts with what was kept; the old files are kept beside it, as they were."""
@@ -97,6 +98,7 @@ class KilledError(Exception):
     """The machine is switched off."""
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("step", range(12))
 def test_whenever_it_is_interrupted_doing_it_again_completes_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, step: int

@@ -178,6 +178,7 @@ def test_an_altered_message_is_kept_and_reported(whole: Path, tmp_path: Path):
     assert len(kept["raw"]) == MESSAGES * 3 // 2
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("first", [True, False])
 def test_without_its_first_page_a_store_comes_out_whole(whole: Path, tmp_path: Path, *, first: bool):
     """The tables are found where a fresh store has them, or by what they hold."""

@@ -146,6 +146,7 @@ def list_causes(error: UnfitError) -> set[str]:
     }
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("receiver", [("mt",), ("iso",), ("iso", "sese.023.001.13")], ids=" ".join)
 def test_an_instruction_is_valid_or_held_for_its_real_cause(receiver):
     random, outcomes, bank = Random(77), Counter(), custodian(*receiver)

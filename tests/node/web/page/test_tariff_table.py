@@ -86,6 +86,7 @@ def test_every_field_of_a_tariff_has_a_column():
     assert set(BAND_COLUMNS) == set(Band.model_fields)
 
 
+@pytest.mark.heavy
 @pytest.mark.asyncio
 @pytest.mark.parametrize("language", ["en", "ja"])
 @pytest.mark.parametrize("file", ["tariffs.csv", "tariffs.xlsx"])
