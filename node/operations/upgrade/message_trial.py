@@ -33,7 +33,7 @@ _PARTS: Final = """SELECT COUNT(*) FROM submission
     WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ? AND client = ?"""
 _FROM_HISTORY: Final = (
     *("reference", "replaces", "cancels", "answers", "about", "links", "parts", "refused_accounts"),
-    *("settlement", "remarks", "as_stated"),
+    *("settlement", "remarks", "as_stated", "derived"),
 )
 """The fields that intake rewrites from earlier messages or SSIs, or that carry its own notes."""
 _FUND_LISTS: Final = ("allocations", "funds")

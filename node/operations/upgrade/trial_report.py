@@ -11,7 +11,7 @@ CAUSES_MAX: Final = 5  # named for one client and change
 class Change(Enum):
     """A way in which work would fare otherwise now, with the texts around its causes."""
 
-    REJECTED = ("messages", "rejected", "Have the client or its mapping corrected")
+    REJECTED = ("messages", "rejected", "Check their trades, and have the client or its mapping corrected")
     READ_DIFFERENTLY = ("messages", "read differently", "Ask the client which reading is right")
     HELD = ("instructions", "held", "Those are sent already, but new ones like them will wait")
 

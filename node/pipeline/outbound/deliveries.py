@@ -451,6 +451,10 @@ class DeliveryRouter:
                 is_silent = self._is_silent(connection, client, lei)
                 self._queue(connection, client, name, about, write, is_silent=is_silent)
 
+    def list_senders(self, lei: str) -> list[str]:
+        """Return the names of the clients that send an institution's own trades."""
+        return [client.name for client in self._by_institution.get(lei, ()) if not client.settings.drop_copy]
+
     def list_custodians(self, lei: str) -> tuple[Client, ...]:
         """Return the clients that receive an institution's settlement instructions."""
         return tuple(one for one in self._by_institution.get(lei, ()) if one.settings.instructions)

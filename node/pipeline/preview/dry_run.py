@@ -470,6 +470,10 @@ class _BoundedInstructor(SettlementInstructor):
         self.due_work.allowance = math.inf  # a preview shows all that follows, and `touched` limits it
 
     @override
+    def _list_senders(self, lei: str) -> list[str]:
+        return []  # a preview waits for no message
+
+    @override
     def advance(self, connection: sqlite3.Connection, lei: str, trade: str, only: str | None = None) -> None:
         if self.only_for in ("", lei):
             self.count_trade(connection, trade)

@@ -6,12 +6,16 @@ nothing: the work reads the trade as it is at its turn, with any correction or c
 """
 
 import sqlite3
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
+from functools import cache, partial
 from itertools import count
 
 from node.core.store.due_marks import DueWork, Task, list_lanes, list_marked, mark_due, unmark
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import list_queued_sizes
+from node.pipeline.settlement.unapplied_messages import UnappliedMessages
+
+_INSTRUCTING = (Task.PLAN, Task.RELEASE)  # these tasks wait for the firm's earlier messages
 
 Performer = Callable[[sqlite3.Connection, DueWork], int]
 """Does one unit of work, and returns its size in allocations. A trade is never split."""
@@ -23,7 +27,8 @@ class DueWorkQueue:
     allowance: the allocations that are left of the present portion. revision: grows when work writes.
     """
 
-    def __init__(self, perform: Performer) -> None:
+    def __init__(self, perform: Performer, list_senders: Callable[[str], Collection[str]]) -> None:
+        self._unapplied = UnappliedMessages(list_senders)
         self.allowance: float = workload.DUE_PORTION
         self.revision = 0
         self._perform = perform
@@ -36,8 +41,9 @@ class DueWorkQueue:
 
     def add(self, connection: sqlite3.Connection, works: Iterable[DueWork]) -> None:
         """Do as much of the work as the present portion allows, and mark the rest as due."""
+        is_behind = cache(partial(self._unapplied.has_any, connection))
         for work in dict.fromkeys(works):
-            if self.allowance > 0:
+            if self.allowance > 0 and not (work.task in _INSTRUCTING and is_behind(work.firm)):
                 self.run_now(connection, work)
             else:
                 mark_due(connection, [work])
@@ -53,11 +59,12 @@ class DueWorkQueue:
 
     def take_portion(self, connection: sqlite3.Connection) -> bool:
         """Do a portion of the firm and task that have waited longest; return whether there was any."""
-        lanes = [(firm, task) for firm, task in list_lanes(connection) if _has_room(connection, firm)]
-        if not lanes:
-            return False
+        lanes = list_lanes(connection)
         # Disclosures go first: until they arrive, counterparties complete instructions from the former SSI.
-        lane = min(lanes, key=lambda one: (one[1] is not Task.DISCLOSE, self._last_turn.get(one, 0)))
+        lanes.sort(key=lambda lane: (lane[1] is not Task.DISCLOSE, self._last_turn.get(lane, 0)))
+        lane = next((lane for lane in lanes if self._is_ready(connection, *lane)), None)
+        if lane is None:
+            return False
         self._last_turn[lane] = next(self._turns)
         self.begin_portion()
         for work in list_marked(connection, *lane, workload.DUE_PORTION):
@@ -65,6 +72,11 @@ class DueWorkQueue:
                 self.run_now(connection, work)
         self.begin_portion()
         return True
+
+    def _is_ready(self, connection: sqlite3.Connection, firm: str, task: Task) -> bool:
+        if not _has_room(connection, firm):
+            return False
+        return task not in _INSTRUCTING or self._unapplied.finish_wait(connection, firm)
 
 
 def _has_room(connection: sqlite3.Connection, firm: str) -> bool:

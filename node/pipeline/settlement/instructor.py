@@ -96,7 +96,14 @@ class SettlementInstructor:
         self._announced = set[str]()
         self._retried_with: tuple[object, ...] = ()  # what held messages were last retried with
         self._awaiting_finality = dict[DueWork, None]()  # a start finds them again, among all that is held
-        self.due_work = DueWorkQueue(self._perform)
+        self.due_work = DueWorkQueue(self._perform, self._list_senders)
+
+    def _list_senders(self, lei: str) -> list[str]:
+        """List the clients whose messages a firm's due work must not overtake."""
+        # A standby or a restore reads no messages, and sends nothing.
+        if self._deliveries.is_restoring():
+            return []
+        return self._deliveries.list_senders(lei)
 
     def announce_start(self, connection: sqlite3.Connection, sp: str) -> None:
         """Announce that this provider records dispatches, and which firms instruct from now on.

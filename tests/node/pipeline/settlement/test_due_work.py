@@ -24,7 +24,8 @@ from canonical.settlement.standing_details import StandingDetail
 from node.core.store.due_marks import DueWork, Task, count_marks
 from node.core.store.store import open_store
 from node.pipeline.contracts.attester import Attester
-from node.pipeline.publishing.outbox import queue_dispatch
+from node.pipeline.inbound.turns import IntakeTurns
+from node.pipeline.publishing.outbox import queue_dispatch, queue_submission
 from node.pipeline.replica.entry_applier import EntryApplier
 from node.pipeline.settlement import due_work
 from node.pipeline.settlement.due_work import DueWorkQueue
@@ -35,7 +36,7 @@ SENT = r"(?::23G:|:19A::SETT//JPY)(\w+)"
 
 def test_firms_take_portions_in_turn_while_the_ledger_keeps_up(tmp_path: Path):
     done, portions = [], []
-    queue = DueWorkQueue(lambda _, work: done.append(work.firm + work.subject) or 50)
+    queue = DueWorkQueue(lambda _, work: done.append(work.firm + work.subject) or 50, lambda _: [])
     with closing(open_store(tmp_path / "store.db")) as store:
         for firm, task, trades in (
             ("A", Task.RELEASE, "9876543"),
@@ -243,3 +244,44 @@ async def test_due_work_voids_what_match_workers_have_computed_before_it(tmp_pat
                 before = {one: one.state_token() for one in appliers}
             await scene.settled()
             assert sum(one.state_token() != token for one, token in before.items()) == 1
+
+
+@pytest.mark.parametrize("cause", ["file", "ssi"])
+@pytest.mark.parametrize(("kind", "expected"), [(1, ["NEWM", "3000000"]), (2, [])])
+async def test_a_backlog_does_not_overtake_a_change_that_is_still_unread(tmp_path, cause, kind, expected):
+    async with running(scene := build_scene(tmp_path)):
+        await hold(scene, cause)
+        with behind_a_backlog(Task.PLAN, Task.RELEASE):
+            await end_cause(scene, cause)
+        with patch.object(IntakeTurns, "_has_room", return_value=False):
+            await change(scene, kind)
+            await scene.sp2.stop()
+            with patch.object(due_work, "list_lanes", wraps=due_work.list_lanes) as turns:
+                await scene.sp2.start()
+                await until(lambda: turns.call_count > 3 or sent(scene))
+            assert sent(scene) == []
+        await scene.settled()
+        await scene.settled()
+        assert sent(scene) == expected
+
+
+def test_a_portion_waits_for_its_firms_earlier_messages_and_for_no_later_ones(tmp_path: Path):
+    done = []
+    queue = DueWorkQueue(lambda _, work: done.append(work.subject) or 1, lambda firm: [f"desk of {firm}"])
+    arrival = "INSERT INTO raw VALUES (?1, 'desk of A', ?1, 0, '', x'', 'stored', NULL)"
+    with closing(open_store(tmp_path / "store.db")) as store:
+        store.execute(arrival, (1,))
+        works = [("A", Task.RELEASE, "own"), ("A", Task.ASK, "question"), ("B", Task.RELEASE, "other firm")]
+        queue.add(store, [DueWork(*work) for work in works])
+        assert not queue.take_portion(store)
+
+        store.execute("UPDATE raw SET state = 'ordered'")
+        queue_submission(store, b"earlier", "A", "A", "B")
+        assert not queue.take_portion(store)
+        assert done == ["question", "other firm"]
+
+        store.execute(arrival, (2,))
+        queue_submission(store, b"later", "A", "A", "B")
+        store.execute("DELETE FROM outbox WHERE body = ?", (b"earlier",))
+        assert queue.take_portion(store)
+        assert done[2:] == ["own"]
