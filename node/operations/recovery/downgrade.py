@@ -73,7 +73,7 @@ def downgrade(data_folder: Path) -> Path:
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         with closing(read_store(store, PREVIOUS_VERSION)) as reading:
             if obstacle := find_ledger_obstacle(reading):
-                raise StoreError(obstacle)
+                raise StoreError("\n".join((obstacle, *_iter_unsupported(reading))))
             if reason := next(_iter_unsupported(reading), None):
                 raise StoreError(f"{reason}. {TO_PREVIOUS}")
         new.unlink(missing_ok=True)
