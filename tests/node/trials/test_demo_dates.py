@@ -23,8 +23,9 @@ from node.trials.replay_clock import ReplayClock
         ("2026-11-23", "2026-11-20", "2026-11-25"),
         ("2026-12-26", "2026-12-25", "2026-12-29"),  # a Saturday
         ("2027-01-03", "2026-12-30", "2027-01-05"),  # closed from 31 December to 3 January
-        ("2029-01-03", "2028-12-29", "2029-01-05"),  # the shipped calendar ends in between
-        ("2031-01-02", "2030-12-30", "2031-01-07"),
+        ("2029-01-03", "2028-12-29", "2029-01-05"),
+        ("2038-01-03", "2037-12-30", "2038-01-05"),  # the shipped calendar ends in between
+        ("2042-01-02", "2041-12-30", "2042-01-07"),
     ],
 )
 def test_trades_are_dated_on_the_latest_business_day(today: str, traded: str, settles: str):
@@ -34,7 +35,7 @@ def test_trades_are_dated_on_the_latest_business_day(today: str, traded: str, se
 
 
 def test_the_bonds_accrue_what_the_nodes_calculate_on_every_day():
-    plan = add_to_plan({"relationships": [], "securities": []}, date(2030, 1, 4))  # beyond the shipped years
+    plan = add_to_plan({"relationships": [], "securities": []}, date(2040, 1, 4))  # beyond the shipped years
     [london] = (Calendar.model_validate(one) for one in plan["calendars"] if one["name"] == "LONDON")
     for number in range(4 * 365):
         [(traded, _)] = list_trade_dates(date(2026, 1, 5) + timedelta(days=number))

@@ -16,7 +16,7 @@ from node.trials.demo.scenario_builder import USUAL_PERCENT
 MAKEFILE = Path(__file__).parents[3] / "Makefile"
 
 
-@pytest.mark.parametrize("today", ["2026-11-20", "2026-12-26", "2027-01-01", "2028-02-29", "2031-07-04"])
+@pytest.mark.parametrize("today", ["2026-11-20", "2026-12-26", "2027-01-01", "2028-02-29", "2042-07-04"])
 def test_the_day_has_a_match_with_every_firm_and_every_kind_of_problem(today: str):
     [command] = re.findall(r"bin/yakujo demo .*", MAKEFILE.read_text(encoding="utf-8"))
     options = DemoOptions(**{name: int(value) for name, value in re.findall(r"--(\w+) (\d+)", command)})

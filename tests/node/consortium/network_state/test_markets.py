@@ -173,7 +173,7 @@ def test_calendars_that_are_shipped_are_the_drafts():
     """So that what an operator drafts for later years goes on from there."""
     pytest.importorskip("holidays")
     for calendar in calendars():
-        assert draft_calendar(calendar.name, 2026, 2028).calendar == calendar
+        assert draft_calendar(calendar.name, 2026, 2037).calendar == calendar
     others = map(market, ("united-states", "switzerland", "canada", "hong-kong", "australia"))
     assert {one.calendar for one in (*markets(), *others)} == {one.name for one in calendars()}
 
