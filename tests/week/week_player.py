@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 from functools import partial
-from itertools import count
+from itertools import count, pairwise
 from typing import NamedTuple
 from unittest.mock import patch
 
@@ -55,7 +55,9 @@ class Practice(NamedTuple):
     """What the firms do besides trading. accepts_terms: they sign those that the rehearsal proposes.
 
     meanings: what a firm answers if Today asks about one of its codes.
-    tariffs: rules that two firms sign only if Today leads them to their tariff. The rest: as in `Setup`.
+    tariffs: rules that two firms sign only if Today leads them to their tariff.
+    is_batched: the messages of each STEP arrive together, which is quicker than each at its own time.
+    The rest: as in `Setup`.
     """
 
     accepts_terms: bool = True
@@ -63,6 +65,7 @@ class Practice(NamedTuple):
     late_ssis: Collection[tuple[str, str]] = ()
     aliases: Mapping[str, str] = {}
     tariffs: Mapping[str, str] = {}
+    is_batched: bool = True
 
 
 async def play_week(
@@ -97,8 +100,7 @@ async def play_week(
                 for sponsor in guest.counterparties
             }
             assert current_time() < week.messages[0].at, "the test's clock must start before the week"
-            player = WeekPlayer(setup, network, guests, practice.meanings)
-            player.cures.tariffs.update(practice.tariffs)
+            player = WeekPlayer(setup, network, guests, practice)
             await player.play()
     return player.outcome
 
@@ -124,10 +126,12 @@ class WeekPlayer:
         setup: Setup,
         network: Network,
         guests: Mapping[frozenset[str], Guest],
-        meanings: Mapping[str, str],
+        practice: Practice,
     ) -> None:
         self.week, self.outcome, self.network, self.guests = setup.week, Outcome(setup.week), network, guests
-        self.cures = WeekCures(setup, network, meanings, self._converse)
+        self.cures = WeekCures(setup, network, practice.meanings, self._converse)
+        self.cures.tariffs.update(practice.tariffs)
+        self.is_batched = practice.is_batched
         self.providers = {firm.lei: network.get_provider(firm.code) for firm in setup.members}
         self.providers |= dict.fromkeys((one.id for one in guests.values()), network.providers[0])
         self.members = {firm.code: firm for firm in self.week.firms if firm.channel != "guest"}
@@ -142,13 +146,13 @@ class WeekPlayer:
     async def play(self) -> None:
         """Play all events in their order, and then compare the custodians' books with the truth."""
         events = self._plan_events()
-        for at in sorted(events):
+        for at, following in pairwise([*sorted(events), max(events) + STEP]):
             self.network.providers[0].skip_to(at)
             cancellations = self.custodians.story.traffic["cancellations"]
             for event in events[at]:
                 await event()
             await self._converse()
-            if await self.network.wait_for_blocks():
+            if await self.network.wait_for_blocks(following - at):
                 await self._converse()
             # A cancellation may end another fund's hold. A real node retries that long before the next event.
             if self.custodians.story.traffic["cancellations"] > cancellations:
@@ -161,7 +165,8 @@ class WeekPlayer:
     def _plan_events(self) -> dict[datetime, list[Callable[[], Awaitable[None]]]]:
         events, looks = defaultdict(list), plan_looks(self.week)
         for message in self.week.messages:
-            events[round_up(message.at, STEP)].append(partial(self._send, message))
+            at = round_up(message.at, STEP) if self.is_batched else message.at
+            events[at].append(partial(self._send, message))
         for clock, run in (
             (CLERKS_CONFIRM_AT, self._confirm_due),
             (SETTLES_AT, self.custodians.settle),
@@ -184,6 +189,8 @@ class WeekPlayer:
 
     async def _send(self, message: Message) -> None:
         await self._deliver(message.sender, message.content, message.file_name or "")
+        if not self.is_batched:
+            await self._converse()
 
     async def _answer(self, _: str, custodian: str, raw: bytes) -> None:
         await self._deliver(custodian, raw)

@@ -5,7 +5,7 @@ import traceback
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import cache
 from pathlib import Path
 from unittest.mock import patch
@@ -158,11 +158,11 @@ class Network:
         """Wait for a round of reminders and of retries of held instructions."""
         await asyncio.gather(*(one.run_periodic_tasks() for one in self.providers))
 
-    async def wait_for_blocks(self) -> bool:
+    async def wait_for_blocks(self, at_most: timedelta) -> bool:
         """Let the time pass in which funds' messages wait for their block's. Return whether any did."""
         is_waiting = any(part_table.list_incomplete(one.watching) for one in self.providers)
         if is_waiting:
-            await asyncio.sleep(HEAD_SECONDS + 1.1 * intake.LOOK_SECONDS)
+            await asyncio.sleep(min(HEAD_SECONDS + 1.1 * intake.LOOK_SECONDS, at_most.total_seconds()))
         return is_waiting
 
     def _is_quiet(self) -> bool:
