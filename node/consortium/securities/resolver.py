@@ -519,7 +519,7 @@ def _names_another(
         return _market_names_another(fitting, stated, isin, facts)
     # A Japanese code names a single issue, so nothing excuses another security's.
     has_japanese_holder = any(holder.listing.is_japanese for holder in holders)
-    if has_japanese_holder and _is_meant_as_japan_code(directory, stated, isin, codes, facts):
+    if has_japanese_holder and _is_stated_as_japan_code(directory, stated, isin, codes, facts):
         return True
     return _ticker_names_another(directory, fitting, stated, isin, facts, sign)
 
@@ -534,7 +534,7 @@ def _market_names_another(
     return any(_is_placed(holder, stated, facts) and _get_currency(holder) != _EURO for holder in fitting)
 
 
-def _is_meant_as_japan_code(
+def _is_stated_as_japan_code(
     directory: SecurityDirectory,
     stated: StatedCode,
     isin: str,
