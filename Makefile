@@ -25,7 +25,7 @@ demo: bootstrap
 	@PYTHONDONTWRITEBYTECODE= .venv/bin/yakujo demo --blocks 20 --days 0 --seed 10 --keep build/demo
 
 test: bootstrap
-	@scripts/test -m quick
+	@scripts/test -m quick --numprocesses logical
 
 test-all: bootstrap
 	@scripts/test --resume

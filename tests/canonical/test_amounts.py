@@ -31,6 +31,7 @@ def read(limits: Exact, text: str, *, strictly: bool) -> Decimal | None:
         return None
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("limits", LIMITS, ids=str)
 @given(text=texts)
 @example("0")

@@ -161,6 +161,7 @@ class Script:
 SCRIPTS = list(product(STYLES, ("replace", "cancel and new"), ("", "first", "latest")))
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("contract", ["matching/7", NEWEST])
 @pytest.mark.parametrize(("style", "correction", "cites"), SCRIPTS)
 def test_the_record_is_what_both_parties_last_meant(style: str, correction: str, cites: str, contract: str):

@@ -511,6 +511,7 @@ def plan_block(desks: Desks, draw: Random, name: str):
     return (funds, price), [*first, *confirmations, *affirmations]
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("seed", range(40))
 def test_a_day_of_sound_orders_in_one_share_goes_through(seed):
     desks, draw = Desks(), Random(seed)

@@ -10,6 +10,7 @@ from scenes.trading.trades import BROKER
 from canonical.contracts import FORGET, HALVES_OF
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     "sequence",
     [

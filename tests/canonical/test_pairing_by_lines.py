@@ -57,6 +57,7 @@ def confirm(desks, funds=BOTH, price="10", orders="", **words):
     return desks.confirm(funds, price, orders, cites="", **words)
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("broker", ["block", "singles", "fund blocks"])
 @pytest.mark.parametrize("investor", ["block", "fund blocks"])

@@ -221,6 +221,7 @@ def reread(top: etree._Element) -> etree._Element:
     return etree.fromstring(etree.tostring(top))
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("message", [*OWN, *OWN_HEADERS])
 def test_messages_get_one_verdict(message: str, official: Path) -> None:
     """The codec accepts what the standard allows, and objects only to what it forbids."""

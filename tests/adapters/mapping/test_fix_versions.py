@@ -44,6 +44,7 @@ ANSWERS = sorted(
 )
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("name", ANSWERS)
 def test_every_answer_is_valid_in_its_version(name: str):
     """Whatever the status and the reason, a client's engine with the standard dictionary accepts it."""

@@ -147,6 +147,7 @@ def mutated(value: Any, chance: random.Random) -> Any:
     return chance.choice([*ODD, {"a": "b"}, [{"z": "1"}]]) if chance.random() < 0.06 else value
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("case", sorted(SAMPLES.glob("*/*/*")), ids=lambda case: "-".join(case.parts[-3:]))
 def test_nothing_that_a_client_sends_raises(case: Path) -> None:
     """Any field values give messages or problems, never both, and never a traceback."""

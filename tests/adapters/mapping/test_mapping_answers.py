@@ -31,6 +31,7 @@ from canonical.trade import Side
 REFERENCE_CHARACTERS_MAX = 64  # of the layout
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("name", ANSWERING)
 @pytest.mark.parametrize("status", AnswerStatus)
 @pytest.mark.parametrize("finality", Finality)

@@ -75,6 +75,7 @@ def test_head_is_made_again(case: str) -> None:
             assert at(head, place) == (None if unsaid else at(heads[number], place))
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("case", SOUND)
 def test_no_mapping_that_cannot_have_read_it_is_taken(case: str) -> None:
     """A client is answered in the words of the message that it sent, or of one that says the very same."""

@@ -233,7 +233,6 @@ def list_codes_about(node: Node, client_name: str, told: Callable[[str, str], li
     return " ".join(code for piece in pieces for code in told(piece, name))
 
 
-@pytest.mark.smoke
 async def test_each_message_is_answered_about_its_own_fund(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """The first fund is refused, the second accepted, and the message about the third cancelled."""
     monkeypatch.setitem(FIGURES, "F3", FIGURES["F2"])

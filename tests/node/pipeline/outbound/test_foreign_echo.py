@@ -140,6 +140,7 @@ def comparable(raw: bytes) -> bytes:
     return raw.replace(b"<BICFI>SPTWJPJT<", b"<BICFI>YKJOJPJT<").replace(b"F01SPTWJPJT", b"F01YKJOJPJT")
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("case", SOUND)
 def test_answers_are_the_same_at_another_sp(case: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The sender's system gets the answer that it expects, whichever SP carried its message."""

@@ -472,7 +472,6 @@ async def test_a_long_statement_is_stored_in_portions(bank: Bank):
 SPLIT = Status("IPRC", "CAND", "CANZ")
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("day", [20, 24], ids=["overtaken", "latest"])
 async def test_a_split_counts_once_from_any_statement(bank: Bank, day: int):
     await bank.send(bank.pending(23, CANCELLED))
@@ -480,13 +479,11 @@ async def test_a_split_counts_once_from_any_statement(bank: Bank, day: int):
     assert (bank.fund.standing, bank.fund.is_replaced) == (Standing.INSTRUCTED, True)
 
 
-@pytest.mark.smoke
 async def test_a_split_line_of_other_origin_may_still_double(bank: Bank):
     await bank.send(bank.pending(23, SPLIT, of=bank.copy("FAX1")))
     assert len(bank.doubles()) == 1
 
 
-@pytest.mark.smoke
 async def test_a_claim_with_the_same_references_is_a_line_of_its_own(bank: Bank):
     lines = [PendingTransaction(bank.ours, (one,)) for one in (MATCHED, CANCELLED)]
     [page] = write_mt537(bank.header(23), lines)

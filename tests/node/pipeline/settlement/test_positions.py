@@ -406,7 +406,6 @@ async def is_further_trade_sent(scene, steps):
         return any(size == 300 for _, size, _ in list_sent(scene, "broker"))
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("name", [*PASSING, *WAITING])
 async def test_only_an_evidently_different_trade_passes_a_pending_change(tmp_path, name):
     assert await is_further_trade_sent(build_scene(tmp_path, "AB"), (PASSING | WAITING)[name]) is (
@@ -414,7 +413,6 @@ async def test_only_an_evidently_different_trade_passes_a_pending_change(tmp_pat
     )
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(("version", "asks"), [(7, False), (8, True)], ids=["no drafts", "no proof accepted"])
 async def test_a_pending_correction_can_hold_every_trade(tmp_path, version, asks):
     scene = with_settings(build_scene(tmp_path, "AB", f"matching/{version}"), ask_about_further_trades=asks)

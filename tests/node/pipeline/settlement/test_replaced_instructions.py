@@ -27,8 +27,6 @@ from node.pipeline.settlement.records import find_instruction
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex
 
-pytestmark = pytest.mark.smoke
-
 AGREED = (figures("J", ["A 1000"]), report("S", ["A 1000"]))
 CORRECTED = (report("S2", ["A 1000"], price="2000", replaces="S"), answer("manager", "S2"))
 MOVED = (report("S2", ["B 1000"], replaces="S"), answer("manager", "S2"))

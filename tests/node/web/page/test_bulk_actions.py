@@ -91,7 +91,6 @@ async def test_each_rejected_trade_carries_the_reason(scene: Scene, desks: dict[
     assert all(b"Another desk's" in desks[BROKER].last_answer(name)[1] for name in names)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(("answer", "status"), [("consent", "CANA"), ("refuse", "MAGR")])
 async def test_requests_to_cancel_are_answered_together(
     scene: Scene, desks: dict[str, Desk], answer: str, status: str

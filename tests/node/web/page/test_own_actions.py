@@ -19,7 +19,6 @@ pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["desks", "firms", "scene"]
 
 
-@pytest.mark.smoke
 async def test_a_trade_that_stands_alone_is_cancelled_once(scene: Scene, desks: dict[str, Desk]):
     firm, number = desks[INVESTOR], await trade(scene, broker=None)
     text, buttons = await firm.open(f"A{number}")
@@ -73,7 +72,6 @@ async def test_a_proposed_consent_keeps_its_deadline_and_is_not_offered_for_acce
     assert await firm.press(f"A{agreed}", "Reject the request") == "done"
 
 
-@pytest.mark.smoke
 async def test_cancelling_an_agreed_trade_asks_for_consent_and_can_be_withdrawn(
     scene: Scene, desks: dict[str, Desk]
 ):
@@ -122,7 +120,6 @@ async def test_the_other_side_reads_why_its_trade_is_rejected(
     assert firm.status(name) == "CANC"
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(("lei", "theirs"), [(INVESTOR, "B"), (BROKER, "A")])
 async def test_a_withdrawn_rejection_lets_the_trade_agree(
     scene: Scene, desks: dict[str, Desk], lei: str, theirs: str
@@ -171,7 +168,6 @@ async def test_likely_partners_are_paired_by_correcting_the_own_trade(
     assert f'class="reference">{own}<' in (await firm.open(own))[0]
 
 
-@pytest.mark.smoke
 async def test_one_of_several_equal_trades_is_chosen(scene: Scene, desks: dict[str, Desk]):
     firm, first, second = desks[INVESTOR], next(NUMBERS), next(NUMBERS)
     for number in (first, second):
@@ -282,7 +278,6 @@ async def test_the_api_lists_the_new_actions_apart_from_the_released_ones(
     assert firm.status(name) == "CANC"
 
 
-@pytest.mark.smoke
 async def test_the_api_shows_what_a_pairing_changes(scene: Scene, desks: dict[str, Desk]):
     firm, number = desks[INVESTOR], await near_match(scene, order="TYPO")
     pair = (await firm.api("GET", f"A{number}"))["further_acts"][0]
@@ -333,7 +328,6 @@ async def test_a_rejected_fund_is_worth_its_own_amount(scene: Scene, desks: dict
     assert re.search(r'Only for F2.*\n.*value">28,455,000', (await desks[BROKER].clerk.get("/")).text)
 
 
-@pytest.mark.smoke
 async def test_accept_shows_its_changes_and_waits_as_a_correction(scene: Scene, desks: dict[str, Desk]):
     firm, number = desks[INVESTOR], await trade(scene, investor="50000")
     assert read_funds((await firm.open(f"A{number}"))[0], "What changes") == [
