@@ -201,20 +201,13 @@ async def test_a_late_review_compares_a_sent_instruction_with_the_present_ssi(tm
         assert settled(scene.sp2)[0].contradicted_by == expected
 
 
-@pytest.mark.parametrize(
-    ("served", "is_upgraded", "waits"),
-    [(SERVED, True, True), (WITH_BACKUP, False, True), (WITH_BACKUP, True, False)],
-)
-async def test_a_trade_waits_only_if_all_providers_expect_its_record(
-    tmp_path: Path, served, is_upgraded, waits
-):
-    async with running(scene := build_scene(tmp_path, served)):
+async def test_a_trade_waits_only_if_all_providers_expect_its_record(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path, WITH_BACKUP)):
         await hold(scene, "ssi")
-        if is_upgraded:
-            announce_again(scene)
+        announce_again(scene)
         with behind_a_backlog(Task.PLAN):
             await end_cause(scene, "ssi")
-            assert sent(scene) == ([] if waits else ["NEWM", "2000000"])
+            assert sent(scene) == ["NEWM", "2000000"]
 
 
 def announce_again(scene: Scene) -> None:

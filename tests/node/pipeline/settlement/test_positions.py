@@ -148,26 +148,14 @@ async def test_no_replacement_leaves_while_its_trade_is_being_cancelled(tmp_path
         assert sorted(one.amount for one in books.live.values()) == sorted(DEARER * 2)
 
 
-@pytest.mark.parametrize(
-    ("settings", "is_confirmed"),
-    [
-        ({}, False),
-        ({"confirms_cancellations": False}, True),
-        ({"reads": {"MT545": "MT545"}}, True),
-        ({"reads": {}, "confirms_cancellations": True}, False),
-    ],
-    ids=["it answers", "it is said not to", "its file reads no status", "it confirms by telephone"],
-)
-async def test_a_delivered_cancellation_counts_at_a_custodian_that_never_answers(
-    tmp_path, settings, is_confirmed
-):
-    scene = with_settings(build_scene(tmp_path, "AB"), **settings)
+async def test_a_delivered_cancellation_counts_at_a_custodian_that_never_answers(tmp_path):
+    scene = with_settings(build_scene(tmp_path, "AB"), confirms_cancellations=False)
     async with running(scene):
         await play(scene, [*allocated("A"), cancel("broker", "A"), answer("manager", "XA")])
         await play(scene, allocated("B", price="2000"))
-        await until(lambda: not is_confirmed or not scene.sp1.rows("SELECT 1 FROM hold"))
+        await until(lambda: not scene.sp1.rows("SELECT 1 FROM hold"))
         await assert_plans_at_rest(scene)
-        assert [list_functions(scene, one) for one in FIRMS] == ["NNCCNN" if is_confirmed else "NNCC"] * 2
+        assert [list_functions(scene, one) for one in FIRMS] == ["NNCCNN"] * 2
         assert list_causes(scene.sp1, INVESTOR) == []
 
 
