@@ -1,13 +1,20 @@
 """The rights of each role, and the two administrators that a change of a firm's users needs. No node runs."""
 
+import asyncio
+
 import pytest
+from offline_desk import desk as desk  # noqa: PLC0414 - a fixture
+from offline_desk import shared_store as shared_store  # noqa: PLC0414 - a fixture
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, SERVED, client, founded
 from scenes.page.page_users import let_in, person
 from scenes.settlement.custodians import custodian_settings
+from scenes.tooling import virtual_time
+from scenes.tooling.named_rows import table
 
 from adapters.clock import epoch_microseconds
 from canonical.guest_ids import derive_guest_prefix
 from node.consortium.network.guest import Guest
+from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.settings import NodeSettings
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.people_changes import list_people_changes
@@ -19,11 +26,14 @@ from node.pipeline.clients.people_records import (
     PeopleStep,
 )
 from node.pipeline.settlement.quarantine import Quarantine, write_quarantine
+from node.workflow.action_handlers import people_requests
+from node.workflow.action_handlers.dispatcher import HANDLERS
 from node.workflow.action_handlers.people_requests import handle_decision, handle_proposal
 from node.workflow.action_handlers.protocol import HandlerContext
 from node.workflow.users.checks import find_unserved_users
 from node.workflow.users.guest_users import act_for_guest
 from node.workflow.users.invitations import digest_code
+from node.workflow.users.publisher import publish_people
 from node.workflow.users.roster_entry import RosterEntry, apply_changes, digest_password
 from node.workflow.users.sessions import PageSessions, Way
 
@@ -299,3 +309,113 @@ def test_an_invitation_needs_both_codes_within_three_days_of_its_approval(codes,
     records = number_records(propose("add", "new", days_ago=2, roles=["act"]), approval := decide("bob"))
     invitation = apply_changes(FILES, list_people_changes(records))["new"].invitation
     assert invitation.accepts(codes.split(), approval.by.at + days * DAY * 1_000_000) is is_accepted
+
+
+SYSTEM = person("client oms", INVESTOR, "act")
+RESET = {"action": "reset", "name": "clerk"}
+
+
+def ask_to_change(desk, user, handler: str, **arguments):
+    """Handle a request while the node's publisher keeps the roster current."""
+
+    async def run():
+        context, caught_up = desk.context, asyncio.Event()
+        caught_up.set()
+        publishing = publish_people(desk.settings, desk.view.network_state, desk, caught_up, context.queued)
+        publisher = asyncio.create_task(publishing)
+        await asyncio.sleep(0)
+        response = await HANDLERS[handler][0](context, user, arguments)
+        publisher.cancel()
+        return response
+
+    return virtual_time.run(run())
+
+
+# Each result is a status, and whether the user gets a code of the invitation.
+@table(
+    "proposer, wanted, answers, results",
+    {
+        "an addition": (USERS["ann"], NEW, {"bob": "Y"}, [("proposed", True), ("done", True)]),
+        "its proposer rejects it": (
+            USERS["ann"],
+            NEW,
+            {"ann": "", "bob": "Y"},
+            [("proposed", True), ("done", False), ("changed", False)],
+        ),
+        "a removal": (
+            USERS["ann"],
+            RESET | {"action": "remove"},
+            {"bob": "Y"},
+            [("proposed", False), ("done", False)],
+        ),
+        "a system's reset": (
+            SYSTEM,
+            RESET,
+            {"ann": "Y", "bob": "Y"},
+            [("proposed", False), ("proposed", True), ("done", True)],
+        ),
+    },
+)
+def test_the_steps_of_a_change(desk, proposer, wanted, answers, results):
+    let_in(desk.settings.data_folder, *USERS.values())
+    responses = [ask_to_change(desk, proposer, "propose people", **wanted)]
+    change = responses[0].more["change"]
+    responses += [
+        ask_to_change(desk, USERS[name], "answer people", change=change, approves=approves)
+        for name, approves in answers.items()
+    ]
+    assert [(status, bool(more.get("code"))) for status, more in responses] == results
+
+
+@table(
+    "user, second, status",
+    {
+        "a system retries": (SYSTEM, RESET, "proposed"),
+        "a person does": (USERS["ann"], RESET, "changed"),
+        "another change of the user": (SYSTEM, RESET | {"action": "roles", "roles": ["look"]}, "changed"),
+        "a removal goes ahead": (USERS["ann"], RESET | {"action": "remove"}, "proposed"),
+        "one change too many": (USERS["ann"], NEW, "changed"),
+    },
+)
+def test_a_proposal_beside_a_pending_one(desk, monkeypatch, user, second, status):
+    monkeypatch.setattr(people_requests, "PENDING_MAX", 1)
+    let_in(desk.settings.data_folder, *USERS.values())
+    ask_to_change(desk, user, "propose people", **RESET)
+    assert ask_to_change(desk, user, "propose people", **second).status == status
+
+
+def test_an_invited_user_sets_a_password_once_and_inherits_the_need_for_a_code(desk):
+    roster = let_in(desk.settings.data_folder, *USERS.values(), with_codes="ann").roster
+
+    def set_password(*codes: str) -> str:
+        return ask_to_change(desk, person("new"), "accept invitation", codes=codes, password="new").status
+
+    first = ask_to_change(desk, USERS["ann"], "propose people", **NEW).more
+    assert set_password(first["code"]) == "forbidden"
+    second = ask_to_change(desk, USERS["bob"], "answer people", change=first["change"], approves="Y").more
+    assert set_password(first["code"]) == "forbidden"
+    assert [set_password(first["code"], second["code"]) for _ in range(2)] == ["done", "forbidden"]
+    entry = roster.entries["new"]
+    assert (entry.password, entry.second_factor, entry.person.roles) == ("new", True, {"act"})
+    assert [roster.is_changed_by_firm(name) for name in ("new", "clerk")] == [True, False]
+
+
+@pytest.mark.parametrize("proposal", [{"by": "reader", "roles_before": ["act"]}, {"name": "nobody"}])
+def test_an_outdated_change_can_be_rejected(desk, proposal):
+    build_context(desk.settings.data_folder, propose(**proposal))
+    desk.has_ledger = False
+    assert desk.ask(USERS["bob"], "answer people", change="0", approves="").status == "later"
+
+
+def test_behind_a_proxy_nobody_is_invited_or_reset(desk):
+    let_in(desk.settings.data_folder, *USERS.values())
+    desk.configure(page=PageSettings(port=1, proxy={"name_header": "Name", "secret_file": "unused"}))
+    assert desk.ask(USERS["ann"], "propose people", **NEW) == ("later", {}), "the roster is not complete"
+    assert ask_to_change(desk, USERS["ann"], "propose people", **NEW).more["code"] == ""
+    assert ask_to_change(desk, USERS["ann"], "propose people", **RESET).more == {
+        "cause": "people_refused_proxy"
+    }
+    assert (
+        ask_to_change(desk, USERS["ann"], "propose people", action="remove", name="clerk").status
+        == "proposed"
+    )
