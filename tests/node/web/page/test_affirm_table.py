@@ -111,6 +111,15 @@ async def test_a_notice_needs_its_own_browser_and_ends_with_its_user(provider, n
         assert (await user.post(link)).status == 403
 
 
+async def test_a_notice_signs_its_user_in_only_once(provider):
+    login = f"ops@kaede.example at {provider.guest('Kaede').id}"
+    secret, user = provider.page.sign_ins.create_notice(login), await provider.visit(login)
+    assert (await user.post(f"/guest?notice={secret}")).status == 303
+    browser_cookie = user.cookies[f"yakujo-{provider.page.port}-browser"]
+    assert provider.page.sign_ins.is_known_browser(browser_cookie, login)
+    assert provider.page.sign_ins.find_notice_user(secret, browser_cookie) is None
+
+
 async def test_possible_duplicates_are_answered_before_the_click(provider, browser):
     _, login = await add_guest(provider, "FUJI", "D1", "D2", "D3", order="MANUAL")
     await provider.report("D4", investor="FUJIJPJT", isin="JP3435000009")

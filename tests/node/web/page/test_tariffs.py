@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
+from lxml.html import fromstring
 from playwright.async_api import Page as Tab
 from playwright.async_api import expect
 from rule_change_scene import RULES, Sides, serve_sides, sign_in, signed
@@ -116,8 +117,17 @@ async def test_a_price_list_is_imported_edited_and_signed_and_prices_the_next_tr
     assert instructed(sides.scene) == [*AT_10_BP, 1_604_000 + 16_634 + 1_663, 200_500 + 60]
 
 
+async def check_that_an_import_replaces_what_was_typed(manager: Browser) -> None:
+    typed = FORM | {"1.minimum": "999,999"}
+    editor = await manager.drop(EDITOR, "list.csv", PRICE_LIST.encode("cp932"), do="import", **typed)
+    [form] = fromstring(editor.text).xpath("//form[.//*[@name='1.rate']]")
+    review = await manager.post(EDITOR, **dict(form.form_values()) | {"do": "review", "since": "2026-11-20"})
+    assert "F1 56,910 → 486,735" in text_of(review)  # 0.85 % of 56,910,000, and 3,000
+
+
 async def test_both_firms_see_the_same_review_and_only_they(sides: Sides, monkeypatch: pytest.MonkeyPatch):
     manager, reader = await sign_in(sides.manager, "tanaka"), await sign_in(sides.broker, "reader")
+    await check_that_an_import_replaces_what_was_typed(manager)
     second = {"2.row": "tariff", "2.funds": "f2, <b>F99", "2.rate": "3 bp"}
     own = text_of(await press(manager, "review", second))
     assert "cannot calculate the trade" in text_of(await press(manager, "review", {"1.funds": "F1"}))
