@@ -48,20 +48,17 @@ WAYS = {
 """Each kind of action, with every way in which it can be sent."""
 
 
-DISTINCT_WAYS = (BUTTONS[0], FIGURES[0], SHEETS[0], NAMING_SHEETS[0])
-"""Every other way sends the same messages as one of these, and the gate judges only the messages."""
-
-
 def cases() -> Iterator[tuple[str, str, str, str, bool]]:
-    """Yield a held case for each action and way, and every amount where the messages differ."""
+    """Yield a held case for each action and way, and a free one for each way.
+
+    The gate judges only the messages: test_effect_guards.py has the amounts before and after each action.
+    """
     for kind, ways in WAYS.items():
-        large = [(SMALL, LARGE)] if kind != "cancel" else []  # a cancellation has no amount after
-        if kind not in ("affirm", "confirm", "new"):  # these have no amount before
-            large.append((LARGE, SMALL))
+        has_amount_before = kind not in ("affirm", "confirm", "new")
+        before, after = (LARGE, SMALL) if has_amount_before else (SMALL, LARGE)
         for way in ways:
-            for before, after in large if way in DISTINCT_WAYS else large[-1:]:
-                yield kind, way, before, after, True
-            if way in DISTINCT_WAYS or kind == "accept":  # an acceptance can be sent in every way
+            yield kind, way, before, after, True
+            if kind == "accept":  # an acceptance can be sent in every way
                 yield kind, way, SMALL, OTHER_SMALL, False
 
 
@@ -86,12 +83,8 @@ async def test_every_way_to_send_every_action(
     ("kind", "way", "rule", "waits"),
     [
         ("cancel", "upload naming it", ["correct"], True),
-        ("cancel", "button", ["correct", "consent", "accept"], False),
-        ("accept", "button", ["affirm", "confirm", "consent", "cancel", "refuse"], False),
         ("correct", "upload", ["accept", "affirm", "cancel"], False),
-        ("affirm", "button", ["accept", "correct"], False),
         ("affirm", "upload", ["accept", "correct"], False),
-        ("refuse", "api", ["consent", "cancel"], False),
         ("new", "upload", list(Act), False),
     ],
 )

@@ -201,14 +201,9 @@ async def test_a_request_for_consent_marks_what_would_change(scene: Scene, desks
 @pytest.mark.parametrize(
     ("act", "rule", "above", "waits"),
     [
-        *(
-            (act, rule, 85_458_901, True)
-            for act in ("withdraw", "dispute")
-            for rule in ("cancel", "correct", act)
-        ),
-        *(("pair", rule, 85_458_901, True) for rule in ("correct", "accept", "pair")),
-        *((act, "correct", 85_458_902, False) for act in ("withdraw", "dispute", "pair")),
-        *((act, "consent", 0, False) for act in ("withdraw", "dispute", "pair")),
+        # test_effect_guards.py has all the rules that cover each of them, and its exact amount.
+        *((act, act, 85_458_901, True) for act in ("withdraw", "dispute", "pair")),
+        ("dispute", "correct", 85_458_902, False),
     ],
 )
 async def test_a_colleague_approves_from_the_trades_amount_on(
