@@ -10,6 +10,7 @@ Unless it says otherwise, a message buys 1,000 Toyota at 100 yen: 600 for F1, an
     report                    its confirmation of the block with all funds
     single, total             its confirmation of one fund, without and with a running total. single2 has F2
     allocation, figures       the investor's funds, without and with amounts
+    amounts                   both of those in one entry
     fund                      its allocation of one fund. fund2 has F2
     cancel X, adopt X         the author of X cancels it, or adopts the calculation
     affirm X, accept X,       the counterparty or the trust bank answers X. `no` rejects it
@@ -17,7 +18,8 @@ Unless it says otherwise, a message buys 1,000 Toyota at 100 yen: 600 for F1, an
     rules                     no message: names from RULES, and `version=7`
 
 Further words are a quantity, funds (`F1:600`, `F1:600@101+commission=7`), TERMS, LINKS (`order=O1+O2`,
-`order=none`), the words of `scenes.trading.trades.message` (`price=101`), and these states:
+`order=none`), the words of `scenes.trading.trades.message` (`price=101`), `with=X` for an entry that begins
+with the `new` message X, and these states:
 
     absent, new               the message does not exist, or has not arrived
     affirmed, rejected        the counterparty has answered it
@@ -71,6 +73,7 @@ TERMS = {
     "later": {"settlement_date": "2026-11-26"},
     "dollars": {"currency": "USD"},
     "bond": {"bond": True},
+    "apple": {"isin": "US0378331005"},
 }
 LINKS = {
     "order": LinkKind.CLIENT_ORDER,
@@ -88,6 +91,7 @@ RULES = {
     "trust_bank": {"agreeing": {"trust_bank_affirms": True}},
     "near_amounts": {"compare": {"fund": dict.fromkeys(("commission", "net"), WITHIN_FIVE)}},
     "near_price": {"compare": {"block": {"price": WITHIN_FIVE}, "fund": {"price": WITHIN_FIVE}}},
+    "speaks_first": {"agreeing": {"own_figures_first": True}},
     "any_price": {"compare": {"block": {"price": "NUFM"}}},
     "exact_total": {"compare": {"total": {"net": "EXCT"}}},
 }
@@ -102,6 +106,7 @@ _STATEMENTS = {
     "allocation": (Role.INVESTOR, "instruction"),
     "fund": (Role.INVESTOR, "instruction"),
     "figures": (Role.INVESTOR, "calculation"),
+    "amounts": (Role.INVESTOR, "instruction", "calculation"),
 }
 _ANSWERS = {
     "affirm": ("affirmation", "affirmed"),
@@ -162,7 +167,11 @@ class TableBook(Book):
 
     def submission(self, name: str) -> Submission:
         """Return the entry that a reference stands for."""
-        return _build_submission(name, self.role(name), tuple(self.items[name].words.items()))
+        words = self.items[name].words
+        own = _build_submission(name, self.role(name), tuple(words.items()))
+        if "with" in words:
+            return submission(own.sender, *self.submission(words["with"]).messages, *own.messages)
+        return own
 
     def admitted(self, name: str) -> list[AdmittedMessage]:
         """List the messages of an entry, with their places on the ledger."""

@@ -1,8 +1,10 @@
 """The guards that agree a trade, and bind a firm to amounts. `guard_tables` explains the notation."""
 
-from guard_tables import arrange, cases, play
+import pytest
+from guard_tables import WITHIN_FIVE, arrange, cases, play
 
-from canonical.contracts.matching.v6 import comparison, consent, trust_bank
+from canonical.contracts.matching.v6 import comparison, consent, executions, fields, trust_bank
+from canonical.rules.tolerance import Tolerance
 
 
 def compare(text: str) -> str:
@@ -224,3 +226,68 @@ def test_consent_to_a_block_has_it_calculated_again(text, expected):
 )
 def test_a_firms_own_messages_after_its_consent(text, expected):
     assert play(text).answer == expected
+
+
+@cases(
+    "notice, single affirmed, single2 affirmed",
+    expect=True,
+    one_is_unanswered=("single2 absent; notice, single3 F2:400", False),
+    incomplete=("single2 absent", False),
+)
+def test_affirming_all_funds_answers_the_block(text, expected):
+    assert comparison.compare_trade(arrange(text).trade("notice")).block.status.is_matched is expected
+
+
+@cases(
+    "notice & fund F1:600, fund2 F2:400; rules by_calculation auto_affirm; fund2 F2:1000",
+    expect="DISQ funds_quantity",
+    complete=("fund absent", "MAGR"),
+)
+def test_the_calculation_confirms_no_excess(text, expected):
+    assert compare(text) == expected
+
+
+@cases(
+    "fill, fill2",
+    expect=True,
+    other_security=("fill2 sony", False),
+    other_local_code=("fill code=7203; fill2 code=6758", False),
+    one_local_code=("fill sony; fill2 sony code=6758", True),
+)
+def test_reports_settle_alike(text, expected):
+    assert executions.settle_alike(*arrange(text)["fill"].headers) is expected
+
+
+@pytest.mark.parametrize(
+    ("broker", "investor", "expected"),
+    [
+        ("98", "100", True),
+        ("100", "98", True),
+        ("97.99", "100", False),
+        ("995", "1000", True),
+        ("994", "1000", False),
+        ("100 USD", "100", False),
+    ],
+)
+def test_two_percent_of_the_larger_figure_up_to_five(broker, investor, expected):
+    tolerance = Tolerance.model_validate({"code": "PTMX", "percent": "2", "maximum": "5"}, strict=False)
+    assert fields.is_within(tolerance, broker, investor) is expected
+
+
+@pytest.mark.parametrize(
+    ("net", "commission", "applies"),
+    [("102", "10", "102"), ("106", "10", "104"), ("98", "10", "104"), ("102", "16", "104")],
+    ids=["between", "far_from_the_broker", "far_from_the_investor", "another_figure_is_far"],
+)
+def test_a_calculated_figure_applies_only_near_both_firms(net, commission, applies):
+    near = Tolerance.model_validate(WITHIN_FIVE | {"holds": "calculation"}, strict=False)
+    tolerances = {
+        "net": near,
+        "commission": near,
+        "fees": near,
+        "gross": Tolerance.model_validate("NUFM", strict=False),
+    }
+    equal = {"commission": "10", "gross": "90", "fees": "levy 1"}
+    calculated = {"net": net, "commission": commission, "gross": "1", "fees": "levy 2", "currency": "JPY"}
+    [found] = fields.compare_fields(tolerances, equal | {"net": "100"}, equal | {"net": "104"}, calculated)
+    assert found.holds == applies
