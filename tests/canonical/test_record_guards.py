@@ -7,8 +7,11 @@ from guard_tables import arrange, cases, play
 
 from canonical.contracts.matching.v6 import (
     comparison,
+    consistency,
+    features,
     order_formats,
     order_totals,
+    parts,
     responses,
     revisions,
     single_changes,
@@ -254,3 +257,47 @@ def test_each_firms_order_format_of_a_part(text, expected):
 )
 def test_the_investor_has_affirmed_everything(text, expected):
     assert responses._is_all_affirmed(*arrange(text).pick("single allocation")) is expected
+
+
+@cases(
+    "single affirmed, single2 affirmed",
+    expect="1000",
+    one_is_rejected=("single2 rejected", None),
+    two_currencies=("single2 dollars", None),
+    version_7=("rules version=7", None),
+)
+def test_affirmed_confirmations_make_a_block(text, expected):
+    block = arrange(text).trade("single").broker.block
+    assert (block and block["quantity"]) == expected
+
+
+@cases(
+    "allocation F1:600+reference=A, figures F1:600+reference=C",
+    expect="C",
+    only_allocated=("figures F1:600", "A"),
+)
+def test_the_reference_of_a_calculated_part(text, expected):
+    [part] = parts.flatten(arrange(text).trade("figures").investor.parts)
+    assert part.reference == expected
+
+
+@cases(
+    "notice, single price=98, single2 price=110 & fund price=98, fund2 price=110",
+    expect=[False, True],
+    one_price=("fund2 price=98", [False, False]),
+    several_funds=("fund2 F2:300 F3:100", [False, False]),
+)
+def test_a_firm_states_no_average(text, expected):
+    assert list(map(consistency._prices_singly, arrange(text).pick("notice fund"))) == expected
+
+
+def test_a_stored_response_keeps_its_fund_after_another_is_cancelled():
+    book = play("report; affirm report account=F2 no; cancel report account=F1")
+    assert [response.lines for response in book["report"].responses] == [(1,)]
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"), [("matching/8:abc", True), ("matching/7", False), (None, False)]
+)
+def test_a_version_has_a_feature(name, expected):
+    assert features.has_feature(name, features.Feature.LINES) is expected
