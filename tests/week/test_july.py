@@ -36,7 +36,7 @@ async def test_nothing_touches_a_sound_trade_between_two_providers(tmp_path, mon
     print(f"\n{outcome.format({})}")
     assert (outcome.wrong, outcome.objections, outcome.unsettled) == ([], {}, {})
     assert (outcome.list_unnoticed_breaks(), outcome.list_provider_actions()) == ([], [])
-    assert outcome.group_by_cause({}) == {}
+    assert (outcome.group_by_cause({}), outcome.violations) == ({}, [])
     # The two real breaks that a firm corrects are instructed too.
     assert [str(one) for one in outcome.touches if re.search("instruction is (missing|live)", one.text)] == []
 

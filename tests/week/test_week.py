@@ -170,7 +170,7 @@ async def test_only_known_causes_keep_a_sound_trade_from_going_straight_through(
     monkeypatch.chdir(tmp_path)
     outcome = await play_week(case.build(), case.options, case.rules, [case.by_statement])
     print(f"\n{outcome.format(case.known_causes)}")
-    assert outcome.wrong == []
+    assert (outcome.wrong, outcome.violations) == ([], [])
     assert outcome.objections == {}
     unsettled = sorted((trade.description, cause) for trade, cause in outcome.unsettled.items())
     assert unsettled == [(name, NOT_INSTRUCTED) for name in case.unsettled]

@@ -66,6 +66,7 @@ class Practice(NamedTuple):
     aliases: Mapping[str, str] = {}
     tariffs: Mapping[str, str] = {}
     is_batched: bool = True
+    logs: Mapping[str, Sequence[Message]] = {}
 
 
 async def play_week(
@@ -84,6 +85,7 @@ async def play_week(
     mandate = (f"--mandate={one}={5 if one == 'JPY' else 0.05}" for one in currencies)
     setup.signing = [*mandate, *["--accept=terms"] * practice.accepts_terms]
     setup.late_ssis, setup.aliases = practice.late_ssis, practice.aliases
+    setup.logs = practice.logs
     with tuned(), patch.dict(CUSTODIANS, {name_custodian(firm.code): firm.lei for firm in setup.members}):
         await setup.found_network()
         async with run_network(MemoryLedger(), setup.firms) as network:
@@ -160,6 +162,7 @@ class WeekPlayer:
                 await self._converse()
         self._note_touches()
         self._note_false_breaks()
+        self._note_violations()
         self._reconcile()
 
     def _plan_events(self) -> dict[datetime, list[Callable[[], Awaitable[None]]]]:
@@ -209,6 +212,8 @@ class WeekPlayer:
                         if self.members[one.client].channel != "files"
                         else ()
                     ):
+                        trades = self._find_trades(reply.decode(errors="replace"))
+                        self.by_digest[digest(reply)] = tuple(trade.reference for trade in trades)
                         await self._deliver(one.client, reply)
                 elif one.kind != "refusal":
                     self.custodians.receive("sp1", "sp1", one.client, one.raw)
@@ -313,6 +318,17 @@ class WeekPlayer:
             text = answer.raw.decode(self.members[answer.client].encoding or "utf-8", "replace")
             if trades := [trade for trade in self._find_trades(text) if not trade.superseded]:
                 self._touch(trades, f"{answer.client} is told of a break that ends by itself")
+
+    def _note_violations(self) -> None:
+        """Count each delivery that other software would reject as a touch of its trade."""
+        instructions = reconcile(self.week, self.custodians).instructions
+        for delivery, fault in (one for provider in self.network.providers for one in provider.violations):
+            raw, text = delivery.raw.decode(errors="replace"), f"{delivery.client} gets an invalid message"
+            instructed = [
+                trade for trade, own in instructions.items() if any(one.reference in raw for one in own)
+            ]
+            self._touch(self._find_trades(raw) or instructed, f"{text}: {fault}")
+            self.outcome.violations.append(fault)
 
     def _reconcile(self) -> None:
         found, wrong = reconcile(self.week, self.custodians), self.outcome.wrong

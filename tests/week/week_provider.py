@@ -59,6 +59,7 @@ class Provider(Node):
     in_effect: NodeSettings
     index: TradeIndex
     queues: dict[str, WorkQueueReader] = field(default_factory=dict)
+    violations: list[tuple[Delivery, str]] = field(default_factory=list)
 
     @property
     def settings(self) -> NodeSettings:
@@ -95,8 +96,8 @@ class Provider(Node):
         if self.task.done():
             await self.task
         deliveries, self.link.sent = self.link.sent, []
-        violations = list_violations(one.raw for one in deliveries if self.validates_output)
-        assert not violations, violations
+        if self.validates_output:
+            self.violations += ((one, text) for one in deliveries for text in list_violations([one.raw]))
         return deliveries
 
     def skip_to(self, moment: datetime) -> None:

@@ -42,6 +42,7 @@ class Outcome:
     cures: list[str] = field(default_factory=list)
     curable: dict[str, set[date]] = field(default_factory=lambda: defaultdict(set))
     instructions: int = 0
+    violations: list[str] = field(default_factory=list)  # of other parties' standards, in what was delivered
     objections: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     unsettled: dict[Trade, str] = field(default_factory=dict)
 

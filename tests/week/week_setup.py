@@ -6,6 +6,7 @@ import secrets
 import shutil
 import tomllib
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from scenes.nodes.running_node import CommandResult, free_ports
@@ -13,7 +14,7 @@ from scenes.page.page_users import person
 from scenes.stores.store_reader import open_reader
 from scenes.tooling.waits import until
 from week_provider import Provider, list_homes, run_command
-from week_traffic import Firm, Security, Ssi, Week
+from week_traffic import Firm, Message, Security, Ssi, Week
 
 from node.consortium.network.guest import Guest
 from node.consortium.setup.node_folder import write_toml_data
@@ -49,6 +50,8 @@ class Setup:
         self.signing: Sequence[str] = ()  # further options of `client sign`
         self.late_ssis: Collection[tuple[str, str]] = ()  # the firms and countries whose SSIs are not given
         self.aliases: Mapping[str, str] = {}  # by fund: another code in its manager's list
+        # By firm: its whole first day, as its sample. Such a firm is rehearsed again when all drafts exist.
+        self.logs: Mapping[str, Sequence[Message]] = {}
 
     async def found_network(self) -> None:
         """Write the node's folder. Guests' sponsors are listed before the start, which saves a restart."""
@@ -105,6 +108,9 @@ class Setup:
             await type_command("client", "add", name, home, *banks, "--institution", firm.lei)
             if firm.code in self.by_statement:
                 edit(home / "onboarding" / f"{name}.toml", r"\A", STATEMENT_SETTINGS)
+        for firm in (one for one in self.members if one.code in self.logs):
+            self._receive_terms(firm)
+            await type_command("client", "add", firm.code, self.get_home(firm), "--institution", firm.lei)
         for firm in self.members:
             request = self.get_home(firm) / "onboarding" / f"{firm.code}.request.json"
             await type_command(
@@ -199,7 +205,8 @@ class Setup:
         """Write a firm's sample and lists, and return the options that name them."""
         options = ["--institution", firm.lei, "--name", firm.name, "--role", ROLES[firm.role]]
         options += ["--bic", firm.bic] if firm.bic else []
-        options += ["--sample", write_sample(self.week, firm), "--prepared-by", "Ken Sato"]
+        sample = write_sample(self.week, firm, self.logs.get(firm.code, ()))
+        options += ["--sample", sample, "--prepared-by", "Ken Sato"]
         options += [
             "--ssis",
             write_table(f"{firm.code}-ssis.csv", [*map(describe_ssi, self._list_ssis(firm))]),
@@ -266,9 +273,41 @@ def name_custodian(firm: str) -> str:
     return f"{firm}-custodian"
 
 
-def write_sample(week: Week, firm: Firm) -> str:
-    """Write the first day's FIX log, a folder with its single messages, or the largest of its files."""
-    samples = week.samples(firm.code)
+def record_first_day(week: Week) -> dict[str, list[Message]]:
+    """List all that each firm sends on the first day, with its replies to firms of the same standard.
+
+    The engines remember this, so the week cannot be played afterwards.
+    """
+    firms, trades = {one.code: one for one in week.firms}, {one.reference: one for one in week.trades}
+    logs = {code: list[Message]() for code in firms}
+
+    def send(message: Message) -> None:
+        sender, trade = firms[message.sender], trades[message.trades[0]]
+        if sender.comp_id:
+            number = b"\x0134=%d" % (len(logs[sender.code]) + 2)  # the logon is the first
+            message = replace(message, content=reframe(re.sub(rb"\x0134=\d+", number, message.content)))
+        logs[sender.code].append(message)
+        other = firms[trade.manager if sender.role == "broker" else trade.broker]
+        if other.channel == sender.channel != "files":
+            for reply in week.reply(other.code, message.content, message.at):
+                send(replace(message, sender=other.code, content=reply))
+
+    for message in (one for one in week.messages if one.day == week.days[0]):
+        send(message)
+    return logs
+
+
+def write_sample(week: Week, firm: Firm, log: Sequence[Message] = ()) -> str:
+    """Write the first day's FIX log, a folder with its single messages, or the largest of its files.
+
+    log: the messages or files to write instead, all of them.
+    """
+    samples = log or week.samples(firm.code)
+    if log and firm.channel == "files":
+        (folder := Path(f"{firm.code}-sample")).mkdir()
+        for one in log:
+            (folder / one.file_name).write_bytes(one.content)
+        return folder.name
     if firm.channel in ("ISO20022", "MT"):
         (folder := Path(f"{firm.code}-sample")).mkdir()
         for number, content in enumerate([one.content for one in samples] or list_replies(week, firm)):
