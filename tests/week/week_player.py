@@ -191,9 +191,22 @@ class WeekPlayer:
         return events
 
     async def _send(self, message: Message) -> None:
+        if not self.is_batched:
+            self._note_real_breaks(message)
         await self._deliver(message.sender, message.content, message.file_name or "")
         if not self.is_batched:
             await self._converse()
+
+    def _note_real_breaks(self, message: Message) -> None:
+        """Note the real breaks in a sender's queue, because its message may end them before the next look."""
+        breaks = [self.trades[name] for name in message.trades if not self.trades[name].sound]
+        if not breaks:
+            return
+        lei = self.members[message.sender].lei
+        for item in self.providers[lei].read_queue(lei).items:
+            shown = [trade for trade in self._find_item_trades(lei, item) if trade in breaks]
+            if shown and item.cause is not QueueCause.UNSENT:
+                self._touch(shown, f"{message.sender} has a queue item ({item.cause}): {item.title.en}")
 
     async def _answer(self, _: str, custodian: str, raw: bytes) -> None:
         await self._deliver(custodian, raw)
