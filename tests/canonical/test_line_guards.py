@@ -1,6 +1,6 @@
 """The guards that regroup open sides by their equal lines. `guard_tables` explains the notation."""
 
-from guard_tables import arrange, cases, name_sides
+from guard_tables import arrange, cases, name_sides, play
 
 from canonical.contracts.matching.v6 import (
     affirmed,
@@ -432,3 +432,9 @@ def test_each_affirmed_price_is_a_trade(text, expected):
     book = arrange(text)
     affirmed._regroup(book, book["single"])
     assert book.layout("single2") == expected
+
+
+def test_a_notice_stays_unmatched_beside_confirmations_that_do_not_cite_it():
+    """A documented limit: the notice has another settlement date, and stops nothing."""
+    book = play("notice later; figures F1:1000; single F1:1000")
+    assert sorted(outcome.status for outcome in book.outcomes if outcome.kind == "result") == ["MAGR", "NMAT"]
