@@ -46,6 +46,8 @@ def answer(stages: str) -> CustodianAnswer:
         (SAME, "instructed", "", ""),
         (None, "instructed", "", "cancel"),
         (FEWER, "instructed", "", "cancel"),
+        (replace(SAME, net=replace(SAME.net, currency="USD")), "instructed", "", "cancel"),
+        (replace(SAME, settlement_currency="USD"), "instructed", "", "cancel"),
         (FEWER, "instructed", "is_inherited", ""),
         (REPRICED, "instructed", "", ""),
         (REPRICED, "refused", "", "send"),

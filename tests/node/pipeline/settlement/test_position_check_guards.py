@@ -7,7 +7,7 @@ from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
 from scenes.settlement.guard_cases import HERE, HOLDS, given, rows, table, unproven
 
 from adapters.clock import SYSTEM_CLOCK, use_clock
-from canonical.contracts.facade import relationship
+from canonical.contracts.facade import account_key, relationship
 from canonical.identifiers import Instrument, Party
 from canonical.journal.conflicts import Cause, Conflict, Effect
 from canonical.message import Role
@@ -27,6 +27,7 @@ from canonical.settlement.instruction import Movement
 from canonical.settlement.quantity_type import KindDoubt
 from node.consortium.setup.page_settings import Act
 from node.core.store import instruction_table
+from node.core.store.position_key import name_position
 from node.core.store.set_aside import list_failed
 from node.core.store.store import save_setting
 from node.pipeline.history.delayed_corrections import DelayedCorrection
@@ -43,7 +44,7 @@ from node.pipeline.settlement.holds import (
     record_hold,
 )
 from node.pipeline.settlement.late_releases import ADVANCE_ANSWER, LateReleaseGuard
-from node.pipeline.settlement.manual_funds import record_manual_funds
+from node.pipeline.settlement.manual_funds import list_manual_funds, record_manual_funds
 from node.pipeline.settlement.rebookings import RebookingFinder
 from node.pipeline.settlement.records import load_instructions
 from node.pipeline.trade_notes.clearance import start_request
@@ -114,6 +115,21 @@ def test_a_new_instruction_beside_a_trade_that_is_instructed_by_hand(facts, expe
     case = given(f"unplanned {facts}")
     record_manual_funds(case.store, INVESTOR, case.result, ())
     assert plan_last_trade(case) == expected
+
+
+@rows(
+    "firm, other, movement",
+    {
+        "the buying manager": (INVESTOR, BROKER, Movement.RECEIVE),
+        "its broker": (BROKER, INVESTOR, Movement.DELIVER),
+    },
+)
+def test_a_fund_that_is_instructed_by_hand_counts_in_the_firms_own_position(firm, other, movement):
+    case = given("")
+    record_manual_funds(case.store, firm, case.result, ())
+    own = replace(case.new, owner=Party(lei=firm), counterparty=Party(lei=other), movement=movement)
+    funds = [account_key(own.account)]
+    assert list_manual_funds(case.store, name_position(own.model_dump_json()), funds) == {case.trade: funds}
 
 
 @rows(

@@ -325,10 +325,10 @@ def test_the_effect_of_a_decision(act, fields, effects, always_waits):
     assert prepared.record.instructions == ((CONVERTED.reference,) * 2 if offer.instructions else None)
 
 
-def preview_file(desk, commission: str = "56910") -> dict:
+def preview_file(desk, commission: str = "56910", more: str = "") -> dict:
     """Upload a trade, confirm the proposed columns, and return the arguments that send it."""
     upload, answers = (
-        Upload("day.csv", (CLIENT_ORDER_HEADER + block("M1", commission=commission)).encode(), DAY),
+        Upload("day.csv", (CLIENT_ORDER_HEADER + block("M1", commission=commission) + more).encode(), DAY),
         {},
     )
     while (preview := preview_upload(desk.view, INVESTOR, upload, answers)).form.open:
@@ -372,6 +372,14 @@ def test_of_several_proposed_versions_of_a_file_only_the_first_to_be_sent_counts
     assert [lapse.proposal.id for lapse in list_lapses(desk.view, INVESTOR)] == [third]
     assert (answer(desk, third), len(desk.sent)) == ("changed", 1)
     assert not list(list_upload_proposals(desk.view, INVESTOR, DAY))
+
+
+def test_a_file_is_not_approved_once_it_would_send_other_messages_than_were_proposed(desk):
+    desk.require_approval()
+    for more in ("", block("M2", security="6758")):
+        assert desk.ask(CLERK, "list", **preview_file(desk, more=more)).status == "proposed"
+    shorter, longer = (record.id for record in list_upload_proposals(desk.view, INVESTOR, DAY))
+    assert (answer(desk, shorter), answer(desk, longer), len(desk.sent)) == ("done", "changed", 1)
 
 
 @table(
