@@ -24,6 +24,7 @@ LARGE_FOLDERS = sorted(
     for path in (ROOT / package).rglob("__init__.py")
     if len(list_modules(path.parent)) >= LARGE_FOLDER_MODULES and path.parent != FROZEN
 )
+LARGE_FOLDERS += [ROOT / "node/workflow" / name for name in ("action_handlers", "trade_actions", "users")]
 
 
 @pytest.mark.parametrize("folder", LARGE_FOLDERS, ids=lambda folder: str(folder.relative_to(ROOT)))
