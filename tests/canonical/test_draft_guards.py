@@ -422,3 +422,16 @@ def test_the_broker_tries_a_refused_change_again(text, expected):
     book = play(text)
     claim = attribution.find_claim(book, book.admitted("single3"))
     assert (claim and claim.replaces) == expected
+
+
+@cases(
+    "allocation; allocation2 new",
+    expect="allocation",
+    beside_another_kind=("allocation, figures", "allocation"),
+    beside_the_same_kind=("allocation, fund3", None),
+    of_another_kind=("figures new", None),
+)
+def test_a_statement_follows_the_only_one_of_its_kind(text, expected):
+    book = arrange(text)
+    found = draft_claims._find_predecessor(book["allocation"], book.statement())
+    assert (found and found.source.reference) == expected

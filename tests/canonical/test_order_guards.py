@@ -2,7 +2,7 @@
 
 from guard_tables import arrange, cases, name_sides, play
 
-from canonical.contracts.matching.v6 import order_shares, order_totals, orders
+from canonical.contracts.matching.v6 import order_shares, order_totals, orders, unnamed_blocks
 from canonical.contracts.matching.v6.earlier.orders import retire_booked_reports
 from canonical.identifiers import LinkKind
 from canonical.message import Role
@@ -411,3 +411,26 @@ def test_a_cancellation_busts_the_side(text, expected):
 )
 def test_the_report_of_a_cancelled_trade_returns(text, expected):
     assert (play(text)["fill"] is not None) is expected
+
+
+@cases(
+    "allocation",
+    expect=True,
+    names_an_order=("allocation order=O1", False),
+    paired=("report & allocation", False),
+    agreed_alone=("allocation agreed", False),
+    of_the_broker=("allocation absent; report", False),
+)
+def test_an_open_allocation_names_no_order(text, expected):
+    assert unnamed_blocks._is_unnamed(arrange(text).pick("allocation report")[0]) is expected
+
+
+@cases(
+    "report F1:600 order=O1; report2 F2:400 order=O1; fill order=O1; "
+    "figures F1:600 order=O1; figures2 F2:400 order=O1",
+    expect="MAGR",
+    one_block_settles_later=("report2 later; figures2 later", "MAGR"),
+    no_block_has_the_reports_date=("fill later", "MISM"),
+)
+def test_a_block_keeps_its_own_date_if_another_has_the_reports(text, expected):
+    assert play(text).answer == expected

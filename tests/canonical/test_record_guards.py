@@ -301,3 +301,14 @@ def test_a_stored_response_keeps_its_fund_after_another_is_cancelled():
 )
 def test_a_version_has_a_feature(name, expected):
     assert features.has_feature(name, features.Feature.LINES) is expected
+
+
+@cases(
+    "single & allocation F1:600+investor_account=A1, figures F1:600",
+    expect="A1",
+    own_account=("figures F1:600+investor_account=A2", "A2"),
+    other_details=("figures F1:600+investor_agent=CUSTJPJT", None),
+)
+def test_only_figures_without_settlement_details_take_those_of_the_allocation(text, expected):
+    trade = arrange(text).trade("single")
+    assert trade.read_part(trade.pair_parts()[0][1]).get("investor_account") == expected

@@ -10,7 +10,7 @@ from scenes.trading.amended_trades import AUTOMATIC, CALCULATED, Step, answer, n
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.calendar import Calendar
-from canonical.release.recalculation import recalculate
+from canonical.release.recalculation import _lacks_new_interest, recalculate
 from canonical.release.signed_rules import TradeRules
 from canonical.rules import Rules
 from canonical.rules.versions import RulesVersions
@@ -119,3 +119,20 @@ def test_a_chosen_date_moves_only_off_a_new_holiday(agreed, holiday, moved):
     )
     found = recalculate(agree(["A 1000"], settlement_date=f"2026-11-{agreed}"), old, new)
     assert found.new_date == (moved and date(2026, 11, moved))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "lacks"),
+    [
+        ("with coupon", "with coupon", False),
+        ("none", "with coupon", True),
+        ("with coupon", "none", True),
+        ("with coupon", "without coupon", True),
+    ],
+)
+def test_a_bonds_new_date_needs_both_calculations_of_its_interest(before, after, lacks):
+    bond, plain = agree(["A 1000 accrued=50"], bond=True), TradeRules(OLD).calculate(agree(["A 1000"]))
+    moved = agree(["A 1000 accrued=50"], bond=True, settlement_date="2026-11-26")
+    calculations = {"with coupon": plain.model_copy(update={"days_accrued": 5}), "without coupon": plain}
+    assert _lacks_new_interest(bond, moved, calculations.get(before), calculations.get(after)) is lacks
+    assert not _lacks_new_interest(bond, bond, calculations.get(before), calculations.get(after))

@@ -377,6 +377,7 @@ def test_an_old_delivered_cancellation_is_left_to_a_person(since, today, counts)
         "part_settled dropped moved_to_f2": "cancelled kept is_stuck",
         "held matched": "matched instructed",
         "unmatched": "accepted instructed is_stuck",
+        "on_hold sent": "written instructed is_stuck is_on_hold",
         "on_hold matched": "matched instructed is_stuck is_on_hold",
         "dropped matched": "matched instructed is_stuck is_reinstated",
         "busted cancelling dropped matched": "cancellation_requested cancelling is_stuck",

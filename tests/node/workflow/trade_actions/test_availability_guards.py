@@ -35,7 +35,7 @@ from small_trade import (
 
 from canonical.trade import SettlementSide
 from node.pipeline.clients.staff import encode_staff_messages
-from node.workflow.trade_actions.available_actions import is_served_here
+from node.workflow.trade_actions.available_actions import find_withdrawal, is_served_here
 from node.workflow.trade_actions.bulk import BulkAction, IncludedTrade, review_trades
 from node.workflow.trade_actions.effect import classify_effects
 from node.workflow.trade_actions.party_state import load_party_state
@@ -331,3 +331,10 @@ def test_both_firms_see_the_account_that_instructing_again_changes(desk):
             (("F1", "investor_agent", "CUSTJPJT", "ELSEJPJT"),),
         )
         desk.ask(user, "act", trade=state.trade, offer=offer.name)
+
+
+@table("user, may", {"a party's clerk": (CLERK, True), "another firm's clerk": (RIVALS_CLERK, False)})
+def test_who_can_withdraw_a_trade_that_a_later_one_replaces(desk, user, may):
+    desk.send(*AGREED)
+    found = find_withdrawal(desk.view, user.rights, desk.find_trade("B1"), "later")
+    assert (found is not None) is may
