@@ -444,6 +444,11 @@ class Client:
         rules = self.mapping(name).constant if name is not None else ()
         return any(TAKEN_BACK in rule.where for rule in rules)
 
+    def copies_each_fund(self, kind: Kind) -> bool:
+        """Return whether the client gets this kind of message as a separate copy for each fund."""
+        name = None if self.format.unmapped else self.settings.copies.get(kind)
+        return name is not None and bool(self.mapping(self._writers(name)[0]).each)
+
     def copy_of_cancellation(self, earlier: Message, by: Message, gone: Sequence[int]) -> list[bytes]:
         """Encode a copy that cancels some funds of the message `earlier`, on account of the message `by`.
 
@@ -451,7 +456,7 @@ class Client:
         the copy of the replacement then covers it.
         """
         every, writers = dump_accounts(earlier), self._writers(self.settings.copies[earlier.kind])
-        is_in_one = not self.mapping(writers[0]).each
+        is_in_one = not self.copies_each_fund(earlier.kind)
         if is_in_one and (by.replaces is not None or len(gone) < len(every)):
             return []
         # A replacement's own parts already use its reference.

@@ -41,6 +41,7 @@ from node.pipeline.outbound.earlier_messages import (
     find_replaced_message,
     nothing_withheld,
 )
+from node.pipeline.outbound.emptied_blocks import end_emptied_block
 from node.pipeline.outbound.open_funds import add_open_funds, answers_funds_together
 from node.pipeline.outbound.pending_delivery import ANSWER, COPY, REFUSAL, PendingDelivery
 from node.pipeline.outbound.rejection_fields import locate_in_native_fields
@@ -381,12 +382,11 @@ class DeliveryRouter:
         """
         sender = next(one.lei or "" for one in (messages[0].broker, messages[0].investor) if one.lei != lei)
         clients = self._by_institution.get(lei, ())
-        # A message that withdraws funds cancels their earlier copies, or a client would keep them booked.
-        cancelling: Sequence[Message] = messages
+        unreported: Sequence[Message] = ()
         if requested_at is not None:
             # A request cancels nothing yet. But the firm must answer it, so it gets the copy of a
             # cancellation that no answer tells it of.
-            cancelling = list_unreported(connection, clients, messages, requested_at)
+            unreported = list_unreported(connection, clients, messages, requested_at)
 
         for client in clients:
             scope = get_access_rights(client).copy_scope
@@ -397,13 +397,18 @@ class DeliveryRouter:
             # A backup holds copies back until the firm turns to this provider, but not a third party's.
             is_silent = not is_third_party and self._is_silent(connection, client, lei)
             queue = partial(self._queue, connection, client, is_silent=is_silent)
+            copied, cancelling = messages, unreported
+            if requested_at is None:
+                copied = end_emptied_block(partial(self._recorded, connection), client, messages, sender)
+                # A message that withdraws funds cancels their copies, or the client would keep them booked.
+                cancelling = copied
             # A third party has no request to answer, and must not unbook a trade that still stands.
             if not (is_third_party and requested_at is not None):
                 for message in cancelling:
                     about = (COPY, "", message.kind.value, source)
                     for copy in build_cancellation_copies(connection, client, message, sender, waited):
                         queue(copy.name, about, copy.write)
-            for message in client.select_for_copy(messages):
+            for message in client.select_for_copy(copied):
                 name = f"{digest(message)[:32]}-copy"
                 about = (COPY, "", message.kind.value, source)
                 echo = find_echo_fields(connection, client.name, lei, message)

@@ -1,0 +1,222 @@
+"""A broker that books whole blocks follows an asset manager that cancels and rebooks fund by fund."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from desk_messages import CANCEL, REPLACE, write_acceptance
+from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
+from scenes.nodes.network_setup import BROKER, INVESTOR
+from simulated_desks import DESK_CLIENTS
+
+from canonical.message import Kind
+
+OLD, NEW = {"D1": 4000, "D2": 600}, {"D1": 3000, "D2": 1600}
+# At 1,500 yen, with 10 basis points of commission and 10 % tax on that.
+OLD_INSTRUCTIONS = [(600, 900_990), (4000, 6_006_600)]
+NEW_INSTRUCTIONS = [(1600, 2_402_640), (3000, 4_504_950)]
+
+
+class Counterparties:
+    """The broker's FIX engine and both custodians, which only answer what they receive.
+
+    booked: the engine's allocations by AllocID. rate: its commission in basis points; None keeps it silent.
+    """
+
+    def __init__(self, desks: Desks, *, accepts: bool = True) -> None:
+        self.desks, self.accepts, self.rate = desks, accepts, BLOCK.rate
+        self.booked: dict[str, dict[str, int]] = {}
+        self._confirmed: set[str] = set()
+        self._instructions = {"broker-custodian": {}, "manager-custodian": {}}
+        self._read = 0
+
+    async def follow(self, *messages: bytes) -> None:
+        """Send the asset manager's messages, and answer all deliveries after each."""
+        for message in messages:
+            await self.desks.send(INVESTOR, "setr" if message.startswith(b"<") else "MT514", message)
+            while self._read < len(self.desks.node.link.sent):
+                delivery = self.desks.node.link.sent[self._read]
+                self._read += 1
+                text = delivery.raw.decode().replace("\x01", "|")
+                if delivery.client in self._instructions:
+                    await self._answer_instruction(delivery.client, text)
+                elif "|35=J|" in text:
+                    await self._answer_allocation(text)
+
+    def list_instructed(self) -> list[list[tuple[int, int]]]:
+        """List the quantity and amount of each custodian's live instructions."""
+        return [sorted(live.values()) for live in self._instructions.values()]
+
+    async def _answer_allocation(self, text: str) -> None:
+        tags = dict(re.findall(r"\|(7[012])=([^|]+)", text))
+        name, earlier = tags["70"], tags.get("72")
+        replies = [write_acceptance("P", BROKER, "", name, "20261120")] if self.accepts else []
+        if tags["71"] != "0":
+            funds = self.booked.pop(earlier)  # fails for an AllocID that the engine does not hold
+            for fund in funds if earlier in self._confirmed else ():
+                cited = {"action": CANCEL, "earlier": f"C{earlier}{fund}"}
+                replies.append(self._confirm(f"Y{earlier}{fund}", name, funds, fund, **cited))
+        if tags["71"] != "2":
+            funds = {fund: int(size) for fund, size in re.findall(r"\|79=(\w+).*?\|80=(\d+)", text)}
+            self.booked[name] = funds
+            if self.rate is not None:
+                self._confirmed.add(name)
+                replies += [self._confirm(f"C{name}{fund}", name, funds, fund) for fund in funds]
+        await self.desks.send(BROKER, "AK", *replies)
+
+    def _confirm(self, reference: str, allocation: str, funds: dict[str, int], fund: str, **cited) -> bytes:
+        block = replace(BLOCK, funds=funds, rate=self.rate or BLOCK.rate)
+        return write(BROKER, "AK", reference, block=block, fund=fund, allocation=allocation, **cited)
+
+    async def _answer_instruction(self, custodian: str, text: str) -> None:
+        live, reference = self._instructions[custodian], re.search(r"SEME//(\w+)", text)[1]
+        if ":23G:NEWM" in text:
+            live[reference] = tuple(map(int, re.findall(r"SETT//(?:UNIT/|JPY)(\d+)", text)))
+            return
+        del live[re.search(r"PREV//(\w+)", text)[1]]
+        fields = (
+            f"16R:GENL;20C::SEME//K{self._read};23G:CAST;16R:LINK;20C::RELA//{reference};16S:LINK;"
+            "16R:STAT;25D::CPRC//CAND;16S:STAT;16S:GENL"
+        )
+        header = "{1:F01" + re.search(r"\{2:I54\d(\w{8})", text)[1] + "AXXX0000000000}{2:I548SPAAJPJTXXXXN}"
+        status = "\r\n:".join([header + "{4:", *fields.split(";")]) + "\r\n-}"
+        await self.desks.node.arrives(custodian, status.encode())
+        await self.desks.scene.settled()
+
+
+def allocate(name: str, funds: dict[str, int], kind: str = "MT514", replaces: str = "") -> list[bytes]:
+    """Write a numbered set with amounts. The funds' references are name-1, name-2."""
+    block, messages = replace(BLOCK, funds=funds), []
+    if kind == "setr":
+        return [write(INVESTOR, kind, name, block=block)]
+    for number, fund in enumerate(funds, 1):
+        cited = {"action": REPLACE, "earlier": f"{replaces}-{number}"} if replaces else {}
+        message = write(INVESTOR, kind, f"{name}-{number}", block=block, fund=fund, **cited)
+        amounts = write(BROKER, "MT515", name, block=block, fund=fund).partition(b":16S:CONFDET")[2]
+        messages.append(message.removesuffix(b"\r\n-}") + amounts)
+    return messages
+
+
+def cancel(name: str, kind: str = "MT514") -> list[bytes]:
+    return [
+        write(INVESTOR, kind, f"X{name}-{number}", fund=fund, action=CANCEL, earlier=f"{name}-{number}")
+        for number, fund in enumerate(OLD, 1)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kind", "accepts", "first_rate"),
+    [
+        pytest.param("MT514", True, 10, id="agreed"),
+        pytest.param("MT514", False, 10, id="agreed-without-ack"),
+        pytest.param("MT514", True, 12, id="mismatched"),
+        pytest.param("setr", True, 10, id="agreed-setr"),
+        pytest.param("setr", False, None, id="unconfirmed-setr"),
+    ],
+)
+async def test_a_reallocation_reaches_the_custodians(tmp_path: Path, kind, accepts, first_rate):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=accepts)
+        others.rate = first_rate
+        await desks.state(BROKER, "8", "E1")
+        await others.follow(*allocate("A", OLD, kind))
+        assert others.list_instructed() == [OLD_INSTRUCTIONS if first_rate == 10 else []] * 2
+        others.rate = 10
+        await others.follow(*cancel("A", kind), *allocate("B", NEW, kind))
+        assert list(others.booked.values()) == [NEW]
+        assert others.list_instructed() == [NEW_INSTRUCTIONS] * 2
+        assert desks.node.rows("SELECT * FROM refused") == []
+
+
+@pytest.mark.parametrize("accepts", [False, True])
+async def test_a_reallocation_confirmed_with_another_commission_stops(tmp_path: Path, accepts):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=accepts)
+        await others.follow(*allocate("A", OLD))
+        others.rate = 12
+        await others.follow(*cancel("A"), *allocate("B", NEW))
+        assert list(others.booked.values()) == [NEW]
+        assert (desks.statuses(), others.list_instructed()) == (["CREQ"], [OLD_INSTRUCTIONS] * 2)
+
+
+@pytest.mark.parametrize("first_rate", [10, None])
+async def test_a_second_reallocation_follows_the_first(tmp_path: Path, first_rate):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=False)
+        await others.follow(*allocate("A", OLD))
+        others.rate = first_rate
+        await others.follow(*cancel("A"), *allocate("B", {"D1": 2000, "D2": 2600}))
+        others.rate = 10
+        await others.follow(*cancel("B"), *allocate("C", NEW))
+        assert others.booked == {"C-1": NEW}
+        assert others.list_instructed() == [NEW_INSTRUCTIONS] * 2
+
+
+async def test_an_open_block_is_cancelled_with_its_last_fund(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        first, last = cancel("A")
+        await others.follow(*allocate("A", OLD), first)
+        assert others.booked == {"A-1": OLD}
+        await others.follow(last)
+        assert others.booked == {}
+
+
+async def test_the_replacement_of_the_last_fund_replaces_an_open_block(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        unnumbered = re.sub(rb":99B:.*\n", b"", allocate("B", NEW, replaces="A")[1])
+        await others.follow(*allocate("A", OLD), cancel("A")[0], unnumbered)
+        assert others.booked == {"B-2": {"D2": 1600}}
+
+
+async def test_one_rebooked_fund_does_not_unbook_the_other(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=False)
+        await others.follow(*allocate("A", OLD))
+        await others.follow(cancel("A")[1], *allocate("B", {"D2": 1600}))
+        assert [funds["D1"] for funds in others.booked.values() if "D1" in funds] == [4000]
+        assert others.list_instructed() == [OLD_INSTRUCTIONS] * 2
+
+
+async def test_funds_that_are_rebooked_in_turn_end_the_agreed_block(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=False)
+        await others.follow(*allocate("A", OLD))
+        others.rate = None
+        for cancellation, new in zip(cancel("A"), allocate("B", NEW), strict=True):
+            await others.follow(cancellation, re.sub(rb":99B:.*\n", b"", new))
+        assert others.booked == {"B-1": {"D1": 3000}, "B-2": {"D2": 1600}}
+
+
+def set_copies(monkeypatch: pytest.MonkeyPatch, name: str, **copies: str) -> None:
+    settings = DESK_CLIENTS[name].model_copy(update={"copies": {Kind(kind): copies[kind] for kind in copies}})
+    monkeypatch.setitem(DESK_CLIENTS, name, settings)
+
+
+def read_deliveries(desks: Desks, client: str) -> str:
+    return "".join(sent.raw.decode() for sent in desks.node.link.sent if sent.client == client)
+
+
+@pytest.mark.parametrize("rate", [10, None])
+async def test_each_funds_own_copy_is_ended_once(tmp_path: Path, monkeypatch, rate):
+    set_copies(monkeypatch, "broker-desk-mt", allocation_instruction="MT514")
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = rate
+        await others.follow(*allocate("A", OLD), *cancel("A"), *allocate("B", NEW))
+        copies = read_deliveries(desks, "broker-desk-mt")
+        assert re.findall(r"PREV//(\S+)", copies) == ["A-1/1", "A-1/2"]
+
+
+async def test_a_client_that_gets_cancellations_keeps_that_of_the_last_fund(tmp_path: Path, monkeypatch):
+    set_copies(monkeypatch, "broker-desk-iso", cancellation="setr.029")
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        unnumbered = re.sub(rb":99B:.*\n", b"", allocate("B", NEW, replaces="A")[1])
+        await others.follow(*allocate("A", OLD), cancel("A")[0], unnumbered)
+        assert re.findall(r"<TxId>([^<]+)", read_deliveries(desks, "broker-desk-iso")) == ["XA-1", "B-2"]
