@@ -20,7 +20,7 @@ from adapters.mapping.descriptive_fields import amounts_add_up, may_be_descripti
 from adapters.mapping.free_text import sanitize_remark
 from adapters.mapping.material_fields import drop_follow_on_problems, unread_material_fields
 from adapters.mapping.multipart import is_head_of_several, is_relevant, own_problems, read_parts
-from adapters.mapping.objections import prefer_format_errors
+from adapters.mapping.objections import has_doubtful_status, prefer_format_errors
 from adapters.mapping.paths import ABSENT, PRESENT, Tree, get_first, parse_path
 from adapters.mapping.read import LINE, MessageReading, ReadContext
 from adapters.mapping.rules import MappingFile, RuleLevel, SaysRule
@@ -131,7 +131,7 @@ def _read(
     if any(rule.if_amounts for rule in says) and not any(has_amounts):
         says = tuple(rule for rule in says if not rule.if_amounts)
     kinds = tuple(rule.kind for rule in says)
-    if not kinds and mapping.is_silent(head.fields):
+    if not kinds and mapping.is_silent(head.fields) and not has_doubtful_status(mapping, head):
         return MappingResult((), (), "", None, ())
     wanted = _wanted(says or mapping.says)
     reading = read_parts(mapping, parts, given, wanted)
@@ -250,6 +250,10 @@ def _problems(
 ) -> tuple[Problem, ...]:
     """Collect all problems in rule order, without duplicates."""
     found = [problem for problem in reading.problems if is_relevant(problem, reading.wanted)]
+    if not kinds and mapping.otherwise_advice and not parts[0].problems:
+        advice, line = mapping.otherwise_advice, parts[0].line
+        found.append(build_problem(field="message", value="", rule=Rule.UNSUPPORTED, text=advice, line=line))
+        return tuple(_once(found, parts[0]))[:PROBLEMS_PER_MESSAGE_MAX]
     unsupported = () if kinds else tuple(_unsupported_variant(mapping, parts[0]))
     found += unsupported
     # If no kind applies but the message decoded, check the fields of the main kind.

@@ -33,9 +33,25 @@ def find_relevant_doubts(mapping: MappingFile, decoded: NativeMessage) -> list[P
     return [
         doubt
         for doubt in decoded.doubts
-        if (_bare(doubt.field) in read or _hides_settlement_detail(mapping, doubt))
+        if (
+            _bare(doubt.field) in read
+            or _is_second_status(mapping, doubt)
+            or _hides_settlement_detail(mapping, doubt)
+        )
         and not ((later := _LATER.match(doubt.field)) is not None and later[1] in of_first)
     ]
+
+
+def has_doubtful_status(mapping: MappingFile, decoded: NativeMessage) -> bool:
+    """Return whether a seeming receipt states a second status, which may be a rejection."""
+    return any(_is_second_status(mapping, doubt) for doubt in decoded.doubts)
+
+
+def _is_second_status(mapping: MappingFile, doubt: Problem) -> bool:
+    """Return whether a field that marks receipts is repeated, or is a choice with two elements."""
+    place = _bare(doubt.field)
+    places = {place, place.rpartition("/")[0]}
+    return doubt.rule is Rule.STRUCTURE and any(not places.isdisjoint(one) for one in mapping.silent_variants)
 
 
 def _hides_settlement_detail(mapping: MappingFile, doubt: Problem) -> bool:

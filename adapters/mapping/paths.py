@@ -119,7 +119,8 @@ class FieldCondition:
         if found is None:
             return ABSENT in self.values
         if isinstance(found, _PARTS):
-            return PRESENT in self.values
+            is_choice = isinstance(found, dict) and len(found) == 1
+            return PRESENT in self.values or (is_choice and not self.values.isdisjoint(found))
         text = found if isinstance(found, str) else str(found)
         if text in self.values:
             return True

@@ -1,13 +1,16 @@
-"""Converts the reason sequences of a SWIFT MT509 status into one remark."""
+"""Converts the reasons of a trade status (MT509 or setr.044) into one remark."""
 
 from collections.abc import Iterator
 from typing import Any
 
+from adapters.mapping.paths import get_first, parse_path
+
+_ISO_PLACES = ("AddtlRsnInf", "Cd/Cd", "Cd/Prtry/Id", "Rsn/Id")
 NARRATIVE = "NARR"  # the reason is given as free text
 
 
-def read_mt509_reasons(found: str | list[list[Any]], _: object) -> str | None:
-    """Join the reasons of an MT509, one per line: each one's text, or its code if it has no text."""
+def read_status_reasons(found: str | list[list[Any]], _: object) -> str | None:
+    """Join the reasons of a status, one per line: each one's text, or its code if it has no text."""
     if isinstance(found, str):
         return found
     texts = [
@@ -24,4 +27,9 @@ def _reason_texts(entry: dict[str, Any]) -> Iterator[str]:
     fields = [field for field in entry.values() if isinstance(field, dict)]
     texts = [field["text"] for field in fields if "text" in field]
     codes = [field["code"] for field in fields if field.get("code", NARRATIVE) != NARRATIVE]
-    yield from texts or codes
+    yield from texts or codes or _iso_reason_texts(entry)
+
+
+def _iso_reason_texts(entry: dict[str, Any]) -> list[str]:
+    found = (get_first(entry, parse_path(place)) for place in _ISO_PLACES)
+    return [text for text in found if text and text != NARRATIVE][:1]

@@ -49,6 +49,8 @@ def reconstruct_native(
     documents: dict[Kind, Tree] = {m.kind: m.model_dump(mode="python", exclude_none=True) for m in messages}
     if len(documents) < len(messages):  # a native message yields each kind only once
         return None
+    if not documents.keys() <= {says.kind for says in mapping.says}:
+        return None
     by_digest = any(rule.at[0] == RAW for rule in mapping.field)
     if by_digest is not all(message.reference == given.get(RAW) for message in messages):
         return None
@@ -67,7 +69,7 @@ def _variants(mapping: MappingFile, kinds: list[Kind]) -> Iterator[Tree]:
         for place, codes in (*says.when.items(), *((place, (PRESENT,)) for place in says.present)):
             values.setdefault(place, {}).update(dict.fromkeys(codes))
     groups = {group.at for group in mapping.group}
-    for chosen in product(*([*codes, ABSENT] for codes in values.values())):
+    for chosen in product(*(codes | {ABSENT: None} for codes in values.values())):
         native: Tree = {}
         for place, code in zip(values, chosen, strict=True):
             if code != ABSENT:

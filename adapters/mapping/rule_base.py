@@ -37,7 +37,8 @@ class ReadConditionRule(MappingModel):
 
     when: Conditions = {}
     """Conditions on the native message under which the rule is read, as `{ place = [values] }`. `""` means no
-    value, and `"*"` any value. A field rule also writes the first value."""
+    value, and `"*"` any value. A field rule also writes the first value. In `[[says]]` and
+    `silent_variants`, the value of an XML choice is the name of its only element."""
 
     @cached_property
     def conditions(self) -> tuple[FieldCondition, ...]:

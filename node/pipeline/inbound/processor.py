@@ -445,6 +445,10 @@ class MessageProcessor:
             partners = self._parser().partners(client.institution)
             found = find_counterparty(connection, client.institution, mapping, item.decoded, partners)
             if found is None:
+                # A receipt may cite one of our answers. Its rejection would be acknowledged too, without end.
+                own = client.read(item.name, (item.decoded,), client.given(None, item.source))
+                if not own.kinds and not own.problems:
+                    return ANSWERED
                 asked = self._gathering.unaddressed_cancellation(client, item)
                 if asked and self._take_back(connection, client, raw, number, asked):
                     return ANSWERED
