@@ -386,7 +386,7 @@ def _quote_command(context: typer.Context) -> Iterator[str]:
         for value in map(str, given if isinstance(given, list | tuple) else [given] if given else []):
             if not flag.startswith("--"):
                 yield shlex.quote(value)
-            elif given is True:
+            elif given is True and flag != "--replace":
                 yield flag
             elif flag not in ("--answer", "--column", "--replace") or value.startswith(("funds.", "ssis.")):
                 yield f"{flag} {shlex.quote(value)}"

@@ -197,7 +197,7 @@ def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> Ma
     if not problems:
         text = (
             f"no mapping reads this message; there are some for {', '.join(mappings)}."
-            " Name the right one with --mapping"
+            " Remove it from the sample, or give `yakujo map try` another --mapping"
         )
         problems = [Problem(field="message", value=message.message[:64], rule=Rule.UNSUPPORTED, text=text)]
     return MappingTrialMessage(

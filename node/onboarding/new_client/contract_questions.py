@@ -87,7 +87,9 @@ def list_contract_questions(file: LinkFile, given: Mapping[str, str]) -> Iterato
         or (may_name_counterparty(one.name, one.values) and (one.name or not _all(one, FITS[CURRENCY])))
     ]
     if parties and COUNTERPARTY not in layout.columns and PARTY_QUESTION not in given:
-        yield _ask_for_column(file, COUNTERPARTY, parties, options_of(COLUMN_OF, NO_COLUMN))
+        undecided = (one for one in free if not layout.meanings[one.index] and one not in parties)
+        with_codes = [one for one in undecided if any(map(layout.known.party, set(one.values) - {""}))]
+        yield _ask_for_column(file, COUNTERPARTY, [*with_codes, *parties], options_of(COLUMN_OF, NO_COLUMN))
     coded = [
         one
         for one in free

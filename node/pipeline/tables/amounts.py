@@ -161,6 +161,14 @@ def is_row_balanced(
     return any(gap < _CENT if unit > 1 or is_rounded else not gap for gap in gaps)
 
 
+def charges_explain_net(row: GridRow, meanings: Mapping[int, str], mark: str) -> bool:
+    """Tell whether a row's charges are exactly the difference between its gross and net amounts."""
+    numbers = ((to, read_number(row.cells[index], mark)) for index, to in meanings.items())
+    pairs = [(to, abs(one.value)) for to, one in numbers if one]
+    amounts, charges = dict(pairs), sum(value for to, value in pairs if to in CHARGES)
+    return amounts.keys() >= {GROSS, NET} and abs(amounts[NET] - amounts[GROSS]) == charges
+
+
 def _compute_gap(pairs: Sequence[tuple[str, Decimal]], result: str, unit: int) -> Decimal:
     """Return the part of a gross or net amount that the other figures do not explain, on either side."""
     row, charges = dict(pairs), sum(cell for to, cell in pairs if to in CHARGES and result == NET)

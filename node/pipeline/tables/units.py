@@ -28,7 +28,7 @@ from adapters.formats.delimited.hints import (
 from adapters.formats.delimited.leftovers import find_format_leftover, find_header_leftover, without_dates
 from adapters.formats.delimited.table import Table, column_letter
 from canonical.problems import shortened
-from node.pipeline.tables.amounts import is_row_balanced
+from node.pipeline.tables.amounts import charges_explain_net, is_row_balanced
 from node.pipeline.tables.column_guess import ACTION, CURRENCY, SECURITY
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.meanings import (
@@ -238,8 +238,11 @@ class UnitFinder:
         if not self.knows_sample or self.meanings[index] not in CHARGES or self._column(NET) is None:
             return False
         rows = [row for row in self.table.trade_rows if re.search("[1-9]", row.cells[index].text)]
+        # With an average price, or one in pence, only the stated gross amount adds up exactly.
         return not rows or any(
-            is_row_balanced(row, self.meanings, mark) for row in rows for mark in (POINT, COMMA)
+            is_row_balanced(row, self.meanings, mark) or charges_explain_net(row, self.meanings, mark)
+            for row in rows
+            for mark in (POINT, COMMA)
         )
 
     def _looks_like_rate(self, index: int) -> bool:

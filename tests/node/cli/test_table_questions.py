@@ -66,6 +66,7 @@ def test_the_completed_command_makes_the_draft_ready():
     assert load_saved()["answers"].keys() <= {"counterparty", "decimal_mark"}  # nothing that was assumed
     _, *words = shlex.split(first.stderr.partition("and run:")[2].replace("\\\n", ""))
     assert ANSWERS.keys() <= set(words)
+    assert words.count("--replace") == 1
     second = yakujo(*(one.replace("?", ANSWERS.get(one, "?")) for one in words))
     assert "trades: 1; rejected messages: 0;" in second.stdout, second.stderr
     assert load_saved()["answers"]["date_order"] == "day"
@@ -103,6 +104,24 @@ def test_a_possible_counterparty_column_must_be_decided_before_activation():
     done = add(sample, "--answer=column_of:counterparty=Via", "--counterparty=EXSC=YAKUJOTRIALBROKER023")
     assert "trades: 1; rejected messages: 1;" in done.stdout
     assert "counterparty" not in load_saved()["answers"]
+
+
+def test_an_undecided_column_with_a_given_code_may_name_the_counterparty():
+    sample = table("Trade Ref,InstructingParty,Via,Fund,Side,Quantity", "T1,C20931,DMA,F1,Buy,100")
+    done = add(sample, "--counterparty=C20931=YAKUJOTRIALBROKER023")
+    assert "column_of:counterparty=none|InstructingParty|Via" in done.stderr
+
+
+def test_a_fee_between_gross_and_net_needs_no_unit_and_a_wrong_one_stops():
+    head = "Trade Ref,Fund,Side,Quantity,ISIN,Currency,Trade Date,Price,Gross,Charge HKTF,Net\n"
+    sound = "T1,F1,Buy,100,JP3633400001,JPY,2026-11-20,2800.1234,280012,200,280212\n"
+    per_share = "T2,F2,Buy,200,JP3633400001,JPY,2026-11-20,2800.1211,560024,2,560424\n"
+    option = "--column=exchange_fee=Charge HKTF"
+    assert "amount_unit:Charge HKTF" in add((head + per_share).encode(), option).stderr
+    done = add((head + sound + per_share).encode(), option)
+    shown = " ".join((done.stdout + done.stderr).split())
+    assert "amount_unit" not in shown
+    assert "trades: 1; rejected messages: 1;" in shown, shown
 
 
 def test_an_order_number_in_each_row_may_be_its_key():
