@@ -113,15 +113,17 @@ def test_an_undecided_column_with_a_given_code_may_name_the_counterparty():
 
 
 def test_a_fee_between_gross_and_net_needs_no_unit_and_a_wrong_one_stops():
-    head = "Trade Ref,Fund,Side,Quantity,ISIN,Currency,Trade Date,Price,Gross,Charge HKTF,Net\n"
-    sound = "T1,F1,Buy,100,JP3633400001,JPY,2026-11-20,2800.1234,280012,200,280212\n"
-    per_share = "T2,F2,Buy,200,JP3633400001,JPY,2026-11-20,2800.1211,560024,2,560424\n"
+    head = (
+        "Trade Ref,Fund,Side,Quantity,ISIN,Currency,Trade Date,Price,Gross,Commission,Tax,Charge HKTF,Net\n"
+    )
+    sound = "T1,F1,Buy,100,JP3633400001,JPY,2026-11-20,2800.1234,280012,0,0,200,280212\n"
+    per_share = "T2,F2,Buy,200,JP3633400001,JPY,2026-11-20,2800.1211,560024,0,0,2,560424\n"
     option = "--column=exchange_fee=Charge HKTF"
     assert "amount_unit:Charge HKTF" in add((head + per_share).encode(), option).stderr
     done = add((head + sound + per_share).encode(), option)
     shown = " ".join((done.stdout + done.stderr).split())
     assert "amount_unit" not in shown
-    assert "trades: 1; rejected messages: 1;" in shown, shown
+    assert "not ready: line 3, Net: The net amount is 560424, but the other figures give 560026" in shown
 
 
 def test_an_order_number_in_each_row_may_be_its_key():
