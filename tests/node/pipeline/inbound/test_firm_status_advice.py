@@ -59,6 +59,7 @@ NOT_REPLACED = nest("RplcmntPrcgSts/Dnd")
         (RECEIVED + CANCELLING, "recorded", "recorded"),
         (AFFIRMED, "affirmation=True", "recorded"),
         (AFFIRMED + RECEIVED + MATCHED, "affirmation=True", "allocation_response=True"),
+        (AFFIRMED + MATCHED + nest("RplcmntPrcgSts/Accptd"), "affirmation=True", "allocation_response=True"),
         (UNAFFIRMED + RECEIVED, "affirmation=False", "rejected"),
         (MATCHED, "recorded", "allocation_response=True"),
         (nest("MtchgSts/MtchdWthTlrnce"), "recorded", "allocation_response=True"),
