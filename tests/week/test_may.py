@@ -22,7 +22,6 @@ OPTIONS = {
         f"--column=exchange_fee={CHARGE}[HKTF]",
         "--column=ignored=/ContractNotes/Trades/@count",
         "--column=currency=DealPrice/@currency",
-        *(f"--answer=amount_unit:{CHARGE}[{code}]=1" for code in ("HKSD", "SFCL", "AFRC", "HKTF", "PTML")),
         "--answer=date_order=day",
         "--answer=action_code:REPC=amend",
         "--answer=action_code:CANC=cancel",
@@ -36,10 +35,6 @@ OPTIONS = {
         "--column=allocation_id=allocations/client_trade_id",
     ),
 }
-KNOWN_CAUSES = {
-    "A firm's setr.044 is rejected": r"lim (counts rejected message|has .*setr\.044)",
-    "Rebooked MT514s reach a FIX broker as a second allocation": "between the funds.*ash counts consent",
-}
 
 
 def test_the_firms_own_messages_follow_their_standards():
@@ -50,28 +45,24 @@ def test_the_firms_own_messages_follow_their_standards():
 
 @pytest.mark.timeout(1800)
 @pytest.mark.starts_at("2027-05-10T07:00")
-async def test_only_known_causes_touch_a_sound_trade_in_may(tmp_path, monkeypatch):
+async def test_nothing_touches_a_sound_trade_in_may(tmp_path, monkeypatch):
     monkeypatch.setattr("week_provider.Provider.validates_output", True)
     monkeypatch.chdir(tmp_path)
     # These brokers' average prices have six decimals, and these asset managers' four.
     rules = {f"{broker} pen nag": write_rules() for broker in ("ash", "vel", "cor")}
     practice = Practice(is_batched=False, logs=collect_samples())
     outcome = await play_week(may.build(), OPTIONS, rules, practice=practice)
-    print(f"\n{outcome.format(KNOWN_CAUSES)}")
+    print(f"\n{outcome.format({})}")
     assert (outcome.wrong, outcome.objections, outcome.violations) == ([], {}, [])
-    assert set(outcome.group_by_cause(KNOWN_CAUSES)) == set(KNOWN_CAUSES)
-    assert len({one.trade for one in outcome.touches if one.trade and one.trade.sound}) == 15
-    assert [trade.reference for trade in outcome.unsettled] == ["MAY-043"]
-    assert outcome.list_provider_actions() == []
+    assert (outcome.group_by_cause({}), outcome.unsettled) == ({}, {})
+    assert (outcome.list_unnoticed_breaks(), outcome.list_provider_actions()) == ([], [])
 
 
 def collect_samples():
-    """Record the first day, and change two samples as `client add` advises."""
+    """Record the first day, and extend one sample as `client add` advises."""
     week = may.build()
     messages = sorted([*week.messages, *confirm_other_clients(week)], key=lambda one: one.at)
-    logs = record_first_day(replace(week, messages=messages))
-    # No mapping reads a firm's setr.044, and a draft that rejects some of its sample cannot be activated.
-    return logs | {"vel": [one for one in logs["vel"] if b"setr.044" not in one.content]}
+    return record_first_day(replace(week, messages=messages))
 
 
 def confirm_other_clients(week):
@@ -107,4 +98,3 @@ def write_tolerance(**limits):
         f'{{ currency = "{name}", below = {one}, above = {one} }}' for name, one in limits.items()
     )
     return f'{{ code = "MNMX", below = {yen}, above = {yen}, holds = "broker", by_currency = [{others}] }}'
-    assert outcome.list_unnoticed_breaks() == []

@@ -97,11 +97,6 @@ RELEASE_PARTS = {
         "whole/test_views_agree.py::test_views_agree_*?0?",
         "matrix/test_invariants.py::test_many_more_conversations",
     ),
-    "further ways to reallocate": (
-        "node/pipeline/outbound/test_reallocated_copies.py::test_a_second_*",
-        "node/pipeline/outbound/test_reallocated_copies.py::test_a_reallocation_reaches_*-*",
-        "node/pipeline/outbound/test_reallocated_copies.py::test_each_funds_*",
-    ),
     "reports": (
         "node/reporting/stats",
         "node/reporting/trade_index/test_period_trades.py",
