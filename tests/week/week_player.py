@@ -198,15 +198,13 @@ class WeekPlayer:
             await self._converse()
 
     def _note_real_breaks(self, message: Message) -> None:
-        """Note the real breaks in a sender's queue, because its message may end them before the next look."""
-        breaks = [self.trades[name] for name in message.trades if not self.trades[name].sound]
-        if not breaks:
-            return
-        lei = self.members[message.sender].lei
-        for item in self.providers[lei].read_queue(lei).items:
-            shown = [trade for trade in self._find_item_trades(lei, item) if trade in breaks]
-            if shown and item.cause is not QueueCause.UNSENT:
-                self._touch(shown, f"{message.sender} has a queue item ({item.cause}): {item.title.en}")
+        """Look for a message's real breaks in both firms' queues, as it may end them before the next look."""
+        for trade in (self.trades[name] for name in message.trades if not self.trades[name].sound):
+            for firm in (self.members[trade.broker], self.members[trade.manager]):
+                for item in self.providers[firm.lei].read_queue(firm.lei).items:
+                    is_break = item.cause is not QueueCause.UNSENT
+                    if is_break and trade in self._find_item_trades(firm.lei, item):
+                        self._touch([trade], f"{firm.code} has a queue item ({item.cause}): {item.title.en}")
 
     async def _answer(self, _: str, custodian: str, raw: bytes) -> None:
         await self._deliver(custodian, raw)
