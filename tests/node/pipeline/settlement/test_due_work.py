@@ -247,7 +247,8 @@ async def test_a_backlog_does_not_overtake_a_change_that_is_still_unread(tmp_pat
         with behind_a_backlog(Task.PLAN, Task.RELEASE):
             await end_cause(scene, cause)
         with patch.object(IntakeTurns, "_has_room", return_value=False):
-            await change(scene, kind)
+            with behind_a_backlog(Task.PLAN, Task.RELEASE):  # or its turn may come before the change
+                await change(scene, kind)
             await scene.sp2.stop()
             with patch.object(due_work, "list_lanes", wraps=due_work.list_lanes) as turns:
                 await scene.sp2.start()
