@@ -40,6 +40,8 @@ if TYPE_CHECKING:
 Value: TypeAlias = Union[str, "Fields", list["Fields"]]
 Fields: TypeAlias = dict[str, Value]
 
+_REJECT_CHARACTERS_MAX = 300
+
 
 class ShapedFields(dict[str, Value]):
     """Decoded fields with a key for their structure. They must not be modified in place.
@@ -102,6 +104,11 @@ class ClientReject:
     reference: str
     reason: str
     text: str
+
+
+def clean_reject_text(text: str) -> str:
+    """Shorten a client's own words, and replace what cannot be printed."""
+    return "".join(one if one.isprintable() else "?" for one in text[:_REJECT_CHARACTERS_MAX])
 
 
 @dataclass(frozen=True, slots=True)

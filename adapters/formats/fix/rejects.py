@@ -4,10 +4,8 @@ import re
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from adapters.format import ClientReject, NativeMessage, SentReferences
+from adapters.format import ClientReject, NativeMessage, SentReferences, clean_reject_text
 from adapters.formats.fix.dictionary import FixDictionary
-
-TEXT_CHARACTERS_MAX: Final = 300
 
 _REASON_TAGS: Final = {"3": "373", "j": "380"}
 _ID_TAGS: Final = {
@@ -48,8 +46,7 @@ def read_reject(message: NativeMessage, dictionary: FixDictionary) -> ClientReje
         reason.append(name.replace("_", " ").capitalize() or f"{tag}={code}")
     if _NUMBER(faulty := texts.get("371", "")):
         reason.append(f"tag {dictionary.label(faulty)}")
-    text = (texts.get("355") or texts.get("58", ""))[:TEXT_CHARACTERS_MAX]
-    shown = "".join(one if one.isprintable() else "?" for one in text)
+    shown = clean_reject_text(texts.get("355") or texts.get("58", ""))
     return ClientReject(texts.get("372", ""), texts.get("379", ""), ", ".join(reason), shown)
 
 

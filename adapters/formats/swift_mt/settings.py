@@ -11,8 +11,16 @@ from typing_extensions import override
 from adapters.alliance.format import AllianceFormat
 from adapters.alliance.frames import draft_frame
 from adapters.alliance.settings import AllianceSettings
-from adapters.format import Format, FormatSettings, NativeMessage, NativeStatement, RoutableMessage
-from adapters.formats.swift_mt import conditions
+from adapters.format import (
+    ClientReject,
+    Format,
+    FormatSettings,
+    NativeMessage,
+    NativeStatement,
+    RoutableMessage,
+    SentReferences,
+)
+from adapters.formats.swift_mt import conditions, rejects
 
 if TYPE_CHECKING:
     from zoneinfo import ZoneInfo
@@ -133,6 +141,18 @@ class SwiftMtSettings(FormatSettings):
         return replace(
             message, fields=fields | {"GENL": fields["GENL"] | {"STAT": {"25IPRC": {"code": "PACK"}}}}
         )
+
+    @override
+    def read_reject(self, message: NativeMessage) -> ClientReject | None:
+        return rejects.read_reject(message)
+
+    @override
+    def read_references(self, message: NativeMessage) -> SentReferences:
+        return rejects.read_references(message)
+
+    @override
+    def take_place_of(self, message: NativeMessage, missed: NativeMessage) -> NativeMessage:
+        return rejects.take_place_of(message, missed)
 
     @override
     def mark_duplicates(self, raw: bytes) -> bytes:

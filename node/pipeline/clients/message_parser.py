@@ -262,10 +262,13 @@ class MessageParser:
         name = client.mapping_name(decoded.message) or client.mapping_name(
             decoded.message.replace("sese.026", "sese.025")
         )
+        reject = client.format.read_reject(decoded)
         # A message without fields cannot be mapped.
         if name is None or (decoded.problems and not decoded.fields):
-            reject = client.format.read_reject(decoded)
             return [ParsedClientReject(source, reject) if reject else self._unread(client, decoded, source)]
+        # If the mapping reads a response from it, the client has processed our message after all.
+        if reject and not client.read(name, (decoded,), client.given(None, source)).kinds:
+            return [ParsedClientReject(source, reject)]
         if (item := _not_read_alone(client, name, decoded, source)) is not None:
             return [item]
         parts, given = (decoded,), client.given(None, source)
