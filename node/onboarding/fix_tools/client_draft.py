@@ -108,7 +108,11 @@ def _put_messages(
     came = {one.type: one.recorded.line for one in reversed(headers) if one.sender != parties.client}
     folder = shared_folder("mappings") / example.mappings
     others = {kind: kind for kind in sent if kind.isalnum() and _is_read(folder / f"{kind}.toml")}
-    for native, mapping in (others | example.reads).items():
+    reads = others | example.reads
+    # A broker can get an AK too, with calculated figures or its staff's, and its engine acknowledges that.
+    if "AK" in reads:
+        reads.setdefault("AU", "AU")
+    for native, mapping in reads.items():
         line = sent.get(native)
         sure, why = (
             (InferenceConfidence.CERTAIN, f"line {line}")

@@ -197,7 +197,8 @@ def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> Ma
     if not problems:
         text = (
             f"no mapping reads this message; there are some for {', '.join(mappings)}."
-            " Remove it from the sample, or give `yakujo map try` another --mapping"
+            " Such messages will be rejected in live use, even if you remove them from the sample."
+            " The firm must stop sending them, or its client needs a mapping for them under [reads]"
         )
         problems = [Problem(field="message", value=message.message[:64], rule=Rule.UNSUPPORTED, text=text)]
     return MappingTrialMessage(

@@ -1,6 +1,7 @@
 """The rehearsal of `yakujo client add` reports what the running node will do with the samples."""
 
 import shutil
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -138,6 +139,16 @@ def test_a_confirmation_to_a_third_firm_does_not_count_for_this_one():
     assert "no confirmation for new funds" in shown
     assert "rate 0% (under the proposed terms: unproven, at most 100%)" in shown
     assert "Unknown: whether Minato accepts allocations" in shown
+
+
+def test_a_broker_may_acknowledge_a_confirmation_although_its_sample_does_not():
+    add_broker(*CONFIRMED)
+    reads = tomllib.loads(Path("sp1/onboarding/minato.toml").read_text())["reads"]
+    assert reads.keys() == {"8", "AE", "AS", "AK", "P", "AT", "AU"}
+    with Path("sp1/onboarding/minato.sample").open("ab") as sample:
+        sample.write(b"\n8=FIX.4.4|9=1|35=AU|49=minato|56=YAKUJO|34=9|664=X|940=1|10=000|\n")
+    done = yakujo("client", "add", "minato", "sp1", f"--institution={BROKER}")
+    assert "rejected messages: 0" in " ".join(done.stdout.split())
 
 
 def test_an_asset_manager_that_only_acknowledges_is_an_obstacle():
