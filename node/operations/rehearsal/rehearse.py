@@ -107,7 +107,8 @@ def _propose_terms(assumed: Assumptions, run: SampleRun, lei: str) -> RuleCure:
     cures = (one for one in map(find_rounding, rounded) if can_sign_tolerances(state, one))
     tolerances = [each for one in cures for each in one]
     # Two calculations, by both firms or by one and the tariff, will round apart one day.
-    both_calculate = TouchCause.UNCONFIRMED not in causes and run.may_state_amounts(lei)
+    confirms = TouchCause.UNCONFIRMED not in causes or run.sends_confirmations(lei)
+    both_calculate = confirms and run.may_state_amounts(lei)
     if (both_calculate or has_tariff) and lei in assumed.plan.firms:
         currencies = _list_currencies(assumed.plan, run, lei)
         tolerances += build_rounding_term(rules, currencies, with_fees=can_tolerate_fees(state))

@@ -124,6 +124,7 @@ class SampleRun:
         self.currencies = defaultdict[str, set[str]](set)  # of both sides' samples, by counterparty
         self._named = NamedTrades[JudgedTrade]()
         self._stated_in = defaultdict[str, list[TradeMessage]](list)  # the firm's messages, by source
+        self._sent = defaultdict[str, set[Kind]](set)  # to any firm, by sender
         self._real = set[str]()  # the sources of the samples' messages
         self._marked = defaultdict[tuple[str, str], list[TouchCause]](list)  # by counterparty and reference
         self._held = defaultdict[tuple[str, str], list[str]](list)  # funds, by firm and reason
@@ -133,6 +134,8 @@ class SampleRun:
         run = self._stage.run
         rejected = samples.send(run, progress)
         self._note_messages(rejected)
+        for sender, kinds in samples.rejected_kinds.items():
+            self._sent[sender] |= kinds
         self.origins = self._stage.find_origins()
         before, open_trades = dict(run.results), group_open_trades(run)
         own = [one for one in open_trades if self._firm.role in map(get_sender, one)]
@@ -177,9 +180,16 @@ class SampleRun:
         shown = self.kinds[self._firm.lei if self._firm.role is Role.INVESTOR else lei, lei]
         return Kind.INVESTOR_CALCULATION in shown or not shown
 
+    def sends_confirmations(self, lei: str) -> bool:
+        """Return whether a relationship's broker has a confirmation for any firm in its sample."""
+        return Kind.CONFIRMATION in self._sent[self._firm.lei if self._firm.role is Role.BROKER else lei]
+
     def find_step(self, lei: str, cause: TouchCause, rules: Rules) -> str | None:
         """Name the rule that would take a relationship's missing step; None if none may."""
         if not self._assumed.can_sign(lei):
+            return None
+        # The broker's system can confirm, so one day's sample is no reason to give up that check.
+        if cause is TouchCause.UNCONFIRMED and rules.commission is None and self.sends_confirmations(lei):
             return None
         # A tariff still checks the asset manager's amounts, which an acceptance does not.
         return choose_step(cause, rules, can_accept=rules.commission is None and self.may_state_amounts(lei))
@@ -202,6 +212,7 @@ class SampleRun:
             for message in one.messages:
                 other = self._assumed.get_other(message.broker.lei, message.investor.lei)
                 self.kinds[one.sender, other].add(message.kind)
+                self._sent[one.sender].add(message.kind)
                 if isinstance(message, TradeMessage):
                     self.currencies[other].add(get_currency(message))
                 if one.sender == self._firm.lei and isinstance(message, TradeMessage):

@@ -133,10 +133,18 @@ def test_a_broker_that_never_confirms_is_an_obstacle_for_both_firms():
     assert "rate 0% (under the proposed terms: 100%)" in shown
 
 
-def test_a_confirmation_to_a_third_firm_does_not_count_for_this_one():
-    add_broker(fill("A"), confirm("B", "F1", "THIRD"), third=ADMITTED)
+def test_a_broker_that_confirms_to_a_third_firm_is_asked_to_confirm_to_this_one():
+    own = add_broker(fill("A"), confirm("B", "F1", "THIRD"), third=THIRD)
+    for shown in (own, add_manager(allocate("A"))):
+        assert "has execution reports but no confirmation" in shown
+        assert "The broker confirms each fund's amounts." in shown
+        assert "confirm_by_acceptance" not in shown
+        assert "need not confirm" not in shown
+
+
+def test_an_acceptance_that_no_sample_shows_is_unproven():
+    add_broker(fill("A"))
     shown = add_manager(allocate("A"))
-    assert "no confirmation for new funds" in shown
     assert "rate 0% (under the proposed terms: unproven, at most 100%)" in shown
     assert "Unknown: whether Minato accepts allocations" in shown
 
