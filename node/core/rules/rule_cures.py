@@ -18,11 +18,12 @@ ROUNDED_FIELDS: Final = ("gross", "commission", "consumption_tax", "fees", "accr
 """The amounts that may have a tolerance. That of the fees needs matching/8."""
 AGREEING_RULES: Final = ("confirm_by_acceptance", "confirm_by_calculation", "auto_affirm")
 TARIFF_RULES: Final = ("confirm_by_calculation", "auto_affirm")  # these need a signed tariff
-_PLACES: Final = (("block", "gross"), *(("fund", field) for field in ROUNDED_FIELDS))
+_AMOUNT_PLACES: Final = (("block", "gross"), *(("fund", field) for field in ROUNDED_FIELDS))
+_PLACES: Final = (("block", "price"), ("fund", "price"), *_AMOUNT_PLACES)
 
 
 class RoundingTolerance(NamedTuple):
-    """The difference that one amount may have in one currency. level: "block" or "fund"."""
+    """The difference that an amount or price may have in one currency. level: "block" or "fund"."""
 
     currency: str
     level: str
@@ -129,7 +130,7 @@ def describe_rule_cure(cure: RuleCure) -> Iterator[CodedText]:
         }
         if limits:
             yield CodedText(f"cure_within_{level}_{field}", amounts=format_limits(limits))
-    if cure.tolerances:
+    if any(tolerance.field in ROUNDED_FIELDS for tolerance in cure.tolerances):
         yield CodedText(f"cure_holds_{cure.holds}")
     yield from (CodedText(f"cure_rule_{name}") for name in cure.agreeing)
 
@@ -148,7 +149,7 @@ def _get_tolerance(rules: Rules, level: str, field: str) -> Tolerance:
 
 
 def _find_holder(rules: Rules) -> Holder | None:
-    found = (_get_tolerance(rules, *place) for place in reversed(_PLACES))
+    found = (_get_tolerance(rules, *place) for place in reversed(_AMOUNT_PLACES))
     return next((one.holds for one in found if one.allows_deviation), None)
 
 

@@ -4,7 +4,7 @@ For a broker that never confirms, the proposal is `confirm_by_calculation` under
 `confirm_by_acceptance` if the asset manager states amounts. For an asset manager that neither states nor
 affirms amounts, it is `auto_affirm`, only under a tariff. If both firms state amounts or have a tariff, the
 rounding term is proposed, in the currencies of their samples and SSIs. A larger diagnosed rounding gets a
-tolerance of its size. Nothing is proposed for a guest.
+tolerance of its size, as does a price with fewer decimals. Nothing is proposed for a guest.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -27,6 +27,7 @@ from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.case_trades import CaseMarket, list_markets
 from node.operations.rehearsal.cases import PlayedCases, play_cases
 from node.operations.rehearsal.readiness import FirmReport, Readiness, RelationshipResult, join_examples
+from node.operations.rehearsal.rounded_prices import build_price_term
 from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.samples import GUESTS_ADVICE, Progress, Samples
 from node.operations.rehearsal.stage import RehearsalStage
@@ -54,7 +55,8 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
     terms = {lei: _propose_terms(assumed, today, lei) for lei in assumed.counterparties}
     changed = {lei: rules for lei, cure in terms.items() if (rules := _apply(assumed, lei, cure))}
     curable = {CURES[one.cause] for lei in changed for one in today.rank_causes(lei)}
-    may_differ = assumed.tariffs or curable & {CureKind.TOLERANCE, CureKind.AGREEING_RULE}
+    rounds_prices = any(each.field == "price" for cure in terms.values() for each in cure.tolerances)
+    may_differ = assumed.tariffs or rounds_prices or curable & {CureKind.TOLERANCE, CureKind.AGREEING_RULE}
     cured = run_samples(changed) if may_differ else today
     names = {lei: assumed.get_name(lei) for lei in terms} | (
         {"": "unknown counterparty"} if "" in today.trades else {}
@@ -106,6 +108,9 @@ def _propose_terms(assumed: Assumptions, run: SampleRun, lei: str) -> RuleCure:
     rounded = (one.result for one in trades if one.result and TouchCause.ROUNDING in one.causes)
     cures = (one for one in map(find_rounding, rounded) if can_sign_tolerances(state, one))
     tolerances = [each for one in cures for each in one]
+    for trade in trades:
+        if trade.result and not trade.is_made_up:
+            tolerances += build_price_term(trade.result, trade.currency, rules)
     # Two calculations, by both firms or by one and the tariff, will round apart one day.
     confirms = TouchCause.UNCONFIRMED not in causes or run.sends_confirmations(lei)
     both_calculate = confirms and run.may_state_amounts(lei)

@@ -95,6 +95,7 @@ class JudgedTrade:
     result: Result | None = None
     is_made_up: bool = False
     is_rejected: bool = False
+    currency: str = ""
 
     @property
     def verdict(self) -> str:
@@ -314,6 +315,7 @@ class SampleRun:
         stated = [message for one in sources for message in self._stated_in.get(one.raw, ())]
         trade, is_made_up = self._add_trade(other, own, stated), sampled is not result
         trade.result, trade.is_made_up = result, is_made_up
+        trade.currency = get_currency(stated[0]) if stated else ""
         # The tariff would affirm, but the broker departs from it. Made-up amounts must not hide that.
         if sampled is not None and sampled.status is TradeStatus.PENDING and sampled.unaffirmed is not None:
             trade.causes[TouchCause.CHARGES] = ["the broker's amounts depart from the tariff"]

@@ -2,6 +2,7 @@
 
 import shutil
 import tomllib
+from decimal import Decimal
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from scenes.trading.tariff_examples import points, tariffs
 from canonical.rules import Rules
 from node.consortium.network_state.state import NetworkState
 from node.operations.rehearsal.report_files import describe_if_outdated, load_summary
+from node.operations.rehearsal.rounded_prices import measure_price_rounding
 
 pytestmark = pytest.mark.heavy
 
@@ -304,3 +306,39 @@ def test_a_given_tariff_affirms_only_the_amounts_that_follow_it():
     shown = rehearse()
     assert "rate 0% (under the proposed terms and the tariff: 50%)" in shown
     assert "auto_affirm needs a tariff. Sign both together" in shown
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "limit"),
+    [
+        ("111.455882", "111.4559", "0.00005"),
+        ("111.4558", "111.455882", "0.000099"),
+        ("111.449982", "111.45", "0.00005"),
+        ("111.455882", "111.45588", "0.000005"),
+        ("111.455882", "111.4557", "0"),
+        ("111.4558", "111.4559", "0"),
+        ("111.455882", "111.455883", "0"),
+        ("2800.4", "2800", "0"),
+        ("2800", "2800", "0"),
+    ],
+)
+def test_only_a_price_with_fewer_decimals_is_a_rounding(first: str, second: str, limit: str):
+    assert measure_price_rounding(Decimal(first), Decimal(second), 4) == Decimal(limit)
+
+
+def test_a_rounded_price_gets_a_term_under_which_another_price_still_stops():
+    def enlarge(body: str, price: str, amount: int) -> str:
+        """Give each fund a million shares."""
+        body = body.replace("=100|", "=1000000|").replace("=200|", "=2000000|")
+        return body.replace("=280000", f"={amount}").replace("|6=2800|", f"|6={price}|")
+
+    sent = (*CONFIRMED, fill("B"), confirm("B", "F1"), confirm("B", "F2"))
+    add_broker(*(enlarge(body, "28.444262", 28_444_262) for body in sent))
+    rounded, wrong = (
+        enlarge(allocate("A"), "28.4443", 28_444_300),
+        enlarge(allocate("B"), "28.4444", 28_444_400),
+    )
+    shown = add_manager(rounded, wrong)
+    assert "Each fund's price may differ by up to 0.00005 JPY." in shown
+    assert "net amount may differ by up to 54 JPY." in shown  # 50 for the price, and 1 for each of four parts
+    assert "rate 0% (under the proposed terms: 50%)" in shown
