@@ -72,7 +72,7 @@ PROBLEMS_SHOWN_MAX = 20
 _BIC_OF_BANK = 8  # characters before the branch code
 _COUNTERPARTY_HELP = "A firm it trades with, and the client's code for it. Repeatable."
 _SAMPLE_HELP = "A file as the client sends it, its FIX log, or a folder of them. Repeatable."
-_TARIFF_HELP = "Rules (TOML) with a counterparty's tariff, only to rehearse. Repeatable."
+_TARIFF_HELP = "Rules (TOML) with a tariff or tolerances, only to rehearse. Repeatable."
 _CUSTODIAN_HELP = (
     "Instead of --sample: a custodian that gets files. Repeat it for its BIC in each market."
     " If CLIENT exists, the firm is added to it."

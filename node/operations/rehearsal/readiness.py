@@ -83,7 +83,7 @@ class Specimen(NamedTuple):
 class FirmReport:
     """All that the firm is told. period: the samples' first and last trade date.
 
-    unchecked: the counterparties without a sample here. has_tariff: the terms include an unsigned tariff.
+    unchecked: the counterparties without a sample here. has_tariff: the terms include rules from --tariff.
     """
 
     name: str

@@ -138,7 +138,7 @@ def _describe_terms(assumed: Assumptions, lei: str, rules: Rules) -> list[str]:
     added = find_added_cure(assumed.rules.get(lei, Rules()), rules)
     texts: list[str] = [*describe_rule_cure(added), *describe_loss(rules, added.tolerances)]
     if lei in assumed.tariffs:
-        texts.append("The firms sign their tariff, and any step that needs it, after the activation.")
+        texts.append("The firms sign the given rules, and any step that needs them, after the activation.")
     return texts
 
 
@@ -160,7 +160,7 @@ def _list_obstacles(
     )
     yield from run.obstacles
     known = set(run.obstacles)
-    yield from (f"under the tariff, {one}" for one in under_tariff.obstacles if one not in known)
+    yield from (f"under the given rules, {one}" for one in under_tariff.obstacles if one not in known)
     yield from (
         f"made-up case, {one.name}: {one.outcome}"
         for one in played.cases

@@ -38,7 +38,7 @@ class ReadinessSummary(BaseModel):
         """Cite the report in one line."""
         rate = f"straight-through rate {self.rate}"
         if self.has_tariff:
-            rate += f" (under the proposed terms and the tariff: {self.rate_under_terms})"
+            rate += f" (under the proposed terms and the given rules: {self.rate_under_terms})"
         elif self.rate_under_terms != self.rate:
             rate += f" (under the proposed terms: {self.rate_under_terms})"
         parts = [rate]

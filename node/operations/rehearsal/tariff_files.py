@@ -13,12 +13,12 @@ from node.operations.governance.documents import format_rules
 
 
 def read_tariff(path: Path) -> RulesDocument:
-    """Read a rules document that has a tariff. Raises YakujoError."""
+    """Read a rules document that has a tariff or tolerances. Raises YakujoError."""
     if path.suffix.lower() in (".csv", ".xls", ".xlsx"):
         raise SetupError(f"--tariff {path} is a spreadsheet: give a rules document like conf/rules.toml")
     document = load_rules(path)
-    if document.rules.commission is None:
-        raise SetupError(f"--tariff {path} has no tariff: add [[rules.commission.tariffs]]")
+    if document.rules.commission is None and document.rules.compare == Rules().compare:
+        raise SetupError(f"--tariff {path} has no tariff or tolerance: add one, as in conf/rules.toml")
     return document
 
 
@@ -41,12 +41,13 @@ def save_tariffs(plan: PlannedNode, documents: Sequence[RulesDocument]) -> None:
 
 
 def load_tariffs(plan: PlannedNode) -> dict[str, Rules]:
-    """Return the kept rules by counterparty, except where a tariff is signed since. Raises YakujoError."""
+    """Return the kept rules by counterparty, unless they or a tariff are signed. Raises YakujoError."""
     found = dict[str, Rules]()
     for one in plan.network.relationships:
         path = _locate(plan.folder, one.broker, one.investor)
         if one.rules.commission is None and path.exists():
-            found[one.investor if one.broker == plan.firm.lei else one.broker] = read_tariff(path).rules
+            if (given := read_tariff(path).rules) != one.rules:
+                found[one.investor if one.broker == plan.firm.lei else one.broker] = given
     return found
 
 

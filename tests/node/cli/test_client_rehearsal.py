@@ -299,12 +299,12 @@ def test_a_given_tariff_affirms_only_the_amounts_that_follow_it():
     for text, expected in (
         (head, "has no tariff"),
         (whole.replace(BROKER, THIRD), "one of its counterparties"),
-        (whole, "under the tariff, the broker's amounts for JB depart"),
+        (whole, "under the given rules, the broker's amounts for JB depart"),
     ):
         Path("tariff.toml").write_text(text)
         assert expected in rehearse("--tariff=tariff.toml")
     shown = rehearse()
-    assert "rate 0% (under the proposed terms and the tariff: 50%)" in shown
+    assert "rate 0% (under the proposed terms and the given rules: 50%)" in shown
     assert "auto_affirm needs a tariff. Sign both together" in shown
 
 
@@ -342,3 +342,14 @@ def test_a_rounded_price_gets_a_term_under_which_another_price_still_stops():
     assert "Each fund's price may differ by up to 0.00005 JPY." in shown
     assert "net amount may differ by up to 54 JPY." in shown  # 50 for the price, and 1 for each of four parts
     assert "rate 0% (under the proposed terms: 50%)" in shown
+
+
+def test_given_rules_may_have_only_tolerances():
+    add_broker(*CONFIRMED)
+    assert "price may differ" not in add_manager(allocate("A").replace("|6=2800|", "|6=2800.001|"))
+    lines = [f'broker = "{BROKER}"', f'investor = "{MANAGER}"', "version = 2", "from_trade_date = 2026-11-20"]
+    tolerance = '{ code = "MNMX", below = 0.001, above = 0.001 }'
+    lines += (f"rules.compare.{level}.price = {tolerance}" for level in ("block", "fund"))
+    Path("rules.toml").write_text("\n".join(lines))
+    done = yakujo("client", "add", "new", "sp1", f"--institution={MANAGER}", "--tariff=rules.toml")
+    assert "rate 0% (under the proposed terms and the given rules: 100%)" in " ".join(done.stdout.split())
