@@ -25,6 +25,7 @@ LARGE_FOLDERS = sorted(
     if len(list_modules(path.parent)) >= LARGE_FOLDER_MODULES and path.parent != FROZEN
 )
 LARGE_FOLDERS += [ROOT / "node/workflow" / name for name in ("action_handlers", "trade_actions", "users")]
+LARGE_FOLDERS += [ROOT / "node/onboarding/new_client"]
 
 
 @pytest.mark.parametrize("folder", LARGE_FOLDERS, ids=lambda folder: str(folder.relative_to(ROOT)))

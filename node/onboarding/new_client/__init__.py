@@ -1,1 +1,31 @@
-"""Draft a new client's file and mappings from a sample, and try the sample with them."""
+"""Draft a new client's file and mappings from a sample, and try the sample with them.
+
+The draft:
+    drafts                      a client's settings and mappings, from a FIX log, a file or for a custodian
+    client_files                the drafted files, which wait in onboarding/ until activation
+    sample_files, sample_check  the files that `--sample` names, and their trial with the draft
+    sample_dialect              the client's [dialect], from the codes in its sample
+
+FIX, MT and ISO 20022 clients, and custodians:
+    standard_questions          the questions that no sample answers
+    wanted_copies               the copies that the client gets
+    further_firms               a further firm for an existing custodian
+
+Clients with their own tables or documents:
+    sample_source               the format of the samples
+    document_shape              where a document has its trades and funds
+    table_survey                the sample under the operator's answers, and the open questions
+    contract_questions          the questions about the counterparty, the key and missing terms
+    contract_text               the reading of the client's files, in plain words
+    market_remarks              the terms that its files will lack in other markets
+    table_mapping               the mapping that reads its files
+    answer_mappings             the mappings of its answers and copies
+    blotter_client              a client that sends blotters
+
+Active clients:
+    redraft, redraft_keys       a new draft, and the check that it names each trade as before
+    guessed_codes               the guesses of earlier releases in a client's mappings
+
+Without a node:
+    new_mapping, stated_draft   `yakujo map new`, and its [table] mapping
+"""
