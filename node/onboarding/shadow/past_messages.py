@@ -141,6 +141,8 @@ def infer_sender(headers: Collection[RecordedHeader], reads: Collection[str]) ->
     Raises PastMessagesError if nobody sends them.
     """
     own = {kind for types in TYPES.values() for kind in types if kind in reads}
+    if "AK" in own:  # a broker may send an AU, but its provider sends far more
+        own.discard("AU")
     counts = Counter(one.sender for one in headers if one.type in (own or reads))
     if not counts:
         senders = ", ".join(sorted({one.sender for one in headers}))

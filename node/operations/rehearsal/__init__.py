@@ -8,7 +8,7 @@ samples       sends the drafts' samples, and sorts their rejections
 sample_run    judges each trade of the samples
 case_trades   builds made-up trades in the firm's markets
 cases         plays the go-live cases, and the styles of a counterparty
-rehearse      the whole rehearsal, with the terms that it proposes
+rehearse      the whole rehearsal, with the terms that it proposes; rounded_prices has those for prices
 report_files  the printable report, and its summary for the activation
 
 This question has one mechanism. Extend it, and add no second one.
