@@ -161,12 +161,19 @@ def is_row_balanced(
     return any(gap < _CENT if unit > 1 or is_rounded else not gap for gap in gaps)
 
 
-def charges_explain_net(row: GridRow, meanings: Mapping[int, str], mark: str) -> bool:
-    """Tell whether a row's charges are exactly the difference between its gross and net amounts."""
+def charges_explain_net(row: GridRow, meanings: Mapping[int, str], mark: str, side: str) -> bool:
+    """Tell whether a row's charges lead exactly from its gross to its net amount.
+
+    side: the fund's. Empty if it is not known yet; the row's own check then finds a wrong sign.
+    """
     numbers = ((to, read_number(row.cells[index], mark)) for index, to in meanings.items())
     pairs = [(to, abs(one.value)) for to, one in numbers if one]
     amounts, charges = dict(pairs), sum(value for to, value in pairs if to in CHARGES)
-    return amounts.keys() >= {GROSS, NET} and abs(amounts[NET] - amounts[GROSS]) == charges
+    if not amounts.keys() >= {GROSS, NET}:
+        return False
+    added = amounts[NET] - amounts[GROSS] - amounts.get(ACCRUED, 0)
+    # A buyer pays the charges on top, and a seller receives that much less.
+    return charges == {"buy": added, "sell": -added}.get(side, abs(added))
 
 
 def _compute_gap(pairs: Sequence[tuple[str, Decimal]], result: str, unit: int) -> Decimal:

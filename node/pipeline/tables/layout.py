@@ -118,7 +118,13 @@ class Layout:
         }
         unit_notes = [note for note, effect in self.note_effects.items() if effect == _STATES_UNIT]
         finder = UnitFinder(
-            self.table, self.meanings, known, self.notes, unit_notes, self.contract.knows_sample
+            self.table,
+            self.meanings,
+            known,
+            self.notes,
+            unit_notes,
+            self.contract.knows_sample,
+            lambda: self.reverses_side,
         )
         self.units = {
             index: finder.ask(form, index) for index, one in self.meanings.items() if is_numeric(one)

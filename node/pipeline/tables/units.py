@@ -9,7 +9,7 @@ amount, a percentage or a charge for each share.
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from functools import cached_property
@@ -39,11 +39,14 @@ from node.pipeline.tables.meanings import (
     COMMISSION,
     GROSS,
     NET,
+    OPPOSITE,
     PRICE,
     QUANTITY,
     RATIOS,
     REFERENCE,
     SECURITY_NAME,
+    SIDE,
+    SIDES,
     is_quantity,
 )
 from node.pipeline.tables.notes import Note, mask_numbers, read_side_notes
@@ -112,7 +115,7 @@ class _Evidence:
 class UnitFinder:
     """Asks for the units of a table's columns. unit_notes: unknown text that states one, as the user says.
 
-    knows_sample: as in `TableContract`.
+    knows_sample: as in `TableContract`. reverses_side: tells whether the file states the broker's side.
     """
 
     table: Table
@@ -121,16 +124,21 @@ class UnitFinder:
     notes: Sequence[Note]
     unit_notes: Sequence[Note]
     knows_sample: bool = False
+    reverses_side: Callable[[], bool] = lambda: False
 
     def ask(self, form: Questionnaire, index: int) -> Unit:
         """Return a column's unit; while that is open, the proposed one or else the plain one."""
         meaning, found = self.meanings[index], self._collect(index)
         label = " / ".join(self.table.names[index])
+        unproved_lines = self._list_unproved_rows(index) if found.units == {label: ""} else None
+        if unproved_lines == []:
+            found.units = {label: AS_WRITTEN}
         # A charge beside a list of funds may be the block's or a rate, even if each sample has one fund.
         if index in self.table.of_block and meaning in (*CHARGES, ACCRUED) and self._find_largest(index):
             found.add(label, "")
+            unproved_lines = None
         # Where no text bears on the unit, the figures themselves may raise a doubt.
-        doubtful_lines = list[int]()
+        doubtful_lines = unproved_lines or []
         if not found.units and index not in self.table.of_fund:
             doubtful_lines = self._list_doubtful_rows(form, index)
         is_rate = meaning == COMMISSION and self._looks_like_rate(index)
@@ -229,21 +237,30 @@ class UnitFinder:
             found.units = {mask_numbers(one.text): "" for one in self._side_notes if _may_apply(meaning, one)}
         if not found.units and meaning == PRICE and self._amounts_show_pence():
             found.add("÷ 100", MINOR)
-        if found.units == {name: ""} and self._is_proved_by_net(index):
-            found.units = {name: AS_WRITTEN}
         return found
 
-    def _is_proved_by_net(self, index: int) -> bool:
-        """Tell whether a charge adds up as it is written. A row in which it does not is rejected anyway."""
+    def _list_unproved_rows(self, index: int) -> list[int] | None:
+        """List the lines in which a charge does not add up as it is written; None if it does in no line."""
         if not self.knows_sample or self.meanings[index] not in CHARGES or self._column(NET) is None:
-            return False
+            return None
         rows = [row for row in self.table.trade_rows if re.search("[1-9]", row.cells[index].text)]
+        marks = (POINT, COMMA)
+        # Quantity and price bear the figures out. A row that does not add up is rejected anyway.
+        if not rows or any(is_row_balanced(row, self.meanings, mark) for row in rows for mark in marks):
+            return []
         # With an average price, or one in pence, only the stated gross amount adds up exactly.
-        return not rows or any(
-            is_row_balanced(row, self.meanings, mark) or charges_explain_net(row, self.meanings, mark)
+        lines = [
+            row.line
             for row in rows
-            for mark in (POINT, COMMA)
-        )
+            if not any(charges_explain_net(row, self.meanings, mark, self._read_side(row)) for mark in marks)
+        ]
+        return lines if len(lines) < len(rows) else None
+
+    def _read_side(self, row: GridRow) -> str:
+        """Return the fund's side in a row; empty unless a plain word states it."""
+        index = self._column(SIDE)
+        side = "" if index is None else SIDES.get(row.cells[index].text.upper(), "")
+        return OPPOSITE[side] if side and self.reverses_side() else side
 
     def _looks_like_rate(self, index: int) -> bool:
         """Tell whether all of a column's numbers are below 1, and no net amount checks them."""

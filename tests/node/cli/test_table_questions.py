@@ -119,11 +119,19 @@ def test_a_fee_between_gross_and_net_needs_no_unit_and_a_wrong_one_stops():
     sound = "T1,F1,Buy,100,JP3633400001,JPY,2026-11-20,2800.1234,280012,0,0,200,280212\n"
     per_share = "T2,F2,Buy,200,JP3633400001,JPY,2026-11-20,2800.1211,560024,0,0,2,560424\n"
     option = "--column=exchange_fee=Charge HKTF"
-    assert "amount_unit:Charge HKTF" in add((head + per_share).encode(), option).stderr
-    done = add((head + sound + per_share).encode(), option)
-    shown = " ".join((done.stdout + done.stderr).split())
-    assert "amount_unit" not in shown
-    assert "not ready: line 3, Net: The net amount is 560424, but the other figures give 560026" in shown
+    sale = sound.replace("Buy", "Sell")
+    for rows in (sound + per_share, sale):
+        assert "amount_unit:Charge HKTF" in add((head + rows).encode(), option).stderr
+    for rows, whose in ((sound, "fund"), (sale.replace("280212", "279812"), "fund"), (sale, "broker")):
+        done = add((head + rows).encode(), option, f"--answer=whose_side={whose}")
+        shown = " ".join((done.stdout + done.stderr).split())
+        assert "amount_unit" not in shown
+        assert "trades: 1; rejected messages: 0;" in shown, shown
+    # In a later file, only the row that does not add up waits for the answer.
+    Path("sp1/onboarding/desk.sample").write_text(head + sale + per_share)
+    lei = tomllib.loads(Path("sp1/onboarding/desk.toml").read_text())["institution"]
+    done = yakujo("client", "add", "desk", "sp1", f"--institution={lei}")
+    assert "trades: 1; rejected messages: 1;" in " ".join(done.stdout.split()), done.stdout + done.stderr
 
 
 def test_an_order_number_in_each_row_may_be_its_key():
