@@ -69,6 +69,7 @@ _CODE_WITH_AFFIX: Final = (
     re.compile(r"(?P<code>\S+)(?P<affix>[-:/_.]\w+)"),
     re.compile(r"(?P<affix>\w+[-:/_.])(?P<code>\S+)"),
 )
+_COUNTER_WORDS: Final = ("revision", "version", "count", "sequence")
 _ACTION_WORDS: Final = (
     "action ind indicator flag record rec function func event type code trade transaction message"
 )
@@ -231,10 +232,13 @@ def list_possible_figures(file: LinkFile, column: TableColumn) -> list[str]:
     if is_identifier_name(column.name) or not _all(column, looks_numeric):
         return []
     missing = list_missing_fields(file)
-    return [
-        *(one for one in (PRICE, QUANTITY) if name_field(one) in missing and _all(column, _NEEDED[one])),
-        COMMISSION,
-    ]
+    needed = [one for one in (PRICE, QUANTITY) if name_field(one) in missing and _all(column, _NEEDED[one])]
+    return needed if _is_counter(column) else [*needed, COMMISSION]
+
+
+def _is_counter(column: TableColumn) -> bool:
+    """Tell whether a column numbers versions or counts things, and so is unlikely to be a charge."""
+    return any(word in _COUNTER_WORDS for word in expand_words(column.name)) and _all(column, str.isdecimal)
 
 
 def _is_figure(text: str) -> bool:
@@ -257,6 +261,8 @@ def suggest_fields(file: LinkFile) -> dict[str, str]:
 
 
 def _suggest_optional(column: TableColumn) -> str:
+    if _is_counter(column):
+        return IGNORED
     has_figures = any(map(looks_numeric, column.values)) or is_numeric(find_meaning(column.name))
     if has_figures and _all(column, _is_figure) and not is_identifier_name(column.name):
         return "commission" if re.search("(?i)comm|手数料", column.name) else "other_fee"

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from adapters.messages import TEXTS, render
+from canonical.message import Role
 from node.onboarding.new_client.contract_questions import marks_cancellations
 from node.onboarding.new_client.table_mapping import list_saved_answers
 from node.onboarding.new_client.table_survey import TableSurvey
@@ -12,9 +13,12 @@ from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
 from node.pipeline.tables.declarations import STRIP
 from node.pipeline.tables.documents.flatten import RECORD_COLUMN
 from node.pipeline.tables.layout import BLOCK_ACCOUNT
+from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.meanings import IGNORED, ORDER, REFERENCE, SETTLEMENT_DATE, SIDE
-from node.pipeline.tables.questions import Option, Question
+from node.pipeline.tables.questions import Option, Question, Scope
 from node.pipeline.tables.standing_answers import AS_PROPOSED
+from node.pipeline.tables.units import MINOR
+from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 _NO_SETTLEMENT_DATE: Final = (
     "no column has the settlement date. To have it derived, add each calendar and market of conf/markets "
@@ -128,6 +132,10 @@ def _describe_answers(survey: TableSurvey) -> Iterator[tuple[str, str]]:
                 else format_option(option or Option(answer, "", answer))
             )
             meaning += f": {question.example}" if question.topic == STRIP else ""
+            if question.topic == "price_unit" and question.scope is Scope.UNIT and answer == MINOR:
+                meaning += (
+                    f", in {', '.join(sorted(QUOTED_IN_MINOR_UNITS))}. Other currencies are asked about"
+                )
             yield "Answer", f"{format_question(question)} {meaning} (`{question.name}={answer}`)"
         elif name != COUNTERPARTY:
             yield "Answer", f"`{name}={answer}` is saved, but answers nothing in the sample."
@@ -175,7 +183,10 @@ def iter_other_causes(survey: TableSurvey) -> Iterator[str]:
         has_notation = not any(
             one.topic in ("decimal_mark", "date_order") for one in file.form.unanswered[None].values()
         )
+        unshared = set(_iter_lines_of_unshared_funds(file))
         for error in errors:
+            if error.code == "unknown_fund" and error.line in unshared:
+                continue
             is_unreadable = (
                 has_notation
                 and error.code in ("bad_number", "bad_date")
@@ -190,6 +201,18 @@ def iter_other_causes(survey: TableSurvey) -> Iterator[str]:
                 if (one.field, one.value) not in seen:
                     seen.add((one.field, one.value))
                     yield f"line {one.line}, {one.field} “{one.value}”: {one.text}"
+
+
+def _iter_lines_of_unshared_funds(file: LinkFile) -> Iterator[int]:
+    """Yield a broker's lines that may be for an asset manager whose funds this provider does not have yet."""
+    known = file.layout.known
+    if known.own.role is not Role.BROKER:
+        return
+    for row in (row for draft in file.drafts for row in draft.sources):
+        named = row.values.get(COUNTERPARTY)
+        investors = [named] if named else [partner.lei for partner in known.partners]
+        if not all(map(known.list_funds, investors)):
+            yield row.line
 
 
 def format_question(question: Question) -> str:

@@ -210,3 +210,10 @@ def test_check_names_a_tax_that_an_earlier_release_has_guessed():
     assert not is_named()
     assert is_named("[table.constants]\n", "")
     assert not is_named("[table.answers]\n", "[table.answers]\ntax_kind = 'consumption_tax'\n")
+
+
+def test_a_counter_is_asked_about_without_a_unit():
+    asked = add(table("Trade Ref,Fund,Side,Quantity,revision,Alpha", "T1,F1,Buy,100,1,7")).stderr
+    assert "?=revision" in asked
+    assert "amount_unit:revision" not in asked
+    assert "amount_unit:Alpha" in asked
