@@ -139,9 +139,10 @@ def test_a_broker_that_confirms_to_a_third_firm_is_asked_to_confirm_to_this_one(
     own = add_broker(fill("A"), confirm("B", "F1", "THIRD"), third=THIRD)
     for shown in (own, add_manager(allocate("A"))):
         assert "has execution reports but no confirmation" in shown
-        assert "The broker confirms each fund's amounts." in shown
         assert "confirm_by_acceptance" not in shown
-        assert "need not confirm" not in shown
+    for report in map(read_report, (BROKER, MANAGER)):
+        assert "need not confirm" not in report
+        assert "net amount may differ" in report
 
 
 def test_an_acceptance_that_no_sample_shows_is_unproven():
@@ -339,14 +340,16 @@ def test_a_rounded_price_gets_a_term_under_which_another_price_still_stops():
         enlarge(allocate("B"), "28.4444", 28_444_400),
     )
     shown = add_manager(rounded, wrong)
-    assert "Each fund's price may differ by up to 0.00005 JPY." in shown
-    assert "net amount may differ by up to 54 JPY." in shown  # 50 for the price, and 1 for each of four parts
+    assert "price may differ by up to 0.00005 JPY." in read_report(MANAGER)
+    # 50 yen for the price, and 1 for each of the four rounded parts.
+    assert "net amount may differ by up to 54 JPY." in read_report(MANAGER)
     assert "rate 0% (under the proposed terms: 50%)" in shown
 
 
 def test_given_rules_may_have_only_tolerances():
     add_broker(*CONFIRMED)
-    assert "price may differ" not in add_manager(allocate("A").replace("|6=2800|", "|6=2800.001|"))
+    add_manager(allocate("A").replace("|6=2800|", "|6=2800.001|"))
+    assert "price may differ" not in read_report(MANAGER)
     lines = [f'broker = "{BROKER}"', f'investor = "{MANAGER}"', "version = 2", "from_trade_date = 2026-11-20"]
     tolerance = '{ code = "MNMX", below = 0.001, above = 0.001 }'
     lines += (f"rules.compare.{level}.price = {tolerance}" for level in ("block", "fund"))
