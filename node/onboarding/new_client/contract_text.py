@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from adapters.messages import TEXTS, render
-from canonical.message import Role
 from node.onboarding.new_client.contract_questions import marks_cancellations
 from node.onboarding.new_client.table_mapping import list_saved_answers
 from node.onboarding.new_client.table_survey import TableSurvey
@@ -183,7 +182,7 @@ def iter_other_causes(survey: TableSurvey) -> Iterator[str]:
         has_notation = not any(
             one.topic in ("decimal_mark", "date_order") for one in file.form.unanswered[None].values()
         )
-        unshared = set(_iter_lines_of_unshared_funds(file))
+        unshared = set(_iter_lines_for(file, survey.without_funds))
         for error in errors:
             if error.code == "unknown_fund" and error.line in unshared:
                 continue
@@ -203,15 +202,11 @@ def iter_other_causes(survey: TableSurvey) -> Iterator[str]:
                     yield f"line {one.line}, {one.field} “{one.value}”: {one.text}"
 
 
-def _iter_lines_of_unshared_funds(file: LinkFile) -> Iterator[int]:
-    """Yield a broker's lines that may be for an asset manager whose funds this provider does not have yet."""
-    known = file.layout.known
-    if known.own.role is not Role.BROKER:
-        return
+def _iter_lines_for(file: LinkFile, counterparties: frozenset[str]) -> Iterator[int]:
+    """Yield the lines that name one of some counterparties, or may be for one since they name none."""
     for row in (row for draft in file.drafts for row in draft.sources):
         named = row.values.get(COUNTERPARTY)
-        investors = [named] if named else [partner.lei for partner in known.partners]
-        if not all(map(known.list_funds, investors)):
+        if named in counterparties or (counterparties and not named):
             yield row.line
 
 

@@ -18,6 +18,7 @@ from adapters.formats.delimited.table import RowKind, Table
 from adapters.layout import SampleColumn
 from adapters.mapping.table_rule import TableRule
 from adapters.messages import TEXTS
+from canonical.message import Role
 from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
 from node.onboarding.new_client.contract_questions import (
     ACTION_QUESTION,
@@ -70,6 +71,7 @@ class TableSurvey(NamedTuple):
     questions: the open ones. dependent: further ones, which some answers to those would raise.
     optional: those that need no answer. A column's question proposes the field that was assumed.
     file: the rows of all samples together, which decide the columns. files: each sample by itself.
+    without_funds: the LEIs of a broker's asset managers whose funds this provider does not have yet.
     """
 
     file: LinkFile
@@ -80,6 +82,7 @@ class TableSurvey(NamedTuple):
     dependent: dict[str, Question]
     optional: dict[str, Question]
     source: TableSource
+    without_funds: frozenset[str]
 
 
 class _Reading(NamedTuple):
@@ -155,7 +158,9 @@ class TableSample:
         dependent = {name: one for name, one in further.items() if name not in questions}
         optional = list_optional_questions(reading.file, given)
         optional = {name: one for name, one in optional.items() if name not in questions}
-        return TableSurvey(*reading, given, questions, dependent, optional, self._source)
+        managers = (firm.lei for firm in self._known.partners if firm.role is Role.INVESTOR)
+        without_funds = frozenset(lei for lei in managers if not self._known.list_funds(lei))
+        return TableSurvey(*reading, given, questions, dependent, optional, self._source, without_funds)
 
     def _explore(
         self, reading: _Reading, given: Mapping[str, str], *, reads_all: bool

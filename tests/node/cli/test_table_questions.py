@@ -217,3 +217,13 @@ def test_a_counter_is_asked_about_without_a_unit():
     assert "?=revision" in asked
     assert "amount_unit:revision" not in asked
     assert "amount_unit:Alpha" in asked
+
+
+def test_only_a_manager_whose_funds_are_known_has_unregistered_ones():
+    sample = table("Trade Ref,Fund,Side,Quantity", "T1,F9,Buy,100", "T2,F9,7,100")
+    assert "This fund is not registered" in " ".join(add(sample).stderr.split())
+    firm = ("--institution=5493001KJTIIGC8Y1R12", "--name=Minato", "--role=broker", "--bic=MNTOJPJT")
+    options = ("--sample=my trades.csv", "--counterparty=549300BG2K7M9VQ3F105")
+    asked = " ".join(yakujo("client", "add", "minato", "sp1", *firm, *options).stderr.split())
+    assert "side_code:7=?" in asked
+    assert "not registered" not in asked
