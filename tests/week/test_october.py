@@ -55,7 +55,10 @@ async def test_no_instruction_is_wrong_in_october(tmp_path, monkeypatch):
     week = replace(week, securities=tuple(map(drop_invalid_sedol, week.securities)))
     write_rehearsed_rules(week)
     rules = {firm.code: write_rules() for firm in week.firms if firm.role == "broker"}
-    practice = Practice(is_batched=False, logs=record_first_day(week), aliases=DUNMERE_ACCOUNTS)
+    meanings = {"X": "send"}  # the stamp status of an exempt share
+    practice = Practice(
+        is_batched=False, logs=record_first_day(week), aliases=DUNMERE_ACCOUNTS, meanings=meanings
+    )
     outcome = await play_week(week, collect_options(), rules, practice=practice)
     print(f"\n{outcome.format({})}")
     assert (outcome.wrong, outcome.objections, outcome.violations) == ([], {}, [])

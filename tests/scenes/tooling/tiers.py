@@ -89,6 +89,7 @@ RELEASE_PARTS = {
         "week/test_week.py::test_only_known_causes_*?april?",
         "week/test_july.py",
         "week/test_may.py",
+        "week/test_october.py",
         "week/test_september.py",
         "week/test_week.py::test_without_terms_*",
     ),

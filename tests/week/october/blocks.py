@@ -56,6 +56,7 @@ class Block:
 
     @property
     def reference(self):
+        """The name of the trade in reports."""
         return f"OCT-{self.number:03}"
 
     def identifier(self, firm, suffix=""):
@@ -65,13 +66,14 @@ class Block:
         return text
 
     def booked_by(self, firm):
+        """List the versions that a firm has booked."""
         return [booking for booking in self.bookings if booking.firm is firm]
 
 
 class Booking:
     """One version of a block at one firm: in its books from `known`, and sent `at`."""
 
-    def __init__(self, block, firm, terms, known, at, cancelled=False):
+    def __init__(self, block, firm, terms, known, at, *, cancelled=False):
         earlier = block.booked_by(firm)
         self.block, self.firm, self.terms = block, firm, terms
         self.known, self.at, self.cancelled = known, at, cancelled
@@ -90,9 +92,11 @@ class Booking:
         self.added = [row for row in self.rows if row not in old]
 
     def action(self, new, amend, cancel):
+        """Choose the code for this version."""
         return cancel if self.cancelled else amend if self.previous else new
 
     def message(self, content, file_name=None):
+        """Wrap some content as a message at the sending time."""
         at = self.at.astimezone(ZoneInfo(self.firm.zone))
         return Message(at, at.date(), self.firm.code, content, (self.block.reference,), file_name)
 
@@ -160,7 +164,7 @@ def book(random, block):
         for version, known in zip(versions, (close, later), strict=False):
             cancelled = block.event == "cancelled" and known == later
             at = sending_time(random, firm, known)
-            block.bookings.append(Booking(block, firm, version, known, at, cancelled))
+            block.bookings.append(Booking(block, firm, version, known, at, cancelled=cancelled))
 
 
 def make_blocks():

@@ -74,7 +74,7 @@ def write(firm, bookings):
 
 
 def reply(blocks, firm, raw, now):
-    received = fromstring(raw)
+    received = fromstring(raw)  # noqa: S314 - from the test's node
 
     def text(path):
         return received.findtext(".//{*}SctiesTradConf/{*}" + path.replace("/", "/{*}"), "").strip()

@@ -94,13 +94,13 @@ def advice(booking, cancel):
 
 def bodies(booking):
     old = booking.previous
-    yield from series(old, booking.withdrawn, True)
+    yield from series(old, booking.withdrawn, cancel=True)
     if booking.firm.role == "broker" and (not old or booking.cancelled or old.price != booking.price):
         if old:
-            yield advice(old, True)
+            yield advice(old, cancel=True)
         if not booking.cancelled:
-            yield advice(booking, False)
-    yield from series(booking, booking.added, False)
+            yield advice(booking, cancel=False)
+    yield from series(booking, booking.added, cancel=False)
 
 
 def write(firm, bookings):
