@@ -282,6 +282,11 @@ class MasterDataLookup:
             }
         return self._fund_labels[investor]
 
+    def find_fund_code(self, code: str, counterparty: str | None) -> str:
+        """Return the ledger's code for a fund or its alias in a trade; empty if the fund is unknown."""
+        investor = self.own.lei if self.own.role is Role.INVESTOR else counterparty
+        return self.directory.find_fund_code(investor, {"code": code}, self.own.lei)
+
     def own_fund(self, text: str) -> str:
         """Return the ledger's code for one of the institution's own funds; empty for none."""
         account = try_validate(FundAccount, {"code": text.strip()})

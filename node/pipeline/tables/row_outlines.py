@@ -6,7 +6,6 @@ from hashlib import sha256
 from typing import Any, Final
 
 from canonical.identifiers import LinkKind
-from canonical.message import Role
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up, keep_values
 from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
 from node.pipeline.tables.drafts import KINDS, Draft
@@ -74,9 +73,10 @@ def _outline_draft(layout: Layout, draft: Draft) -> TradeOutline:
 
 
 def _iter_funds(layout: Layout, draft: Draft) -> Iterator[OutlinedFund]:
+    counterparty = draft.terms.get(COUNTERPARTY)
     if layout.fund_columns:
         for _, code, quantity in draft.shares:
-            yield OutlinedFund(layout.known.own_fund(code) or code, quantity)
+            yield OutlinedFund(layout.known.find_fund_code(code, counterparty) or code, quantity)
         return
     allocated = {row.line: quantity for row, _, quantity in draft.shares}  # ratios have become quantities
     for row in draft.rows:
@@ -84,19 +84,12 @@ def _iter_funds(layout: Layout, draft: Draft) -> Iterator[OutlinedFund]:
             continue
         values = _read_row(layout, draft, row)
         yield OutlinedFund(
-            code=_find_fund(layout, draft, values.get(ACCOUNT, "")),
+            code=layout.known.find_fund_code(values.get(ACCOUNT, ""), counterparty),
             quantity=allocated.get(row.line, values[QUANTITY]) if values.get(QUANTITY) else None,
             gross=row.values.get(GROSS),
             net=row.values.get(NET),
             key=row.values.get(ALLOCATION_ID, ""),
         )
-
-
-def _find_fund(layout: Layout, draft: Draft, code: str) -> str:
-    """Return the ledger's code for a fund or its alias; empty if the fund is unknown."""
-    own = layout.known.own
-    investor = own.lei if own.role is Role.INVESTOR else draft.terms.get(COUNTERPARTY)
-    return layout.known.directory.find_fund_code(investor, {"code": code}, own.lei)
 
 
 def _read_row(layout: Layout, draft: Draft, row: Row) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from pydantic import BaseModel
 
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
-from node.pipeline.tables.column_guess import CURRENCY, SECURITY
+from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
@@ -84,7 +84,7 @@ class TradeFigures(BaseModel, frozen=True):
             currency=terms.get(CURRENCY, "") if terms.get(PRICE) else "",
             order=terms.get(ORDER, ""),
             funds={
-                layout.known.own_fund(code) or code: _read_share(row, quantity)
+                _resolve_fund(layout, draft, code): _read_share(row, quantity)
                 for row, code, quantity in (*(named if ACCOUNT in layout.columns else ()), *draft.shares)
             },
             is_whole=BLOCK_QUANTITY in terms or bool(layout.fund_columns),
@@ -196,6 +196,16 @@ class TradeFigures(BaseModel, frozen=True):
         decimals = min(-int(one.normalize().as_tuple().exponent) for one in (self.price, other.price))
         step = Decimal(1).scaleb(-max(decimals, MINOR_UNITS.get(other.currency, 0)))
         return abs(self.price - other.price) < step
+
+
+def _resolve_fund(layout: Layout, draft: Draft, code: str) -> str:
+    """Return the code that sent trades have for a row's fund. An unknown or ambiguous one stays as stated."""
+    known = layout.known
+    parties = (
+        [firm.lei for firm in known.partners] if draft.is_unaddressed else [draft.terms.get(COUNTERPARTY)]
+    )
+    found = {known.find_fund_code(code, party) for party in parties} - {""}
+    return found.pop() if len(found) == 1 else code
 
 
 def _read_share(row: Row, quantity: Decimal | None) -> FundShare:

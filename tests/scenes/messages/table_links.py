@@ -96,13 +96,15 @@ class Link:
 
 
 @contextmanager
-def add(folder: Path, sample: bytes, *options: str, contract: str | None = None) -> Iterator[Link]:
+def add(
+    folder: Path, sample: bytes, *options: str, contract: str | None = None, firm: str = MANAGER
+) -> Iterator[Link]:
     """Draft a client. contract: the keys under [table] of a mapping as 0.7.0 saved it; empty for 0.6.0."""
     node, path = folder / "sp1", folder / "sample"
     path.write_bytes(sample)
     yakujo("init", node)
     with patch("node.operations.rehearsal.rehearse.MARKETS_MAX", 0):  # saves the go-live cases
-        done = yakujo("client", "add", "desk", node, "--sample", path, "--institution", MANAGER, *options)
+        done = yakujo("client", "add", "desk", node, "--sample", path, "--institution", firm, *options)
     assert "trades: 1; rejected messages: 0;" in done.stdout, done.stdout + done.stderr
     for mapping in node.rglob("*.toml") if contract is not None else ():
         if "[table.columns]" in (text := mapping.read_text()):
@@ -110,7 +112,7 @@ def add(folder: Path, sample: bytes, *options: str, contract: str | None = None)
             text = re.sub(r"(?s)\[table.constants].*?\n\n", "", text)
             mapping.write_text(text.replace("[table.columns]", f"[table]\n{contract}\n[table.columns]"))
             clear_mapping_cache()
-    plan = PlannedNode(node, load_settings(node / "node.toml"), MANAGER)
+    plan = PlannedNode(node, load_settings(node / "node.toml"), firm)
     with plan.run(plan.drafts) as run:
         yield Link(plan, run)
 
