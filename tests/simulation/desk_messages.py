@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from desk_truth import TAG, Block
-from instruction_terms import BICS, FUND_SSIS, PLACE
+from instruction_terms import BICS, FUND_SSIS, PLACE, FundSsi
 from scenes.nodes.network_setup import BROKER, INVESTOR
 
 NEW, REPLACE, CANCEL = range(3)
@@ -102,7 +102,7 @@ def _fix_funds(draft: Draft, *, has_amounts: bool = True) -> str:
 
 
 def _fix_charges(draft: Draft, fund: str) -> str:
-    amounts, ssi = draft.block.calculate(fund), FUND_SSIS[fund]
+    amounts, ssi = draft.block.calculate(fund), FUND_SSIS.get(fund, FundSsi())
     custodian = f"782={ssi.agent}|783=B|784=28|801=1|785={ssi.account}|786=10"
     details = f"85=1|165=2|787=S|781=2|782={PLACE}|783=B|784=10|{custodian}" * draft.names_custodians
     return f"12={amounts.commission}|13=3|136=1|137={amounts.tax}|139=9|{details}"

@@ -1,6 +1,6 @@
 """Clients that send and receive the canonical JSON layout itself, without mappings or loss."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import date
 from functools import cached_property
 from types import MappingProxyType
@@ -177,6 +177,7 @@ class CanonicalClient(Client):
         message: Message,
         echo: Mapping[str, str] = MappingProxyType({}),
         earlier: Message | None = None,
+        ended: Collection[str] = (),
     ) -> list[bytes]:
         """Encode the message as canonical JSON, if the client wants copies of its kind."""
         plain = without_as_stated(without_annotations(message))

@@ -4,7 +4,7 @@ A client parses raw bytes into canonical messages, and encodes answers and copie
 stores or ledgers.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import cache, cached_property
 from pathlib import Path
 from types import MappingProxyType
@@ -38,6 +38,7 @@ from adapters.mapping.unread_content import UnreadContentGuard
 from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
 from adapters.sections import FileSurvey, SectionedFormat, unpack_section
 from canonical.answer import Answer, AnswerStatus, with_plain_id
+from canonical.contracts.facade import account_key
 from canonical.encoding import digest
 from canonical.message import Cancellation, Confirmation, Kind, Message, Role, Said
 from canonical.problems import Problem, Rule
@@ -425,17 +426,21 @@ class Client:
         message: Message,
         echo: Mapping[str, str] = MappingProxyType({}),
         earlier: Message | None = None,
+        ended: Collection[str] = (),
     ) -> list[bytes]:
         """Encode a copy of a counterparty's message; empty if the client does not want its kind.
 
         echo: fields to repeat from the client's related message. earlier: the message that it replaces.
+        ended: the account keys of its funds whose copies have ended, and so cannot be replaced.
         """
         if message.kind not in self.settings.copies:
             return []
         beside: dict[str, Any] = {COPY: digest(message)[:ID_CHARACTERS], "@echo": dict(echo)}
         if earlier is not None:
             beside[REPLACED] = dump_accounts(earlier)
-            beside[PLACES] = match_replaced_allocations(list_parts(message), list_parts(earlier))
+            parts = list_parts(message)
+            places = zip(parts, match_replaced_allocations(parts, list_parts(earlier)), strict=True)
+            beside[PLACES] = [None if account_key(part.account) in ended else place for part, place in places]
         return self._written(self._writers(self.settings.copies[message.kind]), message, beside)
 
     def can_copy_cancellation(self, earlier: Message) -> bool:
@@ -448,6 +453,11 @@ class Client:
         """Return whether the client gets this kind of message as a separate copy for each fund."""
         name = None if self.format.unmapped else self.settings.copies.get(kind)
         return name is not None and bool(self.mapping(self._writers(name)[0]).each)
+
+    def numbers_funds(self, kind: Kind) -> bool:
+        """Return whether each fund's copy has a reference of its own, with or without one for the block."""
+        name = None if self.format.unmapped else self.settings.copies.get(kind)
+        return name is not None and bool(self.mapping(self._writers(name)[-1]).each)
 
     def copy_of_cancellation(self, earlier: Message, by: Message, gone: Sequence[int]) -> list[bytes]:
         """Encode a copy that cancels some funds of the message `earlier`, on account of the message `by`.

@@ -27,7 +27,6 @@ Reporting it:
     ambiguous_matches,               advice for a trade that fits several, or may be meant as a correction
     likely_corrections
     copies                           decides which counterparty messages each party may see
-    rebooked_copies                  copies a rebooking as a correction
     resend_answer                    answers a resent message with its current status
     rejected_resends                 writes anew what a client has rejected
 

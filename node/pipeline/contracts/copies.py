@@ -5,14 +5,24 @@ from functools import partial
 
 from canonical.base import Canonical
 from canonical.contracts import SPEAKING_FIRST
-from canonical.contracts.facade import Feature, has_feature
+from canonical.contracts.facade import (
+    COUNTERPARTY,
+    Feature,
+    Half,
+    Stating,
+    half_key,
+    has_feature,
+    message_of,
+    read_drafts,
+)
 from canonical.contracts.state import Decision, View
 from canonical.hearing import Copied, copies, unheard_of
 from canonical.message import Affirmation, Cancellation, ChangeResponse, Message, Role
-from canonical.result import Result
+from canonical.result import Result, TradeStatus
 from canonical.submission import Submission
 from node.core.store import decrypted_table
-from node.pipeline.contracts.rebooked_copies import with_rebooked_references
+from node.pipeline.history.by_reference import pair_key
+from node.pipeline.outbound.copy_plan import CopiedChange
 from node.pipeline.outbound.earlier_messages import WithheldCheck, nothing_withheld
 
 
@@ -27,8 +37,6 @@ def find_released_copies(
     submission = _without_own_block(submission)
     if has_feature(contract, Feature.NEEDLESS) and _is_needless_cancellation(decision, submission):
         return [], nothing_withheld
-    if has_feature(contract, Feature.DRAFTS):
-        submission = with_rebooked_references(view, decision, submission)
     if contract not in SPEAKING_FIRST or is_change_request(decision):
         first = submission.messages[0]
         other = Role.INVESTOR if submission.sender == first.broker.lei else Role.BROKER
@@ -40,6 +48,59 @@ def find_released_copies(
 
     source_messages = partial(_source_messages, connection, submission.messages[0])
     return list(copies(view, decision, submission, source_messages)), partial(unheard_of, before)
+
+
+def pair_with_changes(
+    view: View, decision: Decision, submission: Submission, released: list[Copied], contract: str
+) -> list[tuple[Copied, CopiedChange | None]]:
+    """Say how each of an entry's copies continues a change; None for amounts that were withheld.
+
+    A consent adds an item without messages, so that the copies which it outdates are ended.
+    """
+    author = Role.BROKER if submission.sender == submission.messages[0].broker.lei else Role.INVESTOR
+    results = {outcome.trade: outcome for outcome in decision.outcomes if isinstance(outcome, Result)}
+    requested = next(
+        (outcome.trade for outcome in decision.outcomes if isinstance(outcome, Result) and outcome.change), ""
+    )
+    has_figures = any(isinstance(message, Stating) for message in submission.messages)
+    own, consented = CopiedChange(requested), list[tuple[Copied, CopiedChange | None]]()
+    for trade, result in results.items() if has_feature(contract, Feature.DRAFTS) else ():
+        for draft in read_drafts(view, trade):
+            earlier = tuple(message for request in draft.requests for message in request.messages)
+            # Figures that only repeat the agreed ones neither join the draft nor end it.
+            if (
+                draft.by is author
+                and has_figures
+                and (requested or result.status is not TradeStatus.CHANGE_REQUESTED)
+            ):
+                side = view(half_key(trade))
+                is_paired = isinstance(side, Half) and side.other is not None
+                own = CopiedChange(requested, own.earlier + earlier, is_paired)
+            # The end of a whole trade reaches a client as the answer `cancelled`.
+            elif result.change is None and result.status is not TradeStatus.CANCEL_AGREED:
+                if applied := tuple(filter(partial(_is_applied, view, decision, draft.by), earlier)):
+                    copied = Copied(COUNTERPARTY[draft.by], (), draft.requests[-1].raw)
+                    consented.append((copied, CopiedChange(earlier=applied)))
+    references = {message.reference for message in submission.messages}
+    return [
+        (
+            copied,
+            own
+            if copied.source == submission.source and copied.messages[0].reference in references
+            else None,
+        )
+        for copied in released
+    ] + consented
+
+
+def _is_applied(before: View, decision: Decision, author: Role, request: Message) -> bool:
+    """Return whether an entry has put a request into effect, rather than left it pending or ended it."""
+
+    def after(key: str) -> Canonical | None:
+        return decision.changes[key] if key in decision.changes else before(key)
+
+    record = message_of(after, pair_key(request), author, request.kind, request.reference)
+    return record is not None and record.live and not record.asks
 
 
 def _is_needless_cancellation(decision: Decision, submission: Submission) -> bool:

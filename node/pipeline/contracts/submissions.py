@@ -34,7 +34,7 @@ from node.core.store.journal_rows import build_rows
 from node.core.store.set_aside import WorkItem, WorkKind, set_aside
 from node.pipeline.clients.trust_bank import strip_owner_suffix
 from node.pipeline.contracts.agreed_records import build_records, without_records
-from node.pipeline.contracts.copies import find_released_copies, is_change_request
+from node.pipeline.contracts.copies import find_released_copies, pair_with_changes
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, collect_judgements
 from node.pipeline.contracts.finality import FinalityTracker
@@ -42,11 +42,14 @@ from node.pipeline.contracts.matcher import DecryptedEntry, MatchedSubmission, S
 from node.pipeline.contracts.records import MatchStateCache, keys_between
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.history.withdrawal_copies import index_withdrawals
+from node.pipeline.outbound.copy_plan import CopiedChange
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.earlier_messages import WithheldCheck, nothing_withheld
 from node.pipeline.outbound.retryable import CopyRequest, queue_copies, queue_staff_copies
 
 log = structlog.get_logger(__name__)
+
+_Copies = tuple[list[tuple[Copied, CopiedChange | None]], WithheldCheck]
 
 
 class MatchingFailedError(Exception):
@@ -269,7 +272,7 @@ class SubmissionProcessor:
         decided: MatchedSubmission,
         *,
         late: bool,
-    ) -> tuple[list[Copied], WithheldCheck] | None:
+    ) -> _Copies | None:
         """Find the copies that an entry releases, from the state before it; None if nothing is new."""
         secret, decision = opened.secret, decided.decision
         is_news = not late or (
@@ -280,14 +283,16 @@ class SubmissionProcessor:
         if not self._deliveries.wants_copies(secret.broker, secret.investor):
             return [], nothing_withheld
         view = partial(self._records.get, connection)
-        return find_released_copies(connection, view, decision, decided.submission, opened.contract.name)
+        submission, contract = decided.submission, opened.contract.name
+        released, waited = find_released_copies(connection, view, decision, submission, contract)
+        return pair_with_changes(view, decision, submission, released, contract), waited
 
     def _keep_decided(
         self,
         connection: sqlite3.Connection,
         opened: DecryptedEntry,
         decided: MatchedSubmission,
-        copies: tuple[list[Copied], WithheldCheck] | None,
+        copies: _Copies | None,
         *,
         late: bool,
     ) -> None:
@@ -297,12 +302,12 @@ class SubmissionProcessor:
         _store_references(connection, position, submission, secret)
         if copies is not None:
             copied, waited = copies
-            for to, messages, source in copied:
+            for (to, messages, source), change in copied:
                 lei = secret.investor if to is Role.INVESTOR else secret.broker
                 if self._deliveries.serves(lei):
                     sender = secret.broker if to is Role.INVESTOR else secret.investor
                     index_withdrawals(connection, position, (sender, lei), messages)
-                    own = CopyRequest(lei, messages, source, position, is_change_request(decision))
+                    own = CopyRequest(lei, messages, source, position, bool(change and change.trade), change)
                     queue_copies(connection, self._deliveries, own, waited)
             queue_staff_copies(connection, self._deliveries, submission, position)
         self._results.record_decision(connection, opened, decided, late=late)

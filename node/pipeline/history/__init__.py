@@ -17,6 +17,7 @@ References:
     own_references          a party's own reference for a trade
     short_references        resolves short aliases of long references
     withdrawal_copies       the references of the cancellations with which copies of replacements begin
+    held_copies             the records of which copies a client holds
     generated_references    the references of confirmations that a node writes for a trust bank
 
 Trades:

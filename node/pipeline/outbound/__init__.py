@@ -7,7 +7,9 @@ retryable          replies and copies, with the data that a retry needs
 explanations       drops a result's diagnosis if wording it fails
 rejection_fields   restates a rejection in the fields of the client's own message
 earlier_messages   completes answers from earlier messages: differences, routing, a cancelled trade's funds
-emptied_blocks     ends the copy of a block whose funds were cancelled singly
+copy_plan          replaces or cancels the copies that an entry outdates
+client_holdings    looks up the copies that a client holds
+restated_blocks    builds one copy of a block from the funds that still stand
 requested_cancellations  finds the requests to cancel that no answer reports
 agreed_confirmations  plans a trust bank's confirmations of each agreed revision
 confirmation_copies   loads and encodes them

@@ -29,19 +29,20 @@ from node.pipeline.clients.staff import staff_name
 from node.pipeline.clients.trust_bank import with_own_references
 from node.pipeline.funds.custodians import find_holders
 from node.pipeline.history.by_reference import has_same_parties
+from node.pipeline.history.held_copies import CopyRecords
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.outbound.after_consent import readdress_to_replaced
 from node.pipeline.outbound.calculated_confirmations import build_calculated_confirmations
+from node.pipeline.outbound.client_holdings import ClientHoldings
+from node.pipeline.outbound.copy_plan import CopiedChange, CopyPlanner, plan_again
 from node.pipeline.outbound.earlier_messages import (
     WithheldCheck,
     add_ended_funds,
     build_cancellation_copies,
-    find_echo_fields,
     find_mismatched_confirmations,
     find_replaced_message,
     nothing_withheld,
 )
-from node.pipeline.outbound.emptied_blocks import end_emptied_block
 from node.pipeline.outbound.open_funds import add_open_funds, answers_funds_together
 from node.pipeline.outbound.pending_delivery import ANSWER, COPY, REFUSAL, PendingDelivery
 from node.pipeline.outbound.rejection_fields import locate_in_native_fields
@@ -373,22 +374,24 @@ class DeliveryRouter:
         source: str,
         waited: WithheldCheck = nothing_withheld,
         *,
-        requested_at: int | None = None,
+        position: int | None = None,
+        change: CopiedChange | None = None,
     ) -> None:
         """Queue copies of a counterparty's messages for the institution's clients that want them.
 
-        waited: the figures withheld from earlier copies. requested_at: the entry's position, if the messages
-        only request a change of an agreed trade.
+        waited: the figures withheld from earlier copies. position: of the entry; None only writes earlier
+        copies again. change: None if the messages release amounts that were withheld.
         """
-        sender = next(one.lei or "" for one in (messages[0].broker, messages[0].investor) if one.lei != lei)
+        like = (*messages, *(change.earlier if change else ()))[0]
+        sender = next(one.lei or "" for one in (like.broker, like.investor) if one.lei != lei)
         clients = self._by_institution.get(lei, ())
         unreported: Sequence[Message] = ()
-        if requested_at is not None:
+        if position is not None and change is not None and change.trade:
             # A request cancels nothing yet. But the firm must answer it, so it gets the copy of a
             # cancellation that no answer tells it of.
-            unreported = list_unreported(connection, clients, messages, requested_at)
+            unreported = list_unreported(connection, clients, messages, position)
 
-        for client in clients:
+        for client in (client for client in clients if client.settings.copies):
             scope = get_access_rights(client).copy_scope
             is_third_party = scope is not None
             # A third party that wants only agreed trades is served by `queue_third_party_copies`.
@@ -396,24 +399,21 @@ class DeliveryRouter:
                 continue
             # A backup holds copies back until the firm turns to this provider, but not a third party's.
             is_silent = not is_third_party and self._is_silent(connection, client, lei)
-            queue = partial(self._queue, connection, client, is_silent=is_silent)
-            copied, cancelling = messages, unreported
-            if requested_at is None:
-                copied = end_emptied_block(partial(self._recorded, connection), client, messages, sender)
-                # A message that withdraws funds cancels their copies, or the client would keep them booked.
-                cancelling = copied
-            # A third party has no request to answer, and must not unbook a trade that still stands.
-            if not (is_third_party and requested_at is not None):
-                for message in cancelling:
-                    about = (COPY, "", message.kind.value, source)
-                    for copy in build_cancellation_copies(connection, client, message, sender, waited):
-                        queue(copy.name, about, copy.write)
-            for message in client.select_for_copy(copied):
-                name = f"{digest(message)[:32]}-copy"
-                about = (COPY, "", message.kind.value, source)
-                echo = find_echo_fields(connection, client.name, lei, message)
-                earlier = find_replaced_message(connection, message, sender)
-                queue(name, about, partial(client.copy, message, echo, earlier))
+            records = CopyRecords(connection, client.name, sender, lei)
+            if position is None:
+                planned = plan_again(client, records, messages)
+            else:
+                view = partial(self._recorded, connection)
+                planner = CopyPlanner(ClientHoldings(client, records, view, position, like, waited))
+                planned = (
+                    planner.plan_entry(messages, change, unreported)
+                    if change
+                    else planner.plan_release(messages)
+                )
+            for name, kind, write in planned:
+                self._queue(
+                    connection, client, name, (COPY, "", kind.value, source), write, is_silent=is_silent
+                )
 
     def queue_copies_of_staff(
         self, connection: sqlite3.Connection, submission: Submission, position: int

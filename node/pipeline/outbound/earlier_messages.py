@@ -150,7 +150,7 @@ def build_cancellation_copies(
                 if gone or not every:
                     copies.setdefault(
                         client.settings.copies[earlier.kind],
-                        _build_cancellation_copy(client, earlier, message, gone),
+                        build_cancellation_copy(client, earlier, message, gone),
                     )
         yield from copies.values()
         return
@@ -159,7 +159,7 @@ def build_cancellation_copies(
         kept = match_replaced_allocations(list_parts(message), list_parts(before))
         gone = [number for number in _copied_fund_numbers(before, waited) if number not in kept]
         if gone:
-            yield _build_cancellation_copy(client, before, message, gone)
+            yield build_cancellation_copy(client, before, message, gone)
 
 
 def _copied_fund_numbers(message: Message, waited: WithheldCheck) -> list[int]:
@@ -168,9 +168,10 @@ def _copied_fund_numbers(message: Message, waited: WithheldCheck) -> list[int]:
     return [number for number, a in enumerate(accounts) if not waits("{scheme}:{code}".format(**a))]
 
 
-def _build_cancellation_copy(
+def build_cancellation_copy(
     client: Client, earlier: Message, by: Message, gone: list[int]
 ) -> CancellationCopy:
+    """Build the copy that cancels some funds of `earlier`. gone: their indexes, from 0."""
     name = f"{digest(by)[:32]}-{earlier.kind.value}-end"
     return CancellationCopy(name, partial(client.copy_of_cancellation, earlier, by, gone))
 

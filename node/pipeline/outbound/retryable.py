@@ -14,6 +14,7 @@ from canonical.submission import SUBMISSION, Submission
 from node.core.store import outcome_table
 from node.core.store.set_aside import WorkItem, WorkKind, list_failed_for, remove
 from node.pipeline.clients.client import Client
+from node.pipeline.outbound.copy_plan import CopiedChange
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.earlier_messages import WithheldCheck, nothing_withheld
 
@@ -30,7 +31,7 @@ class CopyRequest(NamedTuple):
     """Counterparty messages to be copied to one institution.
 
     source: the digest of their raw message. position: of the entry that lets the institution see them. asks:
-    they only request a change of an agreed trade.
+    they only request a change of an agreed trade. change: see DeliveryRouter.queue_copies.
     """
 
     institution: str
@@ -38,6 +39,7 @@ class CopyRequest(NamedTuple):
     source: str
     position: int
     asks: bool = False
+    change: CopiedChange | None = CopiedChange()
 
 
 _COPIES: TypeAdapter[CopyRequest] = TypeAdapter(CopyRequest, config={"defer_build": True})
@@ -98,9 +100,11 @@ def _attempt_copies(
     lei = copies.institution
     queue = partial(deliveries.queue_copies, connection, lei, copies.messages, copies.source, waited)
     item = partial(_copies_item, connection, copies)
-    deliveries.attempt(
-        connection, item, partial(queue, requested_at=copies.position if copies.asks else None)
-    )
+    change = copies.change
+    # A request that an earlier release has set aside does not name its trade.
+    if copies.asks and change is not None and not change.trade:
+        change = change._replace(trade=outcome_table.trade_at(connection, copies.position))
+    deliveries.attempt(connection, item, partial(queue, position=copies.position, change=change))
 
 
 def queue_staff_copies(

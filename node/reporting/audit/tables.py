@@ -14,6 +14,7 @@ from node.core.store.archived_keys import ANNOUNCED_SQL, DAY_KEY_SQL
 from node.core.store.compression import select_plain
 from node.core.store.lifetimes import SETTINGS, TABLES, Audit
 from node.core.store.statements import declare
+from node.pipeline.history.held_copies import HELD_COPY
 from node.pipeline.history.withdrawal_copies import WITHDRAWAL_COPY
 
 
@@ -136,7 +137,8 @@ COMPARISONS = (
         "reference",
         "a reference in the submission",
         "references",
-        where=f"kind <> '{WITHDRAWAL_COPY}'",  # only a node that sends copies makes these up
+        # Only a node that sends copies has these rows.
+        where=f"kind <> '{WITHDRAWAL_COPY}' AND kind NOT GLOB '{HELD_COPY}*'",
         within=_BELOW,
         excuse=_lacks_only_alias,
     ),

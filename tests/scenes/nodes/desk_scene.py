@@ -84,11 +84,16 @@ def write(firm: str, kind: str, reference: str, **changes) -> bytes:
 
 @asynccontextmanager
 async def open_desks(
-    folder: Path, *, has_ssis: bool = True, contract: str = NEWEST, **custodian
+    folder: Path,
+    *,
+    has_ssis: bool = True,
+    contract: str = NEWEST,
+    own_figures_first: bool = False,
+    **custodian,
 ) -> AsyncIterator[Desks]:
     """Run the node. custodian: further settings of the manager's."""
     scene = in_folder(folder, MemoryLedger(), {}, SERVED, has_ssis=has_ssis)
-    node, rules = scene.sp1, {"agreeing": {"own_figures_first": False}}
+    node, rules = scene.sp1, {"agreeing": {"own_figures_first": own_figures_first}}
     node.network = founded(
         SERVED, contract, also=tuple(BLOCK.funds), plan={"replicas": 1, "calendars": [HOLIDAYS]}, **rules
     )

@@ -20,6 +20,7 @@ Parties and blocks:
 Affirmations and consents:
     part_answers            reads the answer to one fund's copy of a change request as the answer to it
     withdrawal_answers      reads the answer to the cancellation with which the copy of a replacement begins
+    restated_answers        reads a reply to a restated block as one to the messages whose funds it shows
     affirmable              resolves the lines that a trust bank affirms; rejects a consent that leaves none
     consent                 combines fund-by-fund consent to a change
     agreed_block            restates the block along with a consent

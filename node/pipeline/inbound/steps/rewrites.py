@@ -48,6 +48,7 @@ from node.pipeline.inbound.steps.link_changes import apply_table_rows
 from node.pipeline.inbound.steps.part_answers import answer_whole_request
 from node.pipeline.inbound.steps.repeated_amendments import check_repeated_amendment
 from node.pipeline.inbound.steps.repeated_confirmation import check_repeated_date
+from node.pipeline.inbound.steps.restated_answers import answer_restated_block
 from node.pipeline.inbound.steps.reuploads import (
     cite_generated_version,
     cite_standing_version,
@@ -180,6 +181,7 @@ def _apply_ssis(sent: RewriteContext, submission: Submission) -> RewriteResult:
 REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
     (lambda sent, submission: with_cited_relationship(sent.connection, submission, sent.parser.directory),),
     (_with_store(expand_aliases),),
+    (lambda sent, submission: answer_restated_block(sent.connection, sent.client, sent.ready, submission),),
     (
         lambda sent, submission: answer_withdrawal(
             sent.connection, sent.client.institution.role, sent.ready, submission

@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from desk_messages import CANCEL, REPLACE, write_acceptance
+from desk_messages import CANCEL, REPLACE, _frame_fix, write_acceptance
 from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from simulated_desks import DESK_CLIENTS
@@ -35,14 +35,18 @@ class Counterparties:
         """Send the asset manager's messages, and answer all deliveries after each."""
         for message in messages:
             await self.desks.send(INVESTOR, "setr" if message.startswith(b"<") else "MT514", message)
-            while self._read < len(self.desks.node.link.sent):
-                delivery = self.desks.node.link.sent[self._read]
-                self._read += 1
-                text = delivery.raw.decode().replace("\x01", "|")
-                if delivery.client in self._instructions:
-                    await self._answer_instruction(delivery.client, text)
-                elif "|35=J|" in text:
-                    await self._answer_allocation(text)
+            await self.answer()
+
+    async def answer(self) -> None:
+        """Answer all new deliveries."""
+        while self._read < len(self.desks.node.link.sent):
+            delivery = self.desks.node.link.sent[self._read]
+            self._read += 1
+            text = delivery.raw.decode().replace("\x01", "|")
+            if delivery.client in self._instructions:
+                await self._answer_instruction(delivery.client, text)
+            elif "|35=J|" in text:
+                await self._answer_allocation(text)
 
     def list_instructed(self) -> list[list[tuple[int, int]]]:
         """List the quantity and amount of each custodian's live instructions."""
@@ -85,9 +89,11 @@ class Counterparties:
         await self.desks.scene.settled()
 
 
-def allocate(name: str, funds: dict[str, int], kind: str = "MT514", replaces: str = "") -> list[bytes]:
+def allocate(
+    name: str, funds: dict[str, int], kind: str = "MT514", replaces: str = "", price: int = BLOCK.price
+) -> list[bytes]:
     """Write a numbered set with amounts. The funds' references are name-1, name-2."""
-    block, messages = replace(BLOCK, funds=funds), []
+    block, messages = replace(BLOCK, funds=funds, price=price), []
     if kind == "setr":
         return [write(INVESTOR, kind, name, block=block)]
     for number, fund in enumerate(funds, 1):
@@ -98,10 +104,19 @@ def allocate(name: str, funds: dict[str, int], kind: str = "MT514", replaces: st
     return messages
 
 
-def cancel(name: str, kind: str = "MT514") -> list[bytes]:
+def cancel(name: str, kind: str = "MT514", funds: dict[str, int] = OLD) -> list[bytes]:
+    block = replace(BLOCK, funds=funds)
     return [
-        write(INVESTOR, kind, f"X{name}-{number}", fund=fund, action=CANCEL, earlier=f"{name}-{number}")
-        for number, fund in enumerate(OLD, 1)
+        write(
+            INVESTOR,
+            kind,
+            f"X{name}-{number}",
+            block=block,
+            fund=fund,
+            action=CANCEL,
+            earlier=f"{name}-{number}",
+        )
+        for number, fund in enumerate(funds, 1)
     ]
 
 
@@ -159,7 +174,7 @@ async def test_an_open_block_is_cancelled_with_its_last_fund(tmp_path: Path):
         others.rate = None
         first, last = cancel("A")
         await others.follow(*allocate("A", OLD), first)
-        assert others.booked == {"A-1": OLD}
+        assert list(others.booked.values()) == [{"D2": 600}]
         await others.follow(last)
         assert others.booked == {}
 
@@ -178,8 +193,8 @@ async def test_one_rebooked_fund_does_not_unbook_the_other(tmp_path: Path):
         others = Counterparties(desks, accepts=False)
         await others.follow(*allocate("A", OLD))
         await others.follow(cancel("A")[1], *allocate("B", {"D2": 1600}))
-        assert [funds["D1"] for funds in others.booked.values() if "D1" in funds] == [4000]
-        assert others.list_instructed() == [OLD_INSTRUCTIONS] * 2
+        assert others.booked == {"B-1": {"D1": 4000, "D2": 1600}}
+        assert others.list_instructed() == [[(1600, 2_402_640), (4000, 6_006_600)]] * 2
 
 
 async def test_funds_that_are_rebooked_in_turn_end_the_agreed_block(tmp_path: Path):
@@ -189,7 +204,7 @@ async def test_funds_that_are_rebooked_in_turn_end_the_agreed_block(tmp_path: Pa
         others.rate = None
         for cancellation, new in zip(cancel("A"), allocate("B", NEW), strict=True):
             await others.follow(cancellation, re.sub(rb":99B:.*\n", b"", new))
-        assert others.booked == {"B-1": {"D1": 3000}, "B-2": {"D2": 1600}}
+        assert others.booked == {"B-2": NEW}
 
 
 def set_copies(monkeypatch: pytest.MonkeyPatch, name: str, **copies: str) -> None:
@@ -220,3 +235,161 @@ async def test_a_client_that_gets_cancellations_keeps_that_of_the_last_fund(tmp_
         unnumbered = re.sub(rb":99B:.*\n", b"", allocate("B", NEW, replaces="A")[1])
         await others.follow(*allocate("A", OLD), cancel("A")[0], unnumbered)
         assert re.findall(r"<TxId>([^<]+)", read_deliveries(desks, "broker-desk-iso")) == ["XA-1", "B-2"]
+
+
+FOUR = {"D1": 1000, "D2": 2000, "F1": 1200, "F2": 400}
+MOVED = {"F1": 200, "F2": 1400}
+
+
+def expect_instructions(funds: dict[str, int]) -> list[list[tuple[int, int]]]:
+    """Each hundred shares cost 150,000 yen, 150 of commission and 15 of tax."""
+    return [sorted((size, size // 100 * 150_165) for size in funds.values())] * 2
+
+
+def without_numbers(messages: list[bytes]) -> list[bytes]:
+    return [re.sub(rb":99B:.*\n", b"", message) for message in messages]
+
+
+def read_mt_book(desks: Desks, client: str) -> list[tuple[str, int]]:
+    """Book a client's MT514s and MT515s. Citing a message that it does not hold is an error."""
+    booked = {}
+    for text in re.findall(r"\{2:I51[45].*?-\}", read_deliveries(desks, client), re.DOTALL):
+        if earlier := re.search(r"PREV//([^\r]+)", text):
+            del booked[earlier[1]]
+        if ":23G:CANC" not in text:
+            fund, size = re.search(r"SAFE//([DF]\d)", text)[1], re.search(r"UNIT/(\d+)", text)[1]
+            booked[re.search(r"SEME//([^\r]+)", text)[1]] = fund, int(size)
+    return sorted(booked.values())
+
+
+@pytest.mark.parametrize(
+    ("first_rate", "changes"),
+    [
+        pytest.param(10, cancel("A", funds=FOUR)[2:] + allocate("B", MOVED), id="agreed"),
+        pytest.param(12, cancel("A", funds=FOUR)[2:] + allocate("B", MOVED), id="mismatched"),
+        pytest.param(
+            10, cancel("A", funds=FOUR)[2:] + without_numbers(allocate("B", MOVED)), id="unnumbered"
+        ),
+        pytest.param(10, without_numbers(allocate("B", FOUR | MOVED, replaces="A")[2:]), id="replaced"),
+    ],
+)
+async def test_two_of_four_funds_are_rebooked(tmp_path: Path, monkeypatch, first_rate, changes):
+    set_copies(monkeypatch, "broker-desk-fix", allocation_instruction="J", investor_calculation="J")
+    set_copies(monkeypatch, "broker-desk-mt", allocation_instruction="MT514")
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = first_rate
+        await desks.state(BROKER, "8", "E1")
+        await others.follow(*allocate("A", FOUR))
+        others.rate = 10
+        await others.follow(*changes)
+        assert list(others.booked.values()) == [FOUR | MOVED]
+        assert read_mt_book(desks, "broker-desk-mt") == sorted((FOUR | MOVED).items())
+        assert desks.node.rows("SELECT * FROM refused") == []
+        assert others.list_instructed() == expect_instructions(FOUR | MOVED)
+        assert read_mt_book(desks, "manager-desk-mt") == sorted((FOUR | MOVED).items())
+        assert (desks.statuses(), desks.queue(BROKER), desks.queue(INVESTOR)) == (["MAGR"], (), ())
+
+
+async def test_rebooked_funds_with_another_commission_stop(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        await others.follow(*allocate("A", FOUR))
+        others.rate = 12
+        await others.follow(*cancel("A", funds=FOUR)[2:], *allocate("B", MOVED))
+        assert (desks.statuses(), others.list_instructed()) == (["CREQ"], expect_instructions(FOUR))
+        assert desks.queue(BROKER)
+
+
+@pytest.mark.parametrize("new", [{"D1": 4600}, {"F1": 4000, "F2": 600}], ids=["dropped", "other-funds"])
+async def test_an_agreed_block_leaves_its_funds(tmp_path: Path, monkeypatch, new):
+    set_copies(monkeypatch, "broker-desk-mt", allocation_instruction="MT514")
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        await others.follow(*allocate("A", OLD), *cancel("A"), *allocate("B", new))
+        assert others.booked == {"B-1": new}
+        assert read_mt_book(desks, "broker-desk-mt") == sorted(new.items())
+        assert others.list_instructed() == expect_instructions(new)
+
+
+async def test_an_agreed_fund_leaves_the_copies_with_the_consent(tmp_path: Path, monkeypatch):
+    set_copies(monkeypatch, "broker-desk-mt", allocation_instruction="MT514")
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        await others.follow(*allocate("A", OLD), cancel("A")[1])
+        assert (others.booked, read_mt_book(desks, "broker-desk-mt")) == ({"A-1": OLD}, sorted(OLD.items()))
+        await desks.state(BROKER, "AK", "Y1", fund="D2", action=CANCEL, earlier="CA-1D2", allocation="A-1")
+        del others.booked["A-1"]["D2"]
+        await others.answer()
+        assert "A-1" not in others.booked
+        assert list(others.booked.values()) == [{"D1": 4000}]
+        assert read_mt_book(desks, "broker-desk-mt") == [("D1", 4000)]
+        assert (desks.statuses(), others.list_instructed()) == (["MAGR"], expect_instructions({"D1": 4000}))
+
+
+async def test_a_broker_that_rejects_a_rebooking_keeps_its_copy(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        await Counterparties(desks).follow(*allocate("A", OLD))
+        await desks.send(INVESTOR, "MT514", cancel("A")[1])
+        await desks.send(INVESTOR, "MT514", *allocate("B", {"D2": 1600}))
+        await desks.send(BROKER, "P", _frame_fix("P", "70=B-1|75=20261120|60=20261120-00:00:00|87=1|88=1"))
+        received = await desks.send(INVESTOR, "MT514", *allocate("C", {"D2": 800}))
+        assert re.findall(r"\|(?:72|80)=([^|]+)", received["broker-desk-fix"]) == ["A-1", "4000", "800"]
+
+
+async def test_a_fund_at_another_price_gets_a_copy_of_its_own(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=False)
+        await others.follow(*allocate("A", OLD))
+        others.rate = None
+        [repriced] = allocate("B", {"D2": 600}, price=1600)
+        await others.follow(cancel("A")[1], repriced)
+        assert list(others.booked.values()) == [{"D1": 4000}, {"D2": 600}]
+        assert others.list_instructed() == [OLD_INSTRUCTIONS] * 2
+
+
+async def test_released_amounts_end_with_their_fund_and_the_others_stay_withheld(tmp_path: Path, monkeypatch):
+    set_copies(monkeypatch, "broker-desk-fix", allocation_instruction="J", investor_calculation="J")
+    async with open_desks(tmp_path, own_figures_first=True) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        await others.follow(*allocate("A", OLD))
+        await desks.state(BROKER, "AK", "C1", fund="D1", allocation="A-1")
+        await others.answer()
+        assert others.booked == {"A-1": OLD, "A-1/1": {"D1": 4000}}
+        await others.follow(cancel("A")[0])
+        assert list(others.booked.values()) == [{"D2": 600}]
+        assert "900990" not in read_deliveries(desks, "broker-desk-fix")
+        assert desks.node.rows("SELECT * FROM refused") == []
+
+
+async def test_a_report_that_drops_an_agreed_fund_cancels_its_confirmation(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        await desks.send(INVESTOR, "MT514", *allocate("A", OLD))
+        await desks.state(BROKER, "AS", "R1")
+        assert desks.statuses() == ["MAGR"]
+        await desks.state(
+            BROKER, "AS", "R2", action=REPLACE, earlier="R1", block=replace(BLOCK, funds={"D1": 4600})
+        )
+        assert read_mt_book(desks, "manager-desk-mt") == [("D1", 4600)]
+
+
+async def test_accepting_a_restated_block_accepts_its_kept_funds(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=False)
+        others.rate = None
+        await others.follow(*allocate("A", OLD))
+        await desks.send(BROKER, "P", _frame_fix("P", "70=A-1|75=20261120|60=20261120-00:00:00|87=1|88=1"))
+        others.rate, others.accepts, new = 10, True, {"D1": 4000, "F1": 600}
+        await others.follow(*without_numbers(allocate("B", new, replaces="A")[1:]))
+        assert others.booked == {"B-2": new}
+        assert others.list_instructed() == expect_instructions(new)
+
+
+async def test_a_setr_029_for_one_fund_cites_that_funds_copy(tmp_path: Path, monkeypatch):
+    set_copies(monkeypatch, "manager-desk-iso", confirmation="setr.027", cancellation="setr.029")
+    async with open_desks(tmp_path) as desks:
+        await desks.state(BROKER, "setr", "R")
+        for fund, copy in (("R-2", "R/2"), ("R-1", "R")):  # the last fund ends the block too
+            received = await desks.state(BROKER, "setr", f"X{fund}", action=CANCEL, earlier=fund)
+            assert re.findall(r"<ExctgPtyTxId>([^<]+)", received["manager-desk-iso"]) == [copy]

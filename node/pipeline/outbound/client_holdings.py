@@ -1,0 +1,221 @@
+"""Look up the copies that a client holds before an entry, and the counterparty's messages that they show.
+
+A message without a record (history.held_copies) is held as its author sent it.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import Final
+
+from canonical.contracts.facade import (
+    Half,
+    MessageRecord,
+    OfAccount,
+    Stating,
+    account_key,
+    half_key,
+    message_of,
+)
+from canonical.contracts.state import View
+from canonical.hearing import waits
+from canonical.message import Kind, Message, Role
+from canonical.result import Result
+from canonical.settlement.annotations import list_parts
+from node.core.store import decrypted_table
+from node.pipeline.clients.client import Client
+from node.pipeline.history.by_reference import has_same_parties, pair_key
+from node.pipeline.history.held_copies import CopyRecords, HeldCopy
+from node.pipeline.history.trade_results import iter_results
+from node.pipeline.outbound.earlier_messages import (
+    WithheldCheck,
+)
+
+NO_FUND: Final = ""  # the account key of a notice
+
+
+class Packaging(Enum):
+    """How a client's format packages the funds of a block."""
+
+    EACH_FUND = auto()  # each fund's copy can be replaced or cancelled, as an MT515 or FIX AK
+    BLOCK = auto()  # one copy has all funds, and is replaced or cancelled whole, as a FIX J
+    REPLACE_ONLY = auto()  # the mapping cannot cancel; the client may get the cancellations themselves
+
+
+@dataclass
+class Holding:
+    """A copy while an entry is planned. withdrawn: what outdates each fund, by reference and account key."""
+
+    copy: HeldCopy
+    packaging: Packaging
+    withdrawn: dict[tuple[str, str], Message] = field(default_factory=dict)
+    is_changed: bool = False
+
+    @property
+    def outdated(self) -> set[str]:
+        """The accounts of the withdrawn funds."""
+        return {account for _, account in self.withdrawn}
+
+    def select_kept(self, ended: set[str]) -> dict[str, tuple[str, ...]]:
+        """Return the funds that remain once some of the outdated accounts are ended."""
+        gone = {line for line in self.withdrawn if line[1] in ended}
+        kept = {
+            reference: tuple(account for account in accounts if (reference, account) not in gone)
+            for reference, accounts in self.copy.funds.items()
+        }
+        return {reference: accounts for reference, accounts in kept.items() if accounts}
+
+    def advance(self, name: str, ended: set[str], added: Stating | None = None) -> None:
+        """Note that the client is sent the version `name`."""
+        funds = self.select_kept(ended) | ({added.reference: list_accounts(added)} if added else {})
+        self.copy = self.copy.model_copy(update={"name": name, "funds": funds})
+        self.withdrawn = {line: cause for line, cause in self.withdrawn.items() if line[1] not in ended}
+        self.is_changed = True
+
+
+@dataclass
+class ClientHoldings:
+    """One client's copies before the entry at `position`. view: the state after it.
+
+    like: any message of the two firms. waited: the figures withheld from earlier copies. found: the copies
+    looked up so far, by mapping and first reference.
+    """
+
+    client: Client
+    records: CopyRecords
+    view: View
+    position: int
+    like: Message
+    waited: WithheldCheck
+    found: dict[tuple[str, str], Holding] = field(default_factory=dict)
+    _messages: dict[str, list[Stating]] = field(default_factory=dict)
+    _rejected: dict[str, set[str]] = field(default_factory=dict)
+
+    def iter_holdings(self, reference: str) -> Iterator[Holding]:
+        """Yield the present version of each copy that has shown a message's funds."""
+        forms = self.load_messages(reference)
+        for form in self.client.select_for_copy(forms):
+            mapping = self.client.settings.copies[form.kind]
+            versions = [copy for copy in self._iter_standing(reference) if copy.mapping == mapping]
+            main = next((copy for copy in versions if not copy.released_from), None) or self.describe(form)
+            # Later versions are recorded under the copy's first reference.
+            if main.origin != reference and (mapping, main.origin) not in self.found:
+                later = (copy for copy in self._iter_standing(main.origin) if not copy.released_from)
+                main = next((copy for copy in later if copy.mapping == mapping), main)
+            released = {copy.origin: copy for copy in reversed(versions) if copy.released_from}
+            for copy in (*released.values(), main):
+                yield self.found.setdefault((mapping, copy.origin), Holding(copy, self.classify(form)))
+
+    def _iter_standing(self, reference: str) -> Iterator[HeldCopy]:
+        """Yield the earlier records. A client that rejects a request keeps the version before it."""
+        for position, copy in self.records.iter_versions(reference):
+            if position < self.position and not (copy.trade and self._was_rejected(copy.trade, position)):
+                yield copy
+
+    def _was_rejected(self, trade: str, position: int) -> bool:
+        """Return whether the client's firm has rejected the request at a ledger position."""
+        connection = self.records.connection
+        sources = {row.source for row in decrypted_table.rows_at(connection, position)}
+        if trade not in self._rejected:
+            texts = iter_results(connection, trade, unreleased=True)
+            results = (Result.model_validate_json(text) for text in texts if '"refused":true' in text)
+            self._rejected[trade] = {source.raw for result in results for source in result.block.sources[:1]}
+        return not sources.isdisjoint(self._rejected[trade])
+
+    def describe(self, message: Message) -> HeldCopy:
+        """Describe the copy of a message as its author sent it."""
+        name, mapping = message.reference, self.client.settings.copies[message.kind]
+        funds = {name: list_accounts(message)}
+        return HeldCopy(client=self.client.name, mapping=mapping, origin=name, name=name, funds=funds)
+
+    def classify(self, message: Message) -> Packaging:
+        """Say how the client's copies of a kind of message are packaged."""
+        if not self.client.can_copy_cancellation(message):
+            return Packaging.REPLACE_ONLY
+        return Packaging.EACH_FUND if self.client.copies_each_fund(message.kind) else Packaging.BLOCK
+
+    def list_alike(self, message: Message) -> list[Holding]:
+        """List the copies looked up so far that are written by the same mapping as a message."""
+        mapping = self.client.settings.copies[message.kind]
+        return [holding for holding in self.found.values() if holding.copy.mapping == mapping]
+
+    def lacks(self, message: Message) -> OfAccount:
+        """Return a predicate for a message's accounts whose copy was withheld, or has ended."""
+        is_withheld, ended = self.waited(message), self.collect_ended(message)
+        return lambda account: account in ended or is_withheld(account)
+
+    def collect_ended(self, message: Message) -> set[str]:
+        """Return the accounts of a message whose copy has ended."""
+        accounts, mapping = set(list_accounts(message)), self.client.settings.copies[message.kind]
+        for holding in self.iter_holdings(message.reference):
+            if holding.copy.mapping == mapping:
+                accounts.difference_update(holding.copy.funds.get(message.reference, ()))
+        return accounts
+
+    def load_pieces(
+        self, holding: Holding, funds: dict[str, tuple[str, ...]], kind: Kind | None = None
+    ) -> list[tuple[Stating, tuple[str, ...]]]:
+        """Load the messages of some funds, in the fullest kind that discloses nothing, or else in `kind`."""
+        by_kind = dict[Kind, list[tuple[Stating, tuple[str, ...]]]]()
+        for reference, accounts in funds.items():
+            for form in self.list_forms(reference, holding.copy.mapping):
+                if kind in (None, form.kind) and list_parts(form) and self.is_disclosed(form):
+                    by_kind.setdefault(form.kind, []).append((form, accounts))
+        return next((pieces for pieces in reversed(by_kind.values()) if len(pieces) == len(funds)), [])
+
+    def is_disclosed(self, message: Stating) -> bool:
+        """Return whether the client may see all of a message. A retry knows only the present state."""
+        return not any(map(self.waited(message), list_accounts(message))) and not waits(self.view, message)
+
+    def list_forms(self, reference: str, mapping: str) -> list[Stating]:
+        """List the messages under a reference that one mapping writes, as an allocation and its figures."""
+        copies = self.client.settings.copies
+        return [form for form in self.load_messages(reference) if copies.get(form.kind) == mapping]
+
+    def load_messages(self, reference: str) -> list[Stating]:
+        """Load the counterparty's accepted statements with a reference."""
+        if reference not in self._messages:
+            self._messages[reference] = [
+                *{form.kind: form for form in self._iter_accepted(reference)}.values()
+            ]
+        return self._messages[reference]
+
+    def _iter_accepted(self, reference: str) -> Iterator[Stating]:
+        connection, author = self.records.connection, self.records.author
+        for submission in decrypted_table.submissions_with(connection, reference, author):
+            for message in submission.messages:
+                if isinstance(message, Stating) and message.reference == reference:
+                    record = self.find_record(message) if has_same_parties(message, self.like) else None
+                    # The ledger also has the messages that were rejected for reusing the reference.
+                    if record is not None and record.source.raw == submission.source:
+                        yield message
+
+    def has_live_funds(self, reference: str) -> bool:
+        """Return whether a message still has a fund in force, or in a pending request."""
+        records = (self.find_record(form) for form in self.load_messages(reference) if list_parts(form))
+        return any(record is not None and record.live for record in records)
+
+    def is_pending(self, message: Message) -> bool:
+        """Return whether a message is a request that awaits consent."""
+        record = self.find_record(message)
+        return record is not None and record.asks
+
+    def find_oldest_message(self, new: Stating) -> str:
+        """Return the reference of the first other message with funds on the side that a message joins."""
+        record = self.find_record(new)
+        side = self.view(half_key(record.half)) if record else None
+        if isinstance(side, Half) and side.role is not new.author:
+            side = self.view(half_key(side.other)) if side.other else None
+        statements = side.statements if isinstance(side, Half) else ()
+        references = (statement.source.reference for statement in statements if statement.funds)
+        return next((reference for reference in references if reference != new.reference), "")
+
+    def find_record(self, message: Message) -> MessageRecord | None:
+        """Return the matching's record of a message of the counterparty."""
+        role = Role.BROKER if self.records.author == message.broker.lei else Role.INVESTOR
+        return message_of(self.view, pair_key(message), role, message.kind, message.reference)
+
+
+def list_accounts(message: Message) -> tuple[str, ...]:
+    """List a message's account keys. A notice has none, and counts as one line."""
+    return tuple(dict.fromkeys(account_key(part.account) for part in list_parts(message))) or (NO_FUND,)

@@ -1,0 +1,378 @@
+"""Plan the copies of one entry, so that a client holds the counterparty's live funds, and each only once.
+
+The two firms may package a block differently: one message for each fund, or one for all. So the plan does not
+translate message by message. It looks up the copies that the client holds (history.held_copies), and marks
+the funds that are withdrawn. New figures replace such a copy, and whatever is still outdated then is ended.
+
+A request to cancel ends nothing by itself. Its funds are withdrawn with the rebooking, or with the consent.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from canonical.amounts import total
+from canonical.capacities import narrow_to_fund
+from canonical.contracts.facade import (
+    Stating,
+    account_key,
+)
+from canonical.encoding import digest
+from canonical.hearing import WithMoney
+from canonical.message import Cancellation, Kind, Message, part_reference, whole_reference
+from canonical.settlement.annotations import list_parts
+from node.pipeline.clients.client import Client
+from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, HeldCopy, generate_name
+from node.pipeline.history.withdrawal_copies import index_withdrawals
+from node.pipeline.outbound.client_holdings import NO_FUND, ClientHoldings, Holding, Packaging, list_accounts
+from node.pipeline.outbound.earlier_messages import (
+    CancellationCopy,
+    build_cancellation_copies,
+    build_cancellation_copy,
+    find_echo_fields,
+    find_replaced_message,
+)
+from node.pipeline.outbound.restated_blocks import can_join, restate_block
+
+
+class CopiedChange(NamedTuple):
+    """What an entry does to the change that the author of its copies has requested.
+
+    trade: set while the change is only a request. earlier: the messages of the earlier requests that the
+    entry continues, or puts into effect. is_paired: the recipient has sent figures of its own.
+    """
+
+    trade: str = ""
+    earlier: tuple[Message, ...] = ()
+    is_paired: bool = True
+
+
+class PlannedCopy(NamedTuple):
+    """A copy to queue. name: unique per client. kind: of the message that causes it. write: encodes it."""
+
+    name: str
+    kind: Kind
+    write: Callable[[], list[bytes]]
+
+
+class CopyPlanner:
+    """Plans one entry's copies for one client."""
+
+    def __init__(self, held: ClientHoldings) -> None:
+        self.held, self.client, self.records = held, held.client, held.records
+        self._planned: list[PlannedCopy] = []
+        self._dropped: set[tuple[str | None, str]] = set()
+
+    def plan_entry(
+        self, messages: Sequence[Message], change: CopiedChange, unreported: Sequence[Message]
+    ) -> list[PlannedCopy]:
+        """Plan and record the copies. unreported: requests to cancel that the firm learns of in no answer."""
+        # A third party has no request to answer, and must not unbook a trade that still stands.
+        may_end = not (change.trade and self.client.settings.drop_copy)
+        stated = [message for message in messages if isinstance(message, Stating)]
+        self._apply_earlier(change)
+        for message in messages:
+            if isinstance(message, Cancellation):
+                # Withdrawing a pending request needs no consent, even if other requests remain.
+                is_due = not (change.trade and self.held.is_pending(message)) or (
+                    may_end and message in unreported
+                )
+                self._cancel(message, is_due=is_due, is_rebooked=bool(stated))
+            elif message.replaces and may_end:
+                self._end_dropped(message)
+
+        is_complete = not change.trade or self._is_rebooked(messages, change)
+        selected = self.client.select_for_copy(messages)
+        copies = [
+            self._plan_message(message, change, may_end=may_end, is_complete=is_complete)
+            for message in selected
+        ]
+        outdated = [holding for holding in self.held.found.values() if holding.withdrawn]
+        if may_end and is_complete:
+            for holding in outdated:
+                self._end(holding, holding.outdated, stated[-1] if stated else None)
+        for holding in self.held.found.values():
+            if holding.is_changed:
+                self.records.add(self.held.position, holding.copy.model_copy(update={"trade": change.trade}))
+        return [*self._planned, *copies]
+
+    def plan_release(self, messages: Sequence[Message]) -> list[PlannedCopy]:
+        """Plan the copies of amounts that were withheld, and record those that stand beside their block's."""
+        for message in self.client.select_for_copy(messages):
+            if isinstance(message, WithMoney) and self.held.classify(message) is Packaging.BLOCK:
+                self._planned += (
+                    plan_copy(self.client, self.records, part) for part in self._release(message)
+                )
+            else:
+                self._planned.append(plan_copy(self.client, self.records, message))
+        return self._planned
+
+    def _release(self, figures: WithMoney) -> Iterator[WithMoney]:
+        """Yield the copies of released amounts for a client that gets whole blocks."""
+        whole, mapping = figures.reference, self.client.settings.copies[figures.kind]
+        if self.held.find_record(figures) is None:
+            whole, parts = whole_reference(whole)[0], [figures]
+        elif any(len(copy.funds) > 1 for _, copy in self.records.iter_versions(whole)):
+            # The client knows this reference as that of a copy with further funds.
+            parts = [
+                narrow_to_fund(figures, fund, f"{whole}/{number}")
+                for number, fund in enumerate(figures.funds, 1)
+            ]
+        else:
+            yield figures
+            return
+        # The message without amounts has replaced the earlier copy already.
+        is_beside = len(self.held.list_forms(whole, mapping)) > 1
+        for part in parts:
+            update = {"funds": {whole: list_accounts(part)}, "released_from": whole}
+            self.records.add(self.held.position, self.held.describe(part).model_copy(update=update))
+            yield part.model_copy(update={"replaces": None}) if is_beside else part
+
+    def _apply_earlier(self, change: CopiedChange) -> None:
+        for message in change.earlier:
+            if isinstance(message, Cancellation):
+                self._withdraw(message, message.cancels, _get_account(message))
+            elif self.client.settings.drop_copy and not change.trade:
+                self._end_dropped(message)
+
+    def _cancel(self, message: Cancellation, *, is_due: bool, is_rebooked: bool) -> None:
+        """Apply a cancellation of this entry. is_rebooked: the entry has new figures too."""
+        account = _get_account(message)
+        # With its last fund, the whole message has ended, and so has a notice that came with it.
+        if account and not self.held.has_live_funds(message.cancels):
+            account = None
+        for holding in self._withdraw(message, message.cancels, account) if is_due or is_rebooked else ():
+            # One replacement of the block shows both the end of a fund and its new figures.
+            if is_rebooked and message.account and holding.packaging is not Packaging.EACH_FUND:
+                if Kind.CANCELLATION not in self.client.settings.copies:
+                    continue
+            if is_due:
+                self._end(holding, holding.outdated, message)
+
+    def _withdraw(self, cause: Message, reference: str, account: str | None) -> list[Holding]:
+        """Mark a message's funds, or one of them, as outdated. Return the copies that show them."""
+        holdings = list(self.held.iter_holdings(reference))
+        for holding in holdings:
+            for held in holding.copy.funds.get(reference, ()):
+                if account in (None, held):
+                    holding.withdrawn.setdefault((reference, held), cause)
+        return [holding for holding in holdings if holding.withdrawn]
+
+    def _end_dropped(self, replacement: Message) -> None:
+        """Cancel the copies of the funds that a replacement leaves out."""
+        connection, author = self.records.connection, self.records.author
+        mapping = self.client.settings.copies.get(replacement.kind)
+        # An allocation and its figures may share their copies, which end only once.
+        if (mapping, replacement.reference) not in self._dropped:
+            for copy in build_cancellation_copies(
+                connection, self.client, replacement, author, self.held.lacks
+            ):
+                self._add(copy, replacement)
+                self._dropped.add((mapping, replacement.reference))
+
+    def _plan_message(
+        self, message: Message, change: CopiedChange, *, may_end: bool, is_complete: bool
+    ) -> PlannedCopy:
+        if isinstance(message, Cancellation):
+            return plan_copy(self.client, self.records, self._cite_fund(message))
+        if not isinstance(message, Stating):
+            return plan_copy(self.client, self.records, message)
+        packaging = self.held.classify(message)
+        if packaging is Packaging.BLOCK:
+            copied = self._replace_block(message, is_request=bool(change.trade), is_complete=is_complete)
+            planned = plan_copy(self.client, self.records, copied)
+        else:
+            # A firm that has only affirmed was sent the cancellation itself, and holds nothing to replace.
+            is_ended = packaging is Packaging.REPLACE_ONLY and not change.is_paired
+            holding = None if message.replaces or is_ended else self._find_outdated(message)
+            copied = message.model_copy(update={"replaces": holding.copy.name}) if holding else message
+            planned = plan_copy(self.client, self.records, copied, self.held.collect_ended)
+            if holding is not None:
+                is_each = packaging is Packaging.EACH_FUND
+                holding.advance(
+                    holding.copy.name, set(list_accounts(message)) if is_each else holding.outdated
+                )
+        if copied.replaces != message.replaces:
+            self._index(copied)
+        # The new copy can cite only one. Any other with the same funds ends first, or they would count twice.
+        for other in self.held.list_alike(message) if may_end else ():
+            if doubled := other.outdated.intersection(list_accounts(message)) - {NO_FUND}:
+                self._end(other, doubled, message)
+        return planned
+
+    def _find_outdated(self, new: Stating) -> Holding | None:
+        """Find the copy that new figures replace for a client that gets no restated blocks."""
+        for holding in self.held.list_alike(new):
+            # Replacing a message that keeps a fund would make the client unbook that fund.
+            if holding.packaging is Packaging.REPLACE_ONLY and holding.select_kept(holding.outdated):
+                continue
+            if holding.outdated.intersection(list_accounts(new)):
+                return holding
+        return None
+
+    def _replace_block(self, new: Stating, *, is_request: bool, is_complete: bool) -> Stating:
+        """Return new figures as the replacement of their block's copy, with the funds that it keeps."""
+        for holding in self.held.iter_holdings(new.replaces) if new.replaces else ():
+            if holding.copy.mapping == self.client.settings.copies[new.kind]:
+                for account in holding.copy.funds.get(new.replaces or "", ()):
+                    holding.withdrawn[new.replaces or "", account] = new
+        for holding in self._list_blocks(new):
+            choices = [holding.outdated]
+            # Funds that await their new message stay for now. Otherwise the client could agree the smaller
+            # block, and that message would be rejected.
+            if not is_complete and len(holding.outdated) > 1:
+                choices.insert(0, holding.outdated.intersection(list_accounts(new)))
+            for ended in choices:
+                kept = holding.select_kept(ended)
+                if (is_request or len(kept) < JOINED_MAX) and (copied := self._join(holding, kept, new)):
+                    holding.advance(new.reference, ended, new)
+                    return copied
+        # The replaced funds leave a copy that keeps others, so the new figures become a copy of their own.
+        if any(new in holding.withdrawn.values() for holding in self._list_blocks(new)):
+            return new.model_copy(update={"replaces": None})
+        return new
+
+    def _list_blocks(self, new: Stating) -> list[Holding]:
+        """List the copies that new figures may replace or join, the most evident first."""
+        if not new.replaces and (oldest := self.held.find_oldest_message(new)):
+            if any(self.records.iter_versions(oldest)):
+                list(self.held.iter_holdings(oldest))
+        live = [held for held in self.held.list_alike(new) if held.copy.funds and not held.copy.released_from]
+        if new.replaces:
+            return [held for held in live if new.replaces in held.copy.funds]
+        accounts = list_accounts(new)
+        same_funds = [held for held in live if held.outdated.intersection(accounts)]
+        if same_funds or not list_parts(new):
+            return same_funds
+        other_funds = [held for held in live if held.outdated - {NO_FUND}]
+        return other_funds or [held for held in live if self._is_reduced(held.copy)]
+
+    def _is_reduced(self, copy: HeldCopy) -> bool:
+        """Return whether a copy began as a block of several funds, and has been changed since."""
+        forms = self.held.load_messages(copy.origin)
+        return copy.name != copy.origin and any(len(list_parts(form)) > 1 for form in forms)
+
+    def _join(self, holding: Holding, kept: dict[str, tuple[str, ...]], new: Stating) -> Stating | None:
+        """Build the replacement with the kept funds and the new ones; None if they cannot share a copy."""
+        if not kept:
+            return new.model_copy(update={"replaces": holding.copy.name})
+        pieces, added = self.held.load_pieces(holding, kept, new.kind), list_accounts(new)
+        if pieces and all(can_join(old, new) and set(accounts).isdisjoint(added) for old, accounts in pieces):
+            return restate_block([*pieces, (new, added)], new.reference, holding.copy.name)
+        return None
+
+    def _is_rebooked(self, messages: Sequence[Message], change: CopiedChange) -> bool:
+        """Return whether a request is evidently complete. If not, the next one may replace another copy."""
+        if any(message.replaces or len(list_parts(message)) > 1 for message in filter(list_parts, messages)):
+            return True
+        requested = (*change.earlier, *messages)
+        new = {message.reference: list_parts(message) for message in requested if list_parts(message)}
+        cancelled = [
+            part.quantity
+            for message in requested
+            if isinstance(message, Cancellation)
+            for form in self.held.load_messages(message.cancels)[-1:]
+            for part in list_parts(form)
+            if message.account in (None, part.account)
+        ]
+        rebooked = total(part.quantity for parts in new.values() for part in parts)
+        return bool(cancelled) and rebooked >= total(cancelled)
+
+    def _end(self, holding: Holding, accounts: set[str], cause: Message | None) -> None:
+        """End some outdated funds of a copy. cause: this entry's message; None if it is a consent."""
+        if holding.packaging is Packaging.BLOCK:
+            self._end_block(holding, cause)
+        elif holding.packaging is Packaging.EACH_FUND:
+            self._end_funds(holding, accounts, cause)
+        elif isinstance(cause, Cancellation):
+            holding.withdrawn.clear()
+
+    def _end_funds(self, holding: Holding, accounts: set[str], cause: Message | None) -> None:
+        by = cause or next(iter(holding.withdrawn.values()))
+        # Accepting a cancellation that the node has made up is no consent: see history.withdrawal_copies.
+        if not isinstance(by, Cancellation):
+            by = by.model_copy(update={"replaces": holding.copy.name})
+            self._index(by)
+        for form in self.held.list_forms(holding.copy.name, holding.copy.mapping):
+            is_withheld = self.held.waited(form)
+            keys = [account_key(part.account) for part in list_parts(form)]
+            gone = [number for number, key in enumerate(keys) if key in accounts and not is_withheld(key)]
+            if gone or not keys:
+                self._add(build_cancellation_copy(self.client, form, by, gone), by)
+                break
+        holding.advance(holding.copy.name, accounts)
+
+    def _end_block(self, holding: Holding, cause: Message | None) -> None:
+        copy, by = holding.copy, cause or next(iter(holding.withdrawn.values()))
+        name = generate_name(copy, by)
+        if kept := holding.select_kept(holding.outdated):
+            # Accepting a smaller block would not answer a request to cancel, so that waits for the consent.
+            if isinstance(by, Cancellation) and self.held.is_pending(by):
+                return
+            if not (pieces := self.held.load_pieces(holding, kept)):
+                return
+            self._planned.append(plan_copy(self.client, self.records, restate_block(pieces, name, copy.name)))
+        elif shown := self._rebuild(holding):
+            if not isinstance(cause, Cancellation) or copy.released_from:
+                by = Cancellation(reference=name, broker=by.broker, investor=by.investor, cancels=copy.name)
+            name = by.reference
+            self._add(build_cancellation_copy(self.client, shown, by, [*range(len(list_parts(shown)))]), by)
+        holding.advance(name, holding.outdated)
+
+    def _rebuild(self, holding: Holding) -> Stating | None:
+        """Rebuild a block's copy, which its cancellation repeats; None if the client never got it."""
+        copy = holding.copy
+        if copy.released_from:
+            form, number = self.held.load_messages(copy.released_from)[-1], whole_reference(copy.name)[1]
+            assert isinstance(form, WithMoney), "only amounts are withheld"
+            return narrow_to_fund(form, form.funds[(number or 1) - 1], copy.name)
+        if list(copy.funds) == [copy.name]:
+            return next(filter(self.held.is_disclosed, self.held.list_forms(copy.name, copy.mapping)), None)
+        pieces = self.held.load_pieces(holding, dict(copy.funds))
+        return restate_block(pieces, copy.name, copy.name) if pieces else None
+
+    def _cite_fund(self, cancellation: Cancellation) -> Cancellation:
+        """Let the copy of one fund's cancellation cite that fund's copy. The block's would end all funds."""
+        if cancellation.account is None or not self.held.has_live_funds(cancellation.cancels):
+            return cancellation
+        for form in self.held.load_messages(cancellation.cancels):
+            if isinstance(form, WithMoney) and self.client.numbers_funds(form.kind):
+                for number, fund in enumerate(form.funds, 1):
+                    if fund.account == cancellation.account:
+                        name = part_reference(form.reference, number, len(form.funds))
+                        return cancellation.model_copy(update={"cancels": name})
+        return cancellation
+
+    def _add(self, copy: CancellationCopy, cause: Message) -> None:
+        self._planned.append(PlannedCopy(copy.name, cause.kind, copy.write))
+
+    def _index(self, replacement: Message) -> None:
+        parties = self.records.author, self.records.recipient
+        index_withdrawals(self.records.connection, self.held.position, parties, [replacement])
+
+
+def plan_again(client: Client, records: CopyRecords, messages: Sequence[Message]) -> list[PlannedCopy]:
+    """Plan the copies of messages as their author sent them, to write a rejected one again."""
+    endings = [
+        PlannedCopy(copy.name, message.kind, copy.write)
+        for message in messages
+        for copy in build_cancellation_copies(records.connection, client, message, records.author)
+    ]
+    return endings + [plan_copy(client, records, message) for message in client.select_for_copy(messages)]
+
+
+def plan_copy(
+    client: Client,
+    records: CopyRecords,
+    message: Message,
+    ended: Callable[[Message], set[str]] = lambda _: set(),
+) -> PlannedCopy:
+    """Plan the copy of one message. ended: gives the accounts of the replaced one whose copy has ended."""
+    echo = find_echo_fields(records.connection, client.name, records.recipient, message)
+    earlier = find_replaced_message(records.connection, message, records.author)
+    write = partial(client.copy, message, echo, earlier, ended(earlier) if earlier else ())
+    return PlannedCopy(f"{digest(message)[:32]}-copy", message.kind, write)
+
+
+def _get_account(cancellation: Cancellation) -> str | None:
+    return account_key(cancellation.account) if cancellation.account else None
