@@ -3,7 +3,7 @@
 A message without a record (history.held_copies) is held as its author sent it.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Final
@@ -18,11 +18,12 @@ from canonical.contracts.facade import (
     message_of,
 )
 from canonical.contracts.state import View
+from canonical.encoding import digest
 from canonical.hearing import waits
 from canonical.message import Kind, Message, Role
 from canonical.result import Result
 from canonical.settlement.annotations import list_parts
-from node.core.store import decrypted_table
+from node.core.store import decrypted_table, delivery_table
 from node.pipeline.clients.client import Client
 from node.pipeline.history.by_reference import has_same_parties, pair_key
 from node.pipeline.history.held_copies import CopyRecords, HeldCopy
@@ -122,6 +123,18 @@ class ClientHoldings:
             self._rejected[trade] = {source.raw for result in results for source in result.block.sources[:1]}
         return not sources.isdisjoint(self._rejected[trade])
 
+    def was_replaced_unrecorded(self, reference: str, requested: Sequence[Message]) -> bool:
+        """Return whether release 0.8.0, which kept no records, has copied a request as a replacement."""
+        if any(self.records.iter_versions(reference)):
+            return False
+        accounts = {account for form in self.load_messages(reference) for account in list_accounts(form)}
+        for new in requested:
+            if isinstance(new, Stating) and not new.replaces and accounts.intersection(list_accounts(new)):
+                name = name_copy(new.model_copy(update={"replaces": reference}))
+                if delivery_table.exists(self.records.connection, f"{name}-0-{self.client.name}"):
+                    return True
+        return False
+
     def describe(self, message: Message) -> HeldCopy:
         """Describe the copy of a message as its author sent it."""
         name, mapping = message.reference, self.client.settings.copies[message.kind]
@@ -214,6 +227,11 @@ class ClientHoldings:
         """Return the matching's record of a message of the counterparty."""
         role = Role.BROKER if self.records.author == message.broker.lei else Role.INVESTOR
         return message_of(self.view, pair_key(message), role, message.kind, message.reference)
+
+
+def name_copy(message: Message) -> str:
+    """Return the name under which a message's copy is queued."""
+    return f"{digest(message)[:32]}-copy"
 
 
 def list_accounts(message: Message) -> tuple[str, ...]:

@@ -17,14 +17,20 @@ from canonical.contracts.facade import (
     Stating,
     account_key,
 )
-from canonical.encoding import digest
 from canonical.hearing import WithMoney
 from canonical.message import Cancellation, Kind, Message, part_reference, whole_reference
 from canonical.settlement.annotations import list_parts
 from node.pipeline.clients.client import Client
 from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, HeldCopy, generate_name
 from node.pipeline.history.withdrawal_copies import index_withdrawals
-from node.pipeline.outbound.client_holdings import NO_FUND, ClientHoldings, Holding, Packaging, list_accounts
+from node.pipeline.outbound.client_holdings import (
+    NO_FUND,
+    ClientHoldings,
+    Holding,
+    Packaging,
+    list_accounts,
+    name_copy,
+)
 from node.pipeline.outbound.earlier_messages import (
     CancellationCopy,
     build_cancellation_copies,
@@ -131,7 +137,8 @@ class CopyPlanner:
     def _apply_earlier(self, change: CopiedChange) -> None:
         for message in change.earlier:
             if isinstance(message, Cancellation):
-                self._withdraw(message, message.cancels, _get_account(message))
+                if not self.held.was_replaced_unrecorded(message.cancels, change.earlier):
+                    self._withdraw(message, message.cancels, _get_account(message))
             elif self.client.settings.drop_copy and not change.trade:
                 self._end_dropped(message)
 
@@ -371,7 +378,7 @@ def plan_copy(
     echo = find_echo_fields(records.connection, client.name, records.recipient, message)
     earlier = find_replaced_message(records.connection, message, records.author)
     write = partial(client.copy, message, echo, earlier, ended(earlier) if earlier else ())
-    return PlannedCopy(f"{digest(message)[:32]}-copy", message.kind, write)
+    return PlannedCopy(name_copy(message), message.kind, write)
 
 
 def _get_account(cancellation: Cancellation) -> str | None:

@@ -11,6 +11,7 @@ from scenes.nodes.network_setup import BROKER, INVESTOR
 from simulated_desks import DESK_CLIENTS
 
 from canonical.message import Kind
+from node.pipeline.history.held_copies import CopyRecords
 
 OLD, NEW = {"D1": 4000, "D2": 600}, {"D1": 3000, "D2": 1600}
 # At 1,500 yen, with 10 basis points of commission and 10 % tax on that.
@@ -393,3 +394,14 @@ async def test_a_setr_029_for_one_fund_cites_that_funds_copy(tmp_path: Path, mon
         for fund, copy in (("R-2", "R/2"), ("R-1", "R")):  # the last fund ends the block too
             received = await desks.state(BROKER, "setr", f"X{fund}", action=CANCEL, earlier=fund)
             assert re.findall(r"<ExctgPtyTxId>([^<]+)", received["manager-desk-iso"]) == [copy]
+
+
+async def test_a_copy_that_was_replaced_before_the_upgrade_is_not_ended_again(tmp_path: Path, monkeypatch):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        await others.follow(*allocate("A", OLD), *cancel("A"))
+        with monkeypatch.context() as earlier_release:
+            earlier_release.setattr(CopyRecords, "add", lambda *_: None)
+            await desks.send(INVESTOR, "MT514", *allocate("B", NEW))
+        await others.answer()
+        assert (others.booked, others.list_instructed()) == ({"B-1": NEW}, [NEW_INSTRUCTIONS] * 2)
