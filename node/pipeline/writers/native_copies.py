@@ -9,6 +9,7 @@ from typing import Any, Final
 from adapters.format import NativeMessage
 from adapters.mapping.capacities import has_capacity, write_capacity
 from adapters.mapping.paths import Tree, find, parse_path, replace_text
+from adapters.mapping.short_references import make_alias
 from adapters.mapping.stated_conditions import SHORT_SALES
 from canonical.amounts import FeeKind, plain
 from canonical.identifiers import REMARK_CHARACTERS_MAX
@@ -32,6 +33,8 @@ from node.pipeline.writers.native_settlement import (
 _DISCLOSED_MAX: Final = 4  # more would not fit into the text field of every format
 _STANDARDS: Final = ("fix", "swift_mt", "iso20022")
 _CANCELLATION: Final = "setr.029"
+_CONFIRMATION: Final = "setr.027"
+_ID_CHARACTERS_MAX: Final = 35
 _TAXES: Final = (FeeKind.TRANSACTION_TAX, FeeKind.LOCAL_TAX, FeeKind.WITHHOLDING_TAX, FeeKind.STAMP)
 _SALES: Final = {"fix": "2", "iso20022": "SELL"}
 _PRICE_DIGITS_MAX: Final = {
@@ -72,7 +75,23 @@ def adjust_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> 
     """Add chains, conditions and capacity, and round a price that is too long. kind: of the format."""
     completed = _adjust_funds(kind, message, complete_copies(kind, message, copies))
     marked = _mark_short_sale(kind, message, [_mark_details(message, one) for one in completed])
-    return [_round_price(kind, one) for one in marked]
+    return [_round_price(kind, one) for one in _number_only_fund(message, marked)]
+
+
+def _number_only_fund(message: Said, copies: list[NativeMessage]) -> list[NativeMessage]:
+    """Number the setr.027 of a block's only fund, which would otherwise have the block's TxId."""
+    path = parse_path("Id/TxId")
+    confirmations = (copy for copy in copies if copy.message.startswith(_CONFIRMATION))
+    match [text for copy in confirmations for _, text in find(copy.fields, path)]:
+        case [block, fund] if block == fund:
+            name = f"{message.reference}/1"
+            if len(name) > _ID_CHARACTERS_MAX:
+                name = make_alias(message.reference, 1)
+            return [
+                *copies[:-1],
+                replace(copies[-1], fields=replace_text(copies[-1].fields, path, fund, name)),
+            ]
+    return copies
 
 
 def _adjust_funds(kind: str, message: Said, copies: Sequence[NativeMessage]) -> Sequence[NativeMessage]:

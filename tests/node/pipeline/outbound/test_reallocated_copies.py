@@ -405,3 +405,18 @@ async def test_a_copy_that_was_replaced_before_the_upgrade_is_not_ended_again(tm
             await desks.send(INVESTOR, "MT514", *allocate("B", NEW))
         await others.answer()
         assert (others.booked, others.list_instructed()) == ({"B-1": NEW}, [NEW_INSTRUCTIONS] * 2)
+
+
+@pytest.mark.parametrize(
+    ("reference", "cited"), [("R", 0), ("R", 1), ("R" * 35, 1)], ids=["block", "fund", "long"]
+)
+async def test_a_block_and_its_only_fund_have_distinct_ids(tmp_path: Path, monkeypatch, reference, cited):
+    set_copies(monkeypatch, "manager-desk-iso", confirmation="setr.027")
+    async with open_desks(tmp_path) as desks:
+        received = await desks.state(BROKER, "AS", reference, block=replace(BLOCK, funds={"D1": 4000}))
+        names = re.findall(r"<TxId>([^<]+)", received["manager-desk-iso"])
+        assert names[0] == reference != names[1]
+        await desks.accept(INVESTOR, "setr", "N1", names[cited])
+        custodians = Counterparties(desks)
+        await custodians.answer()
+        assert custodians.list_instructed() == expect_instructions({"D1": 4000})
