@@ -35,7 +35,7 @@ from node.pipeline.outbound.earlier_messages import (
 NO_FUND: Final = ""  # the account key of a notice
 
 
-class Packaging(Enum):
+class CopyLayout(Enum):
     """How a client's format packages the funds of a block."""
 
     EACH_FUND = auto()  # each fund's copy can be replaced or cancelled, as an MT515 or FIX AK
@@ -44,11 +44,11 @@ class Packaging(Enum):
 
 
 @dataclass
-class Holding:
+class CopyState:
     """A copy while an entry is planned. withdrawn: what outdates each fund, by reference and account key."""
 
     copy: HeldCopy
-    packaging: Packaging
+    layout: CopyLayout
     withdrawn: dict[tuple[str, str], Message] = field(default_factory=dict)
     is_changed: bool = False
 
@@ -88,11 +88,11 @@ class ClientHoldings:
     position: int
     like: Message
     waited: WithheldCheck
-    found: dict[tuple[str, str], Holding] = field(default_factory=dict)
+    found: dict[tuple[str, str], CopyState] = field(default_factory=dict)
     _messages: dict[str, list[Stating]] = field(default_factory=dict)
     _rejected: dict[str, set[str]] = field(default_factory=dict)
 
-    def iter_holdings(self, reference: str) -> Iterator[Holding]:
+    def iter_holdings(self, reference: str) -> Iterator[CopyState]:
         """Yield the present version of each copy that has shown a message's funds."""
         forms = self.load_messages(reference)
         for form in self.client.select_for_copy(forms):
@@ -105,7 +105,7 @@ class ClientHoldings:
                 main = next((copy for copy in later if copy.mapping == mapping), main)
             released = {copy.origin: copy for copy in reversed(versions) if copy.released_from}
             for copy in (*released.values(), main):
-                yield self.found.setdefault((mapping, copy.origin), Holding(copy, self.classify(form)))
+                yield self.found.setdefault((mapping, copy.origin), CopyState(copy, self.classify(form)))
 
     def _iter_standing(self, reference: str) -> Iterator[HeldCopy]:
         """Yield the earlier records. A client that rejects a request keeps the version before it."""
@@ -141,13 +141,13 @@ class ClientHoldings:
         funds = {name: list_accounts(message)}
         return HeldCopy(client=self.client.name, mapping=mapping, origin=name, name=name, funds=funds)
 
-    def classify(self, message: Message) -> Packaging:
+    def classify(self, message: Message) -> CopyLayout:
         """Say how the client's copies of a kind of message are packaged."""
         if not self.client.can_copy_cancellation(message):
-            return Packaging.REPLACE_ONLY
-        return Packaging.EACH_FUND if self.client.copies_each_fund(message.kind) else Packaging.BLOCK
+            return CopyLayout.REPLACE_ONLY
+        return CopyLayout.EACH_FUND if self.client.copies_each_fund(message.kind) else CopyLayout.BLOCK
 
-    def list_alike(self, message: Message) -> list[Holding]:
+    def list_alike(self, message: Message) -> list[CopyState]:
         """List the copies looked up so far that are written by the same mapping as a message."""
         mapping = self.client.settings.copies[message.kind]
         return [holding for holding in self.found.values() if holding.copy.mapping == mapping]
@@ -166,7 +166,7 @@ class ClientHoldings:
         return accounts
 
     def load_pieces(
-        self, holding: Holding, funds: dict[str, tuple[str, ...]], kind: Kind | None = None
+        self, holding: CopyState, funds: dict[str, tuple[str, ...]], kind: Kind | None = None
     ) -> list[tuple[Stating, tuple[str, ...]]]:
         """Load the messages of some funds, in the fullest kind that discloses nothing, or else in `kind`."""
         by_kind = dict[Kind, list[tuple[Stating, tuple[str, ...]]]]()

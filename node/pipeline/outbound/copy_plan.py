@@ -26,8 +26,8 @@ from node.pipeline.history.withdrawal_copies import index_withdrawals
 from node.pipeline.outbound.client_holdings import (
     NO_FUND,
     ClientHoldings,
-    Holding,
-    Packaging,
+    CopyLayout,
+    CopyState,
     list_accounts,
     name_copy,
 )
@@ -105,7 +105,7 @@ class CopyPlanner:
     def plan_release(self, messages: Sequence[Message]) -> list[PlannedCopy]:
         """Plan the copies of amounts that were withheld, and record those that stand beside their block's."""
         for message in self.client.select_for_copy(messages):
-            if isinstance(message, WithMoney) and self.held.classify(message) is Packaging.BLOCK:
+            if isinstance(message, WithMoney) and self.held.classify(message) is CopyLayout.BLOCK:
                 self._planned += (
                     plan_copy(self.client, self.records, part) for part in self._release(message)
                 )
@@ -150,13 +150,13 @@ class CopyPlanner:
             account = None
         for holding in self._withdraw(message, message.cancels, account) if is_due or is_rebooked else ():
             # One replacement of the block shows both the end of a fund and its new figures.
-            if is_rebooked and message.account and holding.packaging is not Packaging.EACH_FUND:
+            if is_rebooked and message.account and holding.layout is not CopyLayout.EACH_FUND:
                 if Kind.CANCELLATION not in self.client.settings.copies:
                     continue
             if is_due:
                 self._end(holding, holding.outdated, message)
 
-    def _withdraw(self, cause: Message, reference: str, account: str | None) -> list[Holding]:
+    def _withdraw(self, cause: Message, reference: str, account: str | None) -> list[CopyState]:
         """Mark a message's funds, or one of them, as outdated. Return the copies that show them."""
         holdings = list(self.held.iter_holdings(reference))
         for holding in holdings:
@@ -184,18 +184,18 @@ class CopyPlanner:
             return plan_copy(self.client, self.records, self._cite_fund(message))
         if not isinstance(message, Stating):
             return plan_copy(self.client, self.records, message)
-        packaging = self.held.classify(message)
-        if packaging is Packaging.BLOCK:
+        layout = self.held.classify(message)
+        if layout is CopyLayout.BLOCK:
             copied = self._replace_block(message, is_request=bool(change.trade), is_complete=is_complete)
             planned = plan_copy(self.client, self.records, copied)
         else:
             # A firm that has only affirmed was sent the cancellation itself, and holds nothing to replace.
-            is_ended = packaging is Packaging.REPLACE_ONLY and not change.is_paired
+            is_ended = layout is CopyLayout.REPLACE_ONLY and not change.is_paired
             holding = None if message.replaces or is_ended else self._find_outdated(message)
             copied = message.model_copy(update={"replaces": holding.copy.name}) if holding else message
             planned = plan_copy(self.client, self.records, copied, self.held.collect_ended)
             if holding is not None:
-                is_each = packaging is Packaging.EACH_FUND
+                is_each = layout is CopyLayout.EACH_FUND
                 holding.advance(
                     holding.copy.name, set(list_accounts(message)) if is_each else holding.outdated
                 )
@@ -207,11 +207,11 @@ class CopyPlanner:
                 self._end(other, doubled, message)
         return planned
 
-    def _find_outdated(self, new: Stating) -> Holding | None:
+    def _find_outdated(self, new: Stating) -> CopyState | None:
         """Find the copy that new figures replace for a client that gets no restated blocks."""
         for holding in self.held.list_alike(new):
             # Replacing a message that keeps a fund would make the client unbook that fund.
-            if holding.packaging is Packaging.REPLACE_ONLY and holding.select_kept(holding.outdated):
+            if holding.layout is CopyLayout.REPLACE_ONLY and holding.select_kept(holding.outdated):
                 continue
             if holding.outdated.intersection(list_accounts(new)):
                 return holding
@@ -239,7 +239,7 @@ class CopyPlanner:
             return new.model_copy(update={"replaces": None})
         return new
 
-    def _list_blocks(self, new: Stating) -> list[Holding]:
+    def _list_blocks(self, new: Stating) -> list[CopyState]:
         """List the copies that new figures may replace or join, the most evident first."""
         if not new.replaces and (oldest := self.held.find_oldest_message(new)):
             if any(self.records.iter_versions(oldest)):
@@ -259,7 +259,7 @@ class CopyPlanner:
         forms = self.held.load_messages(copy.origin)
         return copy.name != copy.origin and any(len(list_parts(form)) > 1 for form in forms)
 
-    def _join(self, holding: Holding, kept: dict[str, tuple[str, ...]], new: Stating) -> Stating | None:
+    def _join(self, holding: CopyState, kept: dict[str, tuple[str, ...]], new: Stating) -> Stating | None:
         """Build the replacement with the kept funds and the new ones; None if they cannot share a copy."""
         if not kept:
             return new.model_copy(update={"replaces": holding.copy.name})
@@ -285,16 +285,16 @@ class CopyPlanner:
         rebooked = total(part.quantity for parts in new.values() for part in parts)
         return bool(cancelled) and rebooked >= total(cancelled)
 
-    def _end(self, holding: Holding, accounts: set[str], cause: Message | None) -> None:
+    def _end(self, holding: CopyState, accounts: set[str], cause: Message | None) -> None:
         """End some outdated funds of a copy. cause: this entry's message; None if it is a consent."""
-        if holding.packaging is Packaging.BLOCK:
+        if holding.layout is CopyLayout.BLOCK:
             self._end_block(holding, cause)
-        elif holding.packaging is Packaging.EACH_FUND:
+        elif holding.layout is CopyLayout.EACH_FUND:
             self._end_funds(holding, accounts, cause)
         elif isinstance(cause, Cancellation):
             holding.withdrawn.clear()
 
-    def _end_funds(self, holding: Holding, accounts: set[str], cause: Message | None) -> None:
+    def _end_funds(self, holding: CopyState, accounts: set[str], cause: Message | None) -> None:
         by = cause or next(iter(holding.withdrawn.values()))
         # Accepting a cancellation that the node has made up is no consent: see history.withdrawal_copies.
         if not isinstance(by, Cancellation):
@@ -309,7 +309,7 @@ class CopyPlanner:
                 break
         holding.advance(holding.copy.name, accounts)
 
-    def _end_block(self, holding: Holding, cause: Message | None) -> None:
+    def _end_block(self, holding: CopyState, cause: Message | None) -> None:
         copy, by = holding.copy, cause or next(iter(holding.withdrawn.values()))
         name = generate_name(copy, by)
         if kept := holding.select_kept(holding.outdated):
@@ -326,7 +326,7 @@ class CopyPlanner:
             self._add(build_cancellation_copy(self.client, shown, by, [*range(len(list_parts(shown)))]), by)
         holding.advance(name, holding.outdated)
 
-    def _rebuild(self, holding: Holding) -> Stating | None:
+    def _rebuild(self, holding: CopyState) -> Stating | None:
         """Rebuild a block's copy, which its cancellation repeats; None if the client never got it."""
         copy = holding.copy
         if copy.released_from:

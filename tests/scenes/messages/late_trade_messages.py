@@ -8,7 +8,7 @@ from scenes.nodes.scene import Node
 
 MATCHED = (
     "SELECT * FROM said ORDER BY position",
-    "SELECT * FROM reference WHERE kind <> 'withdrawal copy' ORDER BY reference, position, kind",
+    "SELECT * FROM reference WHERE kind NOT GLOB '* copy*' ORDER BY reference, position, kind",
     "SELECT * FROM outcome ORDER BY position, rowid",
     "SELECT * FROM state ORDER BY key",
     "SELECT * FROM decided ORDER BY position",
@@ -20,7 +20,7 @@ OWN = (
     "SELECT source, client, echo, raw, fate FROM submission ORDER BY source, client",
     "SELECT client, source, reference FROM refused ORDER BY rowid",
     # Only a node that copies a replacement to its clients makes up these references.
-    "SELECT reference, sender, counterparty FROM reference WHERE kind = 'withdrawal copy' ORDER BY 1, 2, 3",
+    "SELECT reference, sender, counterparty FROM reference WHERE kind GLOB '* copy*' ORDER BY 1, 2, 3",
 )
 
 

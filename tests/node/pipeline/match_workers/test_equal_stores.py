@@ -26,7 +26,8 @@ SERVED = {"sp1": (BROKER, INVESTOR), "sp2": (INVESTOR, RIVAL), "sp3": (BROKER, I
 JUDGES = {"sp1": 0, "sp2": 1, "sp3": 3}
 AT_ALL = (
     "SELECT * FROM said ORDER BY position",
-    "SELECT * FROM reference ORDER BY reference, position, kind",
+    # Without the records of copies, as the nodes have different clients.
+    "SELECT * FROM reference WHERE kind NOT GLOB 'held copy *' ORDER BY reference, position, kind",
     "SELECT * FROM outcome ORDER BY position, rowid",
     "SELECT * FROM journal ORDER BY deal, position",
     "SELECT * FROM state ORDER BY key",
@@ -108,6 +109,7 @@ async def test_all_nodes_come_to_the_same(
             assert found[0] == found[1] == found[2] != [], query
         statuses = {status for (status,) in scene.sp1.rows("SELECT status FROM outcome WHERE status <> ''")}
         assert {"MAGR", "CANC"} < statuses
+        assert scene.sp2.rows("SELECT 1 FROM reference WHERE reference = 'held copy B2'")
         assert len({kind for (kind,) in scene.sp1.rows("SELECT kind FROM outcome")}) > 2
         assert stored_late is None or stored_late.ahead
 
