@@ -35,7 +35,7 @@ To add a week, have someone who has seen neither the product nor another week wr
 add it to `CASES` in `test_week.py`, and note its rate before you fix anything. Change a week's traffic only
 where it violates a public specification or contradicts itself.
 
-The weeks of February, April, May, July and September run in `make test-all`, and not in `.ci/run`.
+The weeks of February, April, May, July, September and October run only in `make test-all`.
 """
 
 from collections.abc import Callable, Mapping, Sequence
