@@ -44,7 +44,7 @@ REVERTED_FIXES = {
     "a banner follows the matching status": RevertedFix(
         {
             "node.reporting.breaks.day_summary._failing": lambda *_: None,
-            "node.reporting.breaks.outcome._find_pending": lambda *_: None,
+            "node.reporting.breaks.day_summary.list_trade_items": lambda *_: {},
         },
         SimulationPlan(1, ((),)),
         ("nobody has to act",),
