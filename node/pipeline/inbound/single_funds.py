@@ -19,6 +19,7 @@ from node.pipeline.history.references import resolve, resolve_sent
 from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.steps.block_names import adds_missing_funds
 from node.pipeline.inbound.steps.block_totals import with_summed_block
+from node.pipeline.inbound.steps.implied_block import without_needless_total
 from node.pipeline.inbound.unknown_codes.supersession import retarget_assembled
 
 
@@ -145,9 +146,10 @@ def _lacks_name(client: Client, item: UnresolvedMessage) -> bool:
 
 
 def with_total(connection: sqlite3.Connection, client: Client, item: Item, contract: str | None) -> Item:
-    """Give an uncounted part the block total of the funds received so far."""
+    """Give an uncounted part the block total of the funds received so far, if it needs one."""
     if isinstance(item, ParsedSubmission) and (rule := client.mapping(item.name).parts) and rule.head_lacks:
-        return item.saying(with_summed_block(connection, item.submission, contract))
+        summed = with_summed_block(connection, item.submission, contract)
+        return item.saying(without_needless_total(connection, summed, contract))
     return item
 
 

@@ -6,6 +6,7 @@ names no block needs no total, since it is paired by its line.
 """
 
 import sqlite3
+from decimal import Decimal
 
 from canonical.contracts.facade import Feature, Half, block_of, has_feature, link_in, links_of
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
@@ -13,7 +14,11 @@ from canonical.message import Confirmation, ExecutionNotice, Kind, Role
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
 from node.pipeline.history.by_reference import pair_key
-from node.pipeline.history.pending_submissions import find_similar_notices, is_unnamed_advice
+from node.pipeline.history.pending_submissions import (
+    find_pending_by_name,
+    find_similar_notices,
+    is_unnamed_advice,
+)
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import find_linked_sides, find_similar_sides
 from node.pipeline.inbound.steps.block_names import find_sides_by_block
@@ -67,6 +72,44 @@ def with_implied_block(
     return with_summed_block(
         connection, submission.model_copy(update={"messages": (notice, confirmation)}), contract
     )
+
+
+def without_needless_total(
+    connection: sqlite3.Connection, submission: Submission, contract: str | None
+) -> Submission:
+    """Drop the running total of an uncounted setr.027 that a reference pairs with a larger block.
+
+    The total would differ from that block until the last fund. Without it, the trade is pending, and each
+    fund is still compared with its allocation.
+    """
+    notice, confirmation = submission.messages[0], submission.messages[-1]
+    if not isinstance(notice, ExecutionNotice) or not isinstance(confirmation, Confirmation):
+        return submission
+    if has_feature(contract, Feature.LINES) and _is_total_needless(connection, notice):
+        return submission.model_copy(update={"messages": (confirmation,)})
+    return submission
+
+
+def _is_total_needless(connection: sqlite3.Connection, notice: ExecutionNotice) -> bool:
+    block = next((link for link in notice.links if link.kind is LinkKind.BROKER_BLOCK), None)
+    broker, between = notice.broker.lei or "", pair_key(notice)
+    # A resend keeps the form in which it was first submitted.
+    if block is None or resolve_sent(connection, broker, notice.reference).find_latest(notice):
+        return False
+
+    # A block's first fund decides for all, because a total that lacks the later funds would never match.
+    halves = find_sides_by_block(connection, between, block)
+    has_total = [block_of(half) is not None for half in halves if half.statements]
+    for first, *_ in find_pending_by_name(connection, broker, block.value):
+        if isinstance(first, ExecutionNotice | Confirmation) and block in first.links:
+            has_total.append(first.block is not None)
+    if has_total:
+        return not any(has_total)
+
+    linked = (find_linked_sides(connection, between, link.kind, link.value) for link in notice.links)
+    theirs = [half for found in linked for half in found if half.role is Role.INVESTOR and not half.agreed]
+    quantities = [Decimal(figures["quantity"]) for half in theirs if (figures := block_of(half))]
+    return bool(quantities) and notice.block.quantity < min(quantities)
 
 
 def _add_links(submission: Submission, links: tuple[Link, ...]) -> Submission:

@@ -13,6 +13,7 @@ from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, OPEN_FIGURES, SERVED, client, founded
 from scenes.nodes.scene import Scene, running, two_nodes, until
 
+from canonical.contracts import NEWEST
 from node.pipeline.inbound import part_assembly
 
 READS = {"setr.027.001.05": "setr.027.broker", "setr.029.001.02": "setr.029.broker"}
@@ -130,6 +131,49 @@ async def test_funds_that_are_confirmed_one_by_one_add_up(tmp_path: Path):
         assert statuses(scene.sp1) == ["PEND", "MAGR"]
 
 
+def build_cited_step(name: str) -> bytes:
+    """Build a broker's message that cites the order O7. "short" confirms 500 of F1's 600 shares."""
+    if name.startswith("cancel"):
+        return cancelled(f"X{name[-2:]}", f"T2{name[-2:]}")
+    order = b"<Refs><Ref><ClntOrdrLkId>O7</ClntOrdrLkId></Ref></Refs><TradDtls>"
+    raw = confirmed_alone(2, "F1" if name == "short" else name[-2:]).replace(b"<TradDtls>", order)
+    if name == "short":
+        return (
+            raw.replace(b">600<", b">500<")
+            .replace(b">300000<", b">250000<")
+            .replace(b">300330<", b">250330<")
+        )
+    return raw.replace(b">T2F", b">N2F") if name.startswith("new") else raw
+
+
+@pytest.mark.parametrize(
+    ("steps", "expected"),
+    [
+        ("split F1 F2", "PEND MAGR"),
+        ("split F1+F2", "PEND MAGR"),
+        ("split F1 F1 F2 F2", "PEND MAGR"),
+        ("F1 split F2", "MISM MAGR"),
+        ("split short F2", "MISM MISM"),
+        ("split short F2 cancelF1 newF1", "MISM MISM PEND MAGR"),
+        ("split F1 F2 cancelF1 cancelF2", "PEND MAGR CREQ CREQ"),
+    ],
+)
+async def test_uncounted_funds_that_cite_their_order_are_pending_unless_wrong(tmp_path, steps, expected):
+    scene = iso_scene(tmp_path, contract=NEWEST)
+    scene.sp2.clients = (speaking_json("investor"),)
+    async with running(scene):
+        for number, step in enumerate(steps.split()):
+            if step == "split":
+                await scene.sp2.arrives(
+                    "investor", split_at_once(2, "F1", "F2", links={"client_order": "O7"})
+                )
+            else:
+                for name in step.split("+"):
+                    await scene.sp1.arrives("broker-iso", build_cited_step(name), f"{number}{name}")
+            await scene.settled()
+        assert statuses(scene.sp1) == statuses(scene.sp2) == expected.split()
+
+
 async def test_a_trade_that_has_one_fund_matches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """By its quantity where its message states the block, else by the order or the asset manager's block."""
     monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
@@ -147,7 +191,7 @@ async def test_a_trade_that_has_one_fund_matches(tmp_path: Path, monkeypatch: py
         await until(lambda: statuses(scene.sp1).count("MAGR") == 4)
 
 
-def split_at_once(day: int, *funds: str) -> bytes:
+def split_at_once(day: int, *funds: str, **more) -> bytes:
     """Build the asset manager's allocation and calculation for all funds of a day's trade."""
     dates = {"trade_date": f"2026-11-{day:02}", "settlement_date": "2026-11-30"}
     terms = {
@@ -157,7 +201,7 @@ def split_at_once(day: int, *funds: str) -> bytes:
         "broker": BROKER,
         "investor": INVESTOR,
     }
-    split = {"funds": [f"{fund} 600 commission=300 tax=30" for fund in funds], **terms}
+    split = {"funds": [f"{fund} 600 commission=300 tax=30" for fund in funds], **terms, **more}
     return canonical({"instruction": f"S{day}", **split}, {"calculation": f"S{day}", **split})
 
 
