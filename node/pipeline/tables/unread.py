@@ -105,6 +105,7 @@ _OWN_STATUS: Final = re.compile(
     r"|(?:約定|取引)?(?:状態|状況|ステータス)|(?:処理|訂正|取消|訂正取消)区分"
 )
 """The headings of a trade's own status. A cancelled order or instruction leaves its trade standing."""
+_TAX_STATUS: Final = re.compile(r"(?i)(?:stamp(?:[ _-]?duty)?|sdrt|ftt|vat|gst|tax)[ _-]?status")
 _REASON: Final = re.compile(r"(?i)(?:cancel(?:lation)?[ _]?)?reason(?:[ _]?code)?")
 _ROW_KIND: Final = re.compile(
     r"(?i:(?:trade|trans(?:action)?|tran|txn|rec(?:ord)?|row|activity|event)[ _]?(?:type|code|kind))"
@@ -207,6 +208,9 @@ def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question
     prefix = f"status:{name_column(layout.table, index)}:"
     if any(answer != SEND for key, answer in layout.form.saved.items() if key.startswith(prefix)):
         return False
+    # The row says elsewhere what it does, so X under "Stamp Status" is about the tax.
+    if _is_tax_status(name, text) and _states_action(layout, row):
+        return True
     # Without a record of the sample, nothing shows which values are usual. Only a harmless code passes.
     if not contract.knows_sample:
         is_ignored = name.casefold() in contract.ignored_columns and not is_status
@@ -217,6 +221,17 @@ def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question
     if is_status and lacks_terms(layout, row):
         return False
     return not contract.is_new_value(layout.headings[index], text)
+
+
+def _is_tax_status(heading: str, text: str) -> bool:
+    """Tell whether a cell only says how a tax applies. CXL or VOID may cancel a row under any heading."""
+    if not _TAX_STATUS.fullmatch(heading):
+        return False
+    return len(text) == 1 or not _states_status(text, is_status_column=True)
+
+
+def _states_action(layout: Layout, row: GridRow) -> bool:
+    return any(not is_blank(row.cells[at].text) for at in layout.columns.get(ACTION, ()))
 
 
 def _states_status(text: str, *, is_status_column: bool) -> bool:

@@ -172,6 +172,21 @@ def test_an_ignored_record_type_is_asked_about_only_when_it_changes(tmp_path):
         assert "status:Transaction Type: TR002" in link.read(PRIME_BROKER.replace(b"TR001", b"TR002"))[0]
 
 
+def test_a_new_status_of_a_tax_passes_only_beside_the_rows_own_action(tmp_path):
+    def file(action: str = "NEW", stamp: str = "L", other: str = "L") -> bytes:
+        header = "Trade ID,Action,Side,Portfolio,Quantity,StampStatus,Tax Lot Status"
+        return table(header, f"55451,{action},Buy,F1,700,{stamp},{other}")
+
+    ignored = ("--column=ignored=StampStatus", "--column=ignored=Tax Lot Status")
+    with add_link(tmp_path, file(), *ignored) as link:
+        for code in ("X", "EX", "Exempt"):
+            assert link.read(file(stamp=code)) == ["buy F1=700"]
+        for code in ("CXL", "CX", "DEL", "Void", "Cancelled", "Rejected"):
+            assert f"status:StampStatus: {code}=" in link.read(file(stamp=code))[0]
+        assert "status:StampStatus: X=" in link.read(file(action="", stamp="X"))[0]
+        assert "status:Tax Lot Status: X=" in link.read(file(other="X"))[0]
+
+
 def test_later_sides_are_read_if_they_are_plain_or_declared(tmp_path):
     def file(side: str) -> bytes:
         return table("Trade ID,Action,Portfolio,Quantity,Strategy", f"55451,{side},F1,700,Long/Short")
