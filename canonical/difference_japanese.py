@@ -55,13 +55,19 @@ def difference_in_japanese(difference: Difference, account: str | None) -> str:
     text = f"{whose}{_name(difference.field)}: {broker}{ours}、{investor}{theirs}"
     if can_fail_settlement(difference):
         if not (difference.broker or difference.investor):
-            owner = knows_best(difference.field)
-            who = "どちらか" if owner is None else JAPANESE[owner is Role.INVESTOR]
-            return f"{whose}{_name(difference.field)}が未通知({who}が通知してください)"
+            return f"{whose}{_name(difference.field)}が未通知({_advise_on_unstated(difference.field)})"
         return f"{text}(約定は一致、決済日までに{_corrected_by(difference)})"
     if is_told_alone(difference):
         return f"{text}(参考、照合結果には影響しません)"
     return f"{text}(許容内、{_value(difference, difference.holds)}を採用)" if difference.within else text
+
+
+def _advise_on_unstated(field: str) -> str:
+    if field == "transaction_type":
+        return "通常の売買として扱います"
+    if owner := knows_best(field):
+        return f"SSIにも以前の通知にもなければ、{JAPANESE[owner is Role.INVESTOR]}が通知してください"
+    return "どちらかが通知してください"
 
 
 def _corrected_by(difference: Difference) -> str:

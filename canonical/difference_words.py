@@ -73,8 +73,7 @@ def _in_words(difference: Difference, *, japanese: bool) -> str:
         )
         return f"{text} ({difference.explanation_ja})" if japanese else text
     if is_told_alone(difference) and not (difference.broker or difference.investor):
-        owner = knows_best(difference.field)
-        text = f"{name} is missing: {f'the {owner.value}' if owner else 'either side'} has to state it"
+        text = _describe_unstated(name)
         return f"{text} ({difference.explanation_ja})" if japanese else text
     broker, investor = names_of(difference).english
     text = f"{name}: {broker} {difference.broker or 'none'}, {investor} {difference.investor or 'none'}"
@@ -87,6 +86,17 @@ def _in_words(difference: Difference, *, japanese: bool) -> str:
     if difference.within:
         return f"{text}, within tolerance: {difference.holds} applies"
     return f"{text} ({difference.explanation})" if difference.explanation else text
+
+
+def _describe_unstated(field: str) -> str:
+    """Describe a settlement detail that none of the matched messages states."""
+    # Matching admits only purchases and sales, so every instruction says TRAD.
+    if field == "transaction_type":
+        return f"{field} is taken as trade"
+    # A result cannot tell whether the instruction gets a firm's detail from elsewhere.
+    if owner := knows_best(field):
+        return f"{field} is needed, unless the {owner.value}'s SSI or earlier message has it"
+    return f"{field} is missing: either side has to state it"
 
 
 def _corrected_by(difference: Difference) -> str:

@@ -39,9 +39,14 @@ def test_every_detail_that_a_market_asks_for_is_named_with_who_states_it():
     for name in DETAILS:
         missing = Difference(field=name, broker="", investor="", tolerance=TOLD, within=True)
         whose = next((role for role in ("broker", "investor") if name.startswith(role)), None)
-        who = f"the {whose}" if whose else "either side"
-        assert difference_text((missing,)) == f"{name} is missing: {who} has to state it"
-        assert "が未通知" in difference_in_japanese(missing, "F1")
+        if name == "transaction_type":
+            english, japanese = "is taken as trade", "通常の売買"
+        elif whose:
+            english, japanese = f"is needed, unless the {whose}'s SSI or earlier message has it", "SSIにも"
+        else:
+            english, japanese = "is missing: either side has to state it", "どちらかが"
+        assert difference_text((missing,)) == f"{name} {english}"
+        assert f"が未通知({japanese}" in difference_in_japanese(missing, "F1")
 
 
 def test_a_fund_is_an_account_of_the_asset_manager_alone():
