@@ -11,6 +11,7 @@ from scenes.messages.outside_standards import list_violations
 from week_player import Practice, play_week
 from week_setup import record_first_day
 
+KNOWN_CAUSES = {"a malformed SEDOL": "PAWLET INDUSTRIES|MERRIVALE BRANDS"}
 CHARGES = "AllocationDetails/Charges"
 ANSWERS = {
     "tsu": ("--answer=copies=investor_calculation",),
@@ -48,7 +49,7 @@ def test_the_firms_own_messages_follow_their_standards():
 
 @pytest.mark.timeout(1800)
 @pytest.mark.starts_at("2027-10-18T07:00")
-async def test_no_instruction_is_wrong_in_october(tmp_path, monkeypatch):
+async def test_only_malformed_codes_touch_a_sound_trade_in_october(tmp_path, monkeypatch):
     monkeypatch.setattr("week_provider.Provider.validates_output", True)
     monkeypatch.chdir(tmp_path)
     week = october.build()
@@ -60,9 +61,11 @@ async def test_no_instruction_is_wrong_in_october(tmp_path, monkeypatch):
         is_batched=False, logs=record_first_day(week), aliases=DUNMERE_ACCOUNTS, meanings=meanings
     )
     outcome = await play_week(week, collect_options(), rules, practice=practice)
-    print(f"\n{outcome.format({})}")
+    print(f"\n{outcome.format(KNOWN_CAUSES)}")
     assert (outcome.wrong, outcome.objections, outcome.violations) == ([], {}, [])
-    assert outcome.list_unnoticed_breaks() == []
+    assert (outcome.list_unnoticed_breaks(), outcome.unsettled) == ([], {})
+    causes = outcome.group_by_cause(KNOWN_CAUSES)
+    assert {name: len(touches) for name, touches in causes.items()} == {"a malformed SEDOL": 4}
 
 
 def drop_invalid_sedol(security):
