@@ -23,6 +23,8 @@ def revert_tables(connection: sqlite3.Connection) -> None:
     """Give a current store the previous release's tables, within the caller's transaction."""
     _remove_answer_parts(connection)
     _remove_journal(connection)
+    # The previous release would not keep these records up to date, and its audit would report them.
+    connection.execute(declare("DELETE FROM main.reference WHERE kind GLOB 'held copy *'", "reference"))
     # The next upgrade must review what the previous release stores in the meantime.
     connection.execute("DELETE FROM setting WHERE name = 'replaced instructions reviewed'")
     connection.execute(f"PRAGMA user_version = {PREVIOUS_VERSION}")

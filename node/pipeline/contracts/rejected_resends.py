@@ -27,8 +27,11 @@ from node.core.store.internal_errors import describe_error
 from node.core.store.rejected_deliveries import OpenReject, SentDelivery
 from node.core.store.set_aside import WorkItem, WorkKind
 from node.pipeline.clients.client import Client
+from node.pipeline.history.held_copies import CopyRecords
+from node.pipeline.outbound.client_holdings import ClientHoldings
 from node.pipeline.outbound.client_rejects import find_subject
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.outbound.earlier_messages import nothing_withheld
 from node.pipeline.outbound.pending_delivery import COPY, REFUSAL, PendingDelivery
 
 _ANEW: Final = "+"  # in a delivery's id, before the time at which it was written anew
@@ -134,7 +137,7 @@ class RejectedResender:
 
     def _has_ended(self, copy: "_Copy") -> bool:
         """Return whether the matching's state shows that a copy is no longer true."""
-        sent, (trade, _, record) = copy.sent, self._subject(copy.sent)
+        sent, (trade, sender, record) = copy.sent, self._subject(copy.sent)
         status = outcome_table.last_status(self._connection, trade)
         # A refused request to cancel has ended. A fund stays dropped, whatever becomes of the replacement.
         if copy.references.cancels:
@@ -145,7 +148,13 @@ class RejectedResender:
             return isinstance(result, Result) and result.status != status
         if record is None:
             return status in (TradeStatus.CANCEL_AGREED, TradeStatus.CANCELLED)
-        return not record.live or status == TradeStatus.CANCEL_AGREED
+        # A block's copy outlives the message that it is named after, while that awaits its rebooking.
+        version = self._open_records(sender).find_version(copy.references.own)
+        is_kept = version is not None and bool(version.cancelled) and not version.trade
+        return not (record.live or is_kept) or status == TradeStatus.CANCEL_AGREED
+
+    def _open_records(self, author: str) -> CopyRecords:
+        return CopyRecords(self._connection, self._client.name, author, self._client.institution.lei)
 
     def _is_succeeded(self, copy: "_Copy") -> bool:
         """Return whether a later copy has replaced or cancelled this one. A mere request has not."""
@@ -189,6 +198,7 @@ class RejectedResender:
         A copy's id has the digest of that form, so no amount that was withheld from it can appear.
         """
         connection, deliveries, lei = self._connection, self._deliveries, self._client.institution.lei
+        own, view = self._read(sent).references.own, partial(deliveries.find_record, connection)
         with deliveries.collect() as pending:
             if isinstance(result := outcome_table.find(connection, sent.outcome), Result):
                 deliveries.queue_third_party_copies(connection, lei, result)
@@ -197,11 +207,13 @@ class RejectedResender:
                     if submission.sender == lei:
                         deliveries.queue_copies_of_staff(connection, submission, row.position)
                         continue
-                    for form in _list_forms(submission.messages):
+                    records, like = self._open_records(submission.sender), submission.messages[0]
+                    held = ClientHoldings(self._client, records, view, row.position, like, nothing_withheld)
+                    for form in (*_list_forms(submission.messages), *held.iter_restated(own)):
                         deliveries.queue_copies(connection, lei, (form,), sent.source)
         for name, _, raw in self._encode([one for one in pending if sent.id.startswith(one.name)]):
             message, read = self._client.decode(raw)[0], self._client.format.read_references
-            if name == _first_id(sent) and read(message).own == self._read(sent).references.own:
+            if name == _first_id(sent) and read(message).own == own:
                 return message
         return None
 

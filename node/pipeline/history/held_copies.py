@@ -9,6 +9,7 @@ import re
 import sqlite3
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from decimal import Decimal
 from typing import Final
 
 from pydantic import BaseModel
@@ -34,7 +35,8 @@ class HeldCopy(BaseModel, frozen=True, defer_build=True):
 
     funds: the account keys that it shows, by the reference of their message; empty once it has ended.
     trade: set if the version shows a request, which may yet be rejected. released_from: the message whose
-    withheld amounts it has released for one fund.
+    withheld amounts it has released for one fund. cancelled: the funds that it shows only until they are
+    rebooked, by reference and account key. shortfall: the cancelled quantity that is not yet rebooked.
     """
 
     client: str
@@ -44,6 +46,8 @@ class HeldCopy(BaseModel, frozen=True, defer_build=True):
     funds: Mapping[str, tuple[str, ...]]
     trade: str = ""
     released_from: str = ""
+    cancelled: tuple[tuple[str, str], ...] = ()
+    shortfall: Decimal = Decimal(0)
 
 
 @dataclass(frozen=True)
@@ -66,6 +70,10 @@ class CopyRecords:
                 copy = HeldCopy.model_validate_json(text.removeprefix(HELD_COPY))
                 if copy.client == self.client:
                     yield position, copy
+
+    def find_version(self, name: str) -> HeldCopy | None:
+        """Return the last record of the version that was sent under a reference."""
+        return next((copy for _, copy in self.iter_versions(name) if copy.name == name), None)
 
     def add(self, position: int, copy: HeldCopy) -> None:
         """Record the version of a copy that the entry at a position sends."""

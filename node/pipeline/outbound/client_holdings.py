@@ -5,9 +5,11 @@ A message without a record (history.held_copies) is held as its author sent it.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from decimal import Decimal
 from enum import Enum, auto
 from typing import Final
 
+from canonical.amounts import total
 from canonical.contracts.facade import (
     Half,
     MessageRecord,
@@ -31,6 +33,7 @@ from node.pipeline.history.trade_results import iter_results
 from node.pipeline.outbound.earlier_messages import (
     WithheldCheck,
 )
+from node.pipeline.outbound.restated_blocks import restate_block
 
 NO_FUND: Final = ""  # the account key of a notice
 
@@ -65,6 +68,17 @@ class CopyState:
             for reference, accounts in self.copy.funds.items()
         }
         return {reference: accounts for reference, accounts in kept.items() if accounts}
+
+    def keep_cancelled(self, lines: Sequence[tuple[str, str]], shortfall: Decimal) -> None:
+        """Note the cancelled funds that the copy still shows, and the quantity that awaits its rebooking."""
+        update = {"cancelled": tuple(lines), "shortfall": shortfall if lines else Decimal(0)}
+        self.copy, self.is_changed = self.copy.model_copy(update=update), True
+
+    def withdraw_cancelled(self, cause: Message) -> None:
+        """Stop waiting for a rebooking."""
+        if self.copy.cancelled:
+            self.withdrawn |= dict.fromkeys(self.copy.cancelled, cause)
+            self.keep_cancelled((), Decimal(0))
 
     def advance(self, name: str, ended: set[str], added: Stating | None = None) -> None:
         """Note that the client is sent the version `name`."""
@@ -165,13 +179,35 @@ class ClientHoldings:
                 accounts.difference_update(holding.copy.funds.get(message.reference, ()))
         return accounts
 
+    def sum_shortfall(self, holding: CopyState) -> Decimal:
+        """Total a copy's cancelled quantity that is not yet rebooked, with that of its withdrawn funds."""
+        quantities = (
+            part.quantity
+            for reference in holding.copy.funds
+            for form in self.list_forms(reference, holding.copy.mapping)[-1:]
+            for part in list_parts(form)
+            if (reference, account_key(part.account)) in holding.withdrawn
+        )
+        return total((holding.copy.shortfall, *quantities))
+
+    def iter_restated(self, name: str) -> Iterator[Stating]:
+        """Yield the forms in which a recorded version of a block's copy may have been sent."""
+        if (copy := self.records.find_version(name)) is None:
+            return
+        earlier = {version.name for _, version in self.records.iter_versions(copy.origin)} | {copy.origin}
+        for kind in self.client.settings.copies:
+            if pieces := self.load_pieces(copy, dict(copy.funds), kind):
+                for replaced in sorted(earlier - {name}):
+                    yield restate_block(pieces, name, replaced)
+                    yield pieces[-1][0].model_copy(update={"replaces": replaced})
+
     def load_pieces(
-        self, holding: CopyState, funds: dict[str, tuple[str, ...]], kind: Kind | None = None
+        self, copy: HeldCopy, funds: dict[str, tuple[str, ...]], kind: Kind | None = None
     ) -> list[tuple[Stating, tuple[str, ...]]]:
         """Load the messages of some funds, in the fullest kind that discloses nothing, or else in `kind`."""
         by_kind = dict[Kind, list[tuple[Stating, tuple[str, ...]]]]()
         for reference, accounts in funds.items():
-            for form in self.list_forms(reference, holding.copy.mapping):
+            for form in self.list_forms(reference, copy.mapping):
                 if kind in (None, form.kind) and list_parts(form) and self.is_disclosed(form):
                     by_kind.setdefault(form.kind, []).append((form, accounts))
         return next((pieces for pieces in reversed(by_kind.values()) if len(pieces) == len(funds)), [])

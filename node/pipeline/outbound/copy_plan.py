@@ -5,6 +5,8 @@ translate message by message. It looks up the copies that the client holds (hist
 the funds that are withdrawn. New figures replace such a copy, and whatever is still outdated then is ended.
 
 A request to cancel ends nothing by itself. Its funds are withdrawn with the rebooking, or with the consent.
+Likewise, a cancelled fund stays in the copy of an open block until it is rebooked, or the cancelled quantity
+is, or the last fund goes. A client would confirm a smaller block, and so agree a trade that nobody meant.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -21,7 +23,7 @@ from canonical.hearing import WithMoney
 from canonical.message import Cancellation, Kind, Message, part_reference, whole_reference
 from canonical.settlement.annotations import list_parts
 from node.pipeline.clients.client import Client
-from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, HeldCopy, generate_name
+from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, generate_name
 from node.pipeline.history.withdrawal_copies import index_withdrawals
 from node.pipeline.outbound.client_holdings import (
     NO_FUND,
@@ -38,7 +40,7 @@ from node.pipeline.outbound.earlier_messages import (
     find_echo_fields,
     find_replaced_message,
 )
-from node.pipeline.outbound.restated_blocks import can_join, restate_block
+from node.pipeline.outbound.restated_blocks import can_join, move_to_front, restate_block
 
 
 class CopiedChange(NamedTuple):
@@ -67,6 +69,7 @@ class CopyPlanner:
     def __init__(self, held: ClientHoldings) -> None:
         self.held, self.client, self.records = held, held.client, held.records
         self._planned: list[PlannedCopy] = []
+        self._entry: Sequence[Message] = ()
         self._dropped: set[tuple[str | None, str]] = set()
 
     def plan_entry(
@@ -76,6 +79,7 @@ class CopyPlanner:
         # A third party has no request to answer, and must not unbook a trade that still stands.
         may_end = not (change.trade and self.client.settings.drop_copy)
         stated = [message for message in messages if isinstance(message, Stating)]
+        self._entry = messages
         self._apply_earlier(change)
         for message in messages:
             if isinstance(message, Cancellation):
@@ -93,10 +97,13 @@ class CopyPlanner:
             self._plan_message(message, change, may_end=may_end, is_complete=is_complete)
             for message in selected
         ]
-        outdated = [holding for holding in self.held.found.values() if holding.withdrawn]
         if may_end and is_complete:
-            for holding in outdated:
-                self._end(holding, holding.outdated, stated[-1] if stated else None)
+            for holding in list(self.held.found.values()):
+                # A consent has no messages. No rebooking is awaited after it.
+                if not messages:
+                    holding.withdraw_cancelled(self.held.like)
+                if holding.withdrawn:
+                    self._end(holding, holding.outdated, stated[-1] if stated else None)
         for holding in self.held.found.values():
             if holding.is_changed:
                 self.records.add(self.held.position, holding.copy.model_copy(update={"trade": change.trade}))
@@ -151,7 +158,7 @@ class CopyPlanner:
         for holding in self._withdraw(message, message.cancels, account) if is_due or is_rebooked else ():
             # One replacement of the block shows both the end of a fund and its new figures.
             if is_rebooked and message.account and holding.layout is not CopyLayout.EACH_FUND:
-                if Kind.CANCELLATION not in self.client.settings.copies:
+                if holding.layout is CopyLayout.BLOCK or Kind.CANCELLATION not in self.client.settings.copies:
                     continue
             if is_due:
                 self._end(holding, holding.outdated, message)
@@ -161,7 +168,7 @@ class CopyPlanner:
         holdings = list(self.held.iter_holdings(reference))
         for holding in holdings:
             for held in holding.copy.funds.get(reference, ()):
-                if account in (None, held):
+                if account in (None, held) and (reference, held) not in holding.copy.cancelled:
                     holding.withdrawn.setdefault((reference, held), cause)
         return [holding for holding in holdings if holding.withdrawn]
 
@@ -223,12 +230,20 @@ class CopyPlanner:
             if holding.copy.mapping == self.client.settings.copies[new.kind]:
                 for account in holding.copy.funds.get(new.replaces or "", ()):
                     holding.withdrawn[new.replaces or "", account] = new
+        # Look up the copy of the block that the new funds join, if that copy has changed.
+        if not new.replaces and list_parts(new) and (oldest := self.held.find_oldest_message(new)):
+            if any(self.records.iter_versions(oldest)):
+                list(self.held.iter_holdings(oldest))
+        for holding in self.held.list_alike(new):
+            if holding.copy.cancelled and list_parts(new):
+                self._rebook(holding, new, is_request=is_request)
         for holding in self._list_blocks(new):
             choices = [holding.outdated]
             # Funds that await their new message stay for now. Otherwise the client could agree the smaller
             # block, and that message would be rejected.
-            if not is_complete and len(holding.outdated) > 1:
-                choices.insert(0, holding.outdated.intersection(list_accounts(new)))
+            if not is_complete:
+                replaced = {line[1] for line, cause in holding.withdrawn.items() if cause in self._entry}
+                choices.insert(0, replaced | holding.outdated.intersection(list_accounts(new)))
             for ended in choices:
                 kept = holding.select_kept(ended)
                 if (is_request or len(kept) < JOINED_MAX) and (copied := self._join(holding, kept, new)):
@@ -239,11 +254,20 @@ class CopyPlanner:
             return new.model_copy(update={"replaces": None})
         return new
 
+    def _rebook(self, holding: CopyState, new: Stating, *, is_request: bool) -> None:
+        """Withdraw the cancelled funds whose place new figures take."""
+        parts, accounts = list_parts(new), list_accounts(new)
+        shortfall = self.held.sum_shortfall(holding) - total(part.quantity for part in parts)
+        # A set of funds is a whole rebooking. A request shows that the trade was agreed without these funds.
+        if shortfall <= 0 or len(parts) > 1 or is_request:
+            holding.withdraw_cancelled(new)
+            return
+        cancelled = holding.copy.cancelled
+        holding.withdrawn |= {line: new for line in cancelled if line[1] in accounts}
+        holding.keep_cancelled([line for line in cancelled if line not in holding.withdrawn], shortfall)
+
     def _list_blocks(self, new: Stating) -> list[CopyState]:
-        """List the copies that new figures may replace or join, the most evident first."""
-        if not new.replaces and (oldest := self.held.find_oldest_message(new)):
-            if any(self.records.iter_versions(oldest)):
-                list(self.held.iter_holdings(oldest))
+        """List the copies that new figures may replace or join."""
         live = [held for held in self.held.list_alike(new) if held.copy.funds and not held.copy.released_from]
         if new.replaces:
             return [held for held in live if new.replaces in held.copy.funds]
@@ -251,22 +275,22 @@ class CopyPlanner:
         same_funds = [held for held in live if held.outdated.intersection(accounts)]
         if same_funds or not list_parts(new):
             return same_funds
-        other_funds = [held for held in live if held.outdated - {NO_FUND}]
-        return other_funds or [held for held in live if self._is_reduced(held.copy)]
-
-    def _is_reduced(self, copy: HeldCopy) -> bool:
-        """Return whether a copy began as a block of several funds, and has been changed since."""
-        forms = self.held.load_messages(copy.origin)
-        return copy.name != copy.origin and any(len(list_parts(form)) > 1 for form in forms)
+        return [held for held in live if held.outdated - {NO_FUND} or held.copy.cancelled]
 
     def _join(self, holding: CopyState, kept: dict[str, tuple[str, ...]], new: Stating) -> Stating | None:
         """Build the replacement with the kept funds and the new ones; None if they cannot share a copy."""
         if not kept:
             return new.model_copy(update={"replaces": holding.copy.name})
-        pieces, added = self.held.load_pieces(holding, kept, new.kind), list_accounts(new)
-        if pieces and all(can_join(old, new) and set(accounts).isdisjoint(added) for old, accounts in pieces):
-            return restate_block([*pieces, (new, added)], new.reference, holding.copy.name)
-        return None
+        pieces, added = self.held.load_pieces(holding.copy, kept, new.kind), list_accounts(new)
+        if not pieces or not all(
+            can_join(old, new) and set(funds).isdisjoint(added) for old, funds in pieces
+        ):
+            return None
+        block = restate_block([*pieces, (new, added)], new.reference, holding.copy.name)
+        # A client confirms in the copy's order. Its first few funds must equal neither the unfinished request
+        # nor the agreed trade: it would consent to the one, or end its own change with the other.
+        waiting = [account for reference, account in holding.withdrawn if account in kept.get(reference, ())]
+        return move_to_front(block, (*waiting, *added)) if waiting else block
 
     def _is_rebooked(self, messages: Sequence[Message], change: CopiedChange) -> bool:
         """Return whether a request is evidently complete. If not, the next one may replace another copy."""
@@ -312,11 +336,20 @@ class CopyPlanner:
     def _end_block(self, holding: CopyState, cause: Message | None) -> None:
         copy, by = holding.copy, cause or next(iter(holding.withdrawn.values()))
         name = generate_name(copy, by)
+        lines = [(reference, account) for reference in copy.funds for account in copy.funds[reference]]
+        gone = [line for line in lines if line in holding.withdrawn or line in copy.cancelled]
+        if gone == lines:
+            holding.withdraw_cancelled(by)
         if kept := holding.select_kept(holding.outdated):
             # Accepting a smaller block would not answer a request to cancel, so that waits for the consent.
             if isinstance(by, Cancellation) and self.held.is_pending(by):
                 return
-            if not (pieces := self.held.load_pieces(holding, kept)):
+            # A rebooking may follow. A third party agrees nothing, and no break would tell it of the fund.
+            if isinstance(cause, Cancellation) and not self.client.settings.drop_copy:
+                holding.keep_cancelled(gone, self.held.sum_shortfall(holding))
+                holding.withdrawn.clear()
+                return
+            if not (pieces := self.held.load_pieces(holding.copy, kept)):
                 return
             self._planned.append(plan_copy(self.client, self.records, restate_block(pieces, name, copy.name)))
         elif shown := self._rebuild(holding):
@@ -335,7 +368,7 @@ class CopyPlanner:
             return narrow_to_fund(form, form.funds[(number or 1) - 1], copy.name)
         if list(copy.funds) == [copy.name]:
             return next(filter(self.held.is_disclosed, self.held.list_forms(copy.name, copy.mapping)), None)
-        pieces = self.held.load_pieces(holding, dict(copy.funds))
+        pieces = self.held.load_pieces(holding.copy, dict(copy.funds))
         return restate_block(pieces, copy.name, copy.name) if pieces else None
 
     def _cite_fund(self, cancellation: Cancellation) -> Cancellation:

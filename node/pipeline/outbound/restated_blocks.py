@@ -47,6 +47,13 @@ def restate_block(pieces: Sequence[tuple[Stating, Collection[str]]], name: str, 
     return last.model_copy(update=update)
 
 
+def move_to_front(block: Stating, accounts: Collection[str]) -> Stating:
+    """Return a block that lists some of its funds before the others."""
+    parts = sorted(list_parts(block), key=lambda part: account_key(part.account) not in accounts)
+    field = "allocations" if isinstance(block, AllocationInstruction) else "funds"
+    return block.model_copy(update={field: tuple(parts)})
+
+
 def _get_price(message: Stating) -> Price:
     price = message.block.price if message.block else list_parts(message)[0].price
     assert price is not None, "figures without a block have a price for each fund"

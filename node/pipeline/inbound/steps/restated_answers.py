@@ -50,13 +50,13 @@ def _resolve_names(records: CopyRecords, message: Message) -> Message:
 
 
 def _resolve_name(records: CopyRecords, name: str) -> str:
-    copy = _find_version(records, name) if is_generated(name) else None
+    copy = records.find_version(name) if is_generated(name) else None
     return next(iter(copy.funds), copy.released_from or copy.origin) if copy else name
 
 
 def _spread(records: CopyRecords, response: _Response) -> list[_Response]:
     """Repeat a response for each message of the copy that it answers."""
-    copy = _find_version(records, response.answers)
+    copy = records.find_version(response.answers)
     if copy is None or not (is_generated(copy.name) or len(copy.funds) > 1):
         return [response]
     known = {
@@ -86,7 +86,3 @@ def _narrow(response: _Response, copy: HeldCopy, references: list[str]) -> Itera
                 yield response.model_copy(update={"answers": reference, "refused_accounts": refused})
         elif (fund := getattr(response, "account", None)) is None or account_key(fund) in accounts:
             yield response.model_copy(update={"answers": reference})
-
-
-def _find_version(records: CopyRecords, name: str) -> HeldCopy | None:
-    return next((copy for _, copy in records.iter_versions(name) if copy.name == name), None)

@@ -1,6 +1,9 @@
 """A broker that books whole blocks follows an asset manager that cancels and rebooks fund by fund."""
 
+import asyncio
 import re
+import sqlite3
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,7 +13,12 @@ from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from simulated_desks import DESK_CLIENTS
 
+from adapters.origin_marks import REJECTS
 from canonical.message import Kind
+from node.core.store.reversal import revert_tables
+from node.core.store.store import STORE_FILE
+from node.daemon.operator_commands import DELIVER_AGAIN, OperatorCommand, queue_request
+from node.pipeline.clients.client import Client
 from node.pipeline.history.held_copies import CopyRecords
 
 OLD, NEW = {"D1": 4000, "D2": 600}, {"D1": 3000, "D2": 1600}
@@ -28,6 +36,7 @@ class Counterparties:
     def __init__(self, desks: Desks, *, accepts: bool = True) -> None:
         self.desks, self.accepts, self.rate = desks, accepts, BLOCK.rate
         self.booked: dict[str, dict[str, int]] = {}
+        self.ever_instructed: list[tuple[int, ...]] = []
         self._confirmed: set[str] = set()
         self._instructions = {"broker-custodian": {}, "manager-custodian": {}}
         self._read = 0
@@ -48,6 +57,15 @@ class Counterparties:
                 await self._answer_instruction(delivery.client, text)
             elif "|35=J|" in text:
                 await self._answer_allocation(text)
+
+    async def confirm_booked(self) -> None:
+        """Confirm the allocations that the engine has left unanswered, and all later ones."""
+        self.rate = BLOCK.rate
+        for name, funds in self.booked.items():
+            self._confirmed.add(name)
+            replies = (self._confirm(f"C{name}{fund}", name, funds, fund) for fund in funds)
+            await self.desks.send(BROKER, "AK", *replies)
+        await self.answer()
 
     def list_instructed(self) -> list[list[tuple[int, int]]]:
         """List the quantity and amount of each custodian's live instructions."""
@@ -78,6 +96,7 @@ class Counterparties:
         live, reference = self._instructions[custodian], re.search(r"SEME//(\w+)", text)[1]
         if ":23G:NEWM" in text:
             live[reference] = tuple(map(int, re.findall(r"SETT//(?:UNIT/|JPY)(\d+)", text)))
+            self.ever_instructed.append(live[reference])
             return
         del live[re.search(r"PREV//(\w+)", text)[1]]
         fields = (
@@ -175,7 +194,7 @@ async def test_an_open_block_is_cancelled_with_its_last_fund(tmp_path: Path):
         others.rate = None
         first, last = cancel("A")
         await others.follow(*allocate("A", OLD), first)
-        assert list(others.booked.values()) == [{"D2": 600}]
+        assert list(others.booked.values()) == [OLD]
         await others.follow(last)
         assert others.booked == {}
 
@@ -186,7 +205,9 @@ async def test_the_replacement_of_the_last_fund_replaces_an_open_block(tmp_path:
         others.rate = None
         unnumbered = re.sub(rb":99B:.*\n", b"", allocate("B", NEW, replaces="A")[1])
         await others.follow(*allocate("A", OLD), cancel("A")[0], unnumbered)
-        assert others.booked == {"B-2": {"D2": 1600}}
+        assert others.booked == {"B-2": {"D1": 4000, "D2": 1600}}
+        await others.follow(*without_numbers(allocate("B", NEW)[:1]))
+        assert others.booked == {"B-1": NEW}
 
 
 async def test_one_rebooked_fund_does_not_unbook_the_other(tmp_path: Path):
@@ -359,7 +380,7 @@ async def test_released_amounts_end_with_their_fund_and_the_others_stay_withheld
         await others.answer()
         assert others.booked == {"A-1": OLD, "A-1/1": {"D1": 4000}}
         await others.follow(cancel("A")[0])
-        assert list(others.booked.values()) == [{"D2": 600}]
+        assert list(others.booked.values()) == [OLD]
         assert "900990" not in read_deliveries(desks, "broker-desk-fix")
         assert desks.node.rows("SELECT * FROM refused") == []
 
@@ -420,3 +441,125 @@ async def test_a_block_and_its_only_fund_have_distinct_ids(tmp_path: Path, monke
         custodians = Counterparties(desks)
         await custodians.answer()
         assert custodians.list_instructed() == expect_instructions({"D1": 4000})
+
+
+SPLIT = {"F1": 1000, "F2": 3000}
+FIRST_TWO = {"D1": 500, "D2": 2500}
+REBOOKINGS = {
+    "whole": (OLD, cancel("A") + allocate("B", NEW), NEW),
+    "whole-setr": (OLD, cancel("A", "setr") + allocate("B", NEW, "setr"), NEW),
+    "whole-unnumbered": (OLD, cancel("A") + without_numbers(allocate("B", NEW)), NEW),
+    "partial": (FOUR, cancel("A", funds=FOUR)[:2] + allocate("B", FIRST_TWO), FOUR | FIRST_TWO),
+    "partial-unnumbered": (
+        FOUR,
+        cancel("A", funds=FOUR)[:2] + without_numbers(allocate("B", FIRST_TWO)),
+        FOUR | FIRST_TWO,
+    ),
+    "split": (OLD, cancel("A")[:1] + without_numbers(allocate("B", SPLIT)), SPLIT | {"D2": 600}),
+}
+
+
+@pytest.mark.parametrize("confirms", ["new-copies", "old-copy-too"])
+@pytest.mark.parametrize("case", REBOOKINGS)
+async def test_no_intermediate_state_of_an_open_block_is_instructed(tmp_path: Path, case, confirms):
+    old, (first, *changes), new = REBOOKINGS[case]
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        await others.follow(*allocate("A", old, "setr" if "setr" in case else "MT514"))
+        others.rate = 10
+        await others.follow(first)
+        if confirms == "old-copy-too":
+            await others.confirm_booked()
+        assert (list(others.booked.values()), "MAGR" in desks.statuses()) == ([old], False)
+        await others.follow(*changes)
+        assert sorted(others.ever_instructed) == sorted(expect_instructions(new)[0] * 2)
+        assert others.list_instructed() == expect_instructions(new)
+        assert sorted(fund for funds in others.booked.values() for fund in funds.items()) == sorted(
+            new.items()
+        )
+
+
+async def test_a_block_that_is_agreed_during_its_rebooking_is_held(tmp_path: Path):
+    """The confirmations of the kept funds come first, and equal what is left of the allocation."""
+    *_, third, fourth = cancel("A", funds=FOUR)
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        await others.follow(*allocate("A", FOUR), fourth)
+        await others.confirm_booked()
+        await others.follow(third, *allocate("B", MOVED))
+        assert others.ever_instructed == []
+        assert desks.queue(BROKER)
+        assert desks.queue(INVESTOR)
+
+
+async def test_a_drop_copy_loses_a_cancelled_fund_at_once(tmp_path: Path, monkeypatch):
+    name = "broker-desk-fix"
+    monkeypatch.setitem(
+        DESK_CLIENTS, name, DESK_CLIENTS[name].model_copy(update={"drop_copy": True, "reads": {}})
+    )
+    async with open_desks(tmp_path) as desks:
+        await desks.send(INVESTOR, "MT514", *allocate("A", OLD))
+        received = await desks.send(INVESTOR, "MT514", cancel("A")[0])
+        assert re.findall(r"\|(?:72|80)=([^|]+)", received[name]) == ["A-1", "600"]
+
+
+async def test_an_agreed_fund_stays_until_its_quantity_is_rebooked(tmp_path: Path):
+    old, changes, new = REBOOKINGS["split"]
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks, accepts=False)
+        await others.follow(*allocate("A", old), *changes[:-1])
+        assert others.list_instructed() == expect_instructions(old)
+        await others.follow(changes[-1])
+        assert (others.booked, others.list_instructed()) == ({"B-2": new}, expect_instructions(new))
+
+
+@pytest.mark.parametrize("number", [0, 1])
+async def test_the_confirmation_of_a_dropped_fund_is_a_break(tmp_path: Path, number):
+    async with open_desks(tmp_path) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        await others.follow(*allocate("A", OLD), cancel("A")[number])
+        await others.confirm_booked()
+        assert others.ever_instructed == []
+        assert desks.queue(INVESTOR)
+
+
+@pytest.mark.parametrize("later", [[], cancel("B", funds={"D2": 1600})], ids=["live", "cancelled-again"])
+async def test_a_rejected_restated_block_is_mapped_again(tmp_path: Path, monkeypatch, later):
+    async with open_desks(tmp_path) as desks:
+        for message in (*allocate("A", OLD), cancel("A")[1], *allocate("B", {"D2": 1600}), *later):
+            await desks.send(INVESTOR, "MT514", message)
+        name, write_copy = "broker-desk-fix", Client.copy
+        *_, rejected = before = list(desks.node.link.to(name))
+        await desks.node.arrives(name, _frame_fix("3", "45=9|372=J|373=1"), f"9{REJECTS}{rejected.id}")
+        await desks.scene.settled()
+
+        def write_mended(client, message, *more):
+            return write_copy(client, message.model_copy(update={"remarks": "mended"}), *more)
+
+        monkeypatch.setattr(Client, "copy", write_mended)  # stands for an edited mapping
+        order = OperatorCommand(word=DELIVER_AGAIN, client=name)
+        queue_request(desks.node.folder, order.model_dump_json().encode())
+        await asyncio.sleep(1)
+        await desks.scene.settled()
+        [resent] = desks.node.link.to(name)[len(before) :]
+        assert re.findall(r"\x01(?:70|72|80)=([^\x01]+)", resent.raw.decode()) == [
+            "B-1",
+            "A-1",
+            "4000",
+            "1600",
+        ]
+        assert b"mended" in resent.raw
+
+
+async def test_a_downgrade_leaves_only_the_references_of_messages(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        for message in (*allocate("A", OLD), cancel("A")[1]):
+            await desks.send(INVESTOR, "MT514", message)
+    with closing(sqlite3.connect(desks.node.folder / STORE_FILE)) as connection:
+        query = "SELECT DISTINCT kind GLOB 'held copy*' FROM reference ORDER BY 1"
+        assert connection.execute(query).fetchall() == [(0,), (1,)]
+        revert_tables(connection)
+        assert connection.execute(query).fetchall() == [(0,)]
