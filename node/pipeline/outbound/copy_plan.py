@@ -226,17 +226,7 @@ class CopyPlanner:
 
     def _replace_block(self, new: Stating, *, is_request: bool, is_complete: bool) -> Stating:
         """Return new figures as the replacement of their block's copy, with the funds that it keeps."""
-        for holding in self.held.iter_holdings(new.replaces) if new.replaces else ():
-            if holding.copy.mapping == self.client.settings.copies[new.kind]:
-                for account in holding.copy.funds.get(new.replaces or "", ()):
-                    holding.withdrawn[new.replaces or "", account] = new
-        # Look up the copy of the block that the new funds join, if that copy has changed.
-        if not new.replaces and list_parts(new) and (oldest := self.held.find_oldest_message(new)):
-            if any(self.records.iter_versions(oldest)):
-                list(self.held.iter_holdings(oldest))
-        for holding in self.held.list_alike(new):
-            if holding.copy.cancelled and list_parts(new):
-                self._rebook(holding, new, is_request=is_request)
+        self._withdraw_replaced(new, is_request=is_request)
         for holding in self._list_blocks(new):
             choices = [holding.outdated]
             # Funds that await their new message stay for now. Otherwise the client could agree the smaller
@@ -253,6 +243,20 @@ class CopyPlanner:
         if any(new in holding.withdrawn.values() for holding in self._list_blocks(new)):
             return new.model_copy(update={"replaces": None})
         return new
+
+    def _withdraw_replaced(self, new: Stating, *, is_request: bool) -> None:
+        """Withdraw the funds that new figures replace or rebook in the copies of their block."""
+        for holding in self.held.iter_holdings(new.replaces) if new.replaces else ():
+            if holding.copy.mapping == self.client.settings.copies[new.kind]:
+                for account in holding.copy.funds.get(new.replaces or "", ()):
+                    holding.withdrawn[new.replaces or "", account] = new
+        # Look up the copy of the block that the new funds join, if that copy has changed.
+        if not new.replaces and list_parts(new) and (oldest := self.held.find_oldest_message(new)):
+            if any(self.records.iter_versions(oldest)):
+                list(self.held.iter_holdings(oldest))
+        for holding in self.held.list_alike(new):
+            if holding.copy.cancelled and list_parts(new):
+                self._rebook(holding, new, is_request=is_request)
 
     def _rebook(self, holding: CopyState, new: Stating, *, is_request: bool) -> None:
         """Withdraw the cancelled funds whose place new figures take."""
