@@ -82,6 +82,7 @@ RELEASE_PARTS = {
         "whole/test_many_guests.py",
         "whole/test_practise_beside_a_node.py",
         "node/core/store/test_store_growth.py",
+        "canonical/test_bounded_work.py",
         "node/trials",
     ),
     "further weeks": (
@@ -108,6 +109,8 @@ RELEASE_PARTS = {
         "matrix/test_rehearsed_styles.py::test_only_a_missing_step_is_an_obstacle",
         "node/cli/test_client_rehearsal.py",
         "node/cli/test_swift_rehearsal.py",
+        "node/cli/test_client_dialect.py",
+        "node/operations/translation",
         "node/cli/test_market_remarks.py",
         "adapters/mapping/test_drafts.py",
         "adapters/mapping/test_map_tools.py",
@@ -115,7 +118,9 @@ RELEASE_PARTS = {
     ),
     "wording and display": (
         "node/cli/test_command_server.py::test_a_terminal_gets_its_width_and_colours",
-        "node/cli/test_commands_refuse.py::test_a_terminal_whose_character_set_lacks_a_name",
+        "node/cli/test_commands_refuse.py",
+        "node/reporting/inspection/test_commands.py",
+        "canonical/test_diagnosis_markets.py",
         "node/web/page/test_date_formats.py",
         "node/web/page/test_queue_columns.py",
     ),
