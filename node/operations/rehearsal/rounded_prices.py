@@ -15,7 +15,8 @@ def build_price_term(result: Result, currency: str, rules: Rules) -> list[Roundi
     # A bond's price is a fraction of its face amount, so it cannot share a limit with a share's.
     if result.terms.bond or currency not in MINOR_UNITS:
         return []
-    differences = [each for part in (result.block, *result.funds) for each in parting(part.differences)]
+    by_part = (result.block.differences, *(fund.differences for fund in result.funds))
+    differences = [each for part in by_part for each in parting(part)]
     # With another quantity, currency or date, the firms do not state the same trade.
     if any(each.field not in ("price", *ROUNDED_FIELDS) for each in differences):
         return []
