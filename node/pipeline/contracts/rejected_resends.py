@@ -34,7 +34,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.earlier_messages import nothing_withheld
 from node.pipeline.outbound.pending_delivery import COPY, REFUSAL, PendingDelivery
 
-_ANEW: Final = "+"  # in a delivery's id, before the time at which it was written anew
+_ANEW: Final = ".anew"  # in a delivery's id, before the time of the resend; the id may become a file name
 _KINDS: Final = frozenset(one.value for one in Kind)
 
 

@@ -11,6 +11,8 @@ from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import OPEN_FIGURES, client
 from scenes.nodes.scene import running, two_nodes
 
+from adapters.file_links.names import answer_name
+from adapters.file_links.settings import FileTransferSettings
 from adapters.formats.swift_mt.format import SwiftMtFormat
 from adapters.formats.swift_mt.rejects import read_reject
 from node.daemon.operator_commands import DELIVER_AGAIN, OperatorCommand, queue_request
@@ -90,6 +92,11 @@ async def test_a_reject_raises_the_alarm_and_a_resend_gives_the_current_state(
         texts = list_delivered_texts(scene.sp2, "mt")[3:]
         assert re.findall(r"(?:SEME|PREV)//\w+|NEWM|CANC", "".join(texts)) == resent
         assert list_violations(text.encode() for text in texts) == []
+        names = {
+            answer_name(sent, FileTransferSettings.model_construct(extension="fin"))
+            for sent in scene.sp2.link.to("mt")
+        }
+        assert len(names) == 3 + len(texts), "a folder link can write each"
 
         await scene.sp2.arrives("mt", status("C1", REJECTED, "AFFM//NAFI").replace(b"//SC1", b"//S2"))
         await scene.settled()
