@@ -14,11 +14,12 @@ from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
 from canonical.contracts.facade import Half, account_key, link_in, links_of
 from canonical.identifiers import LinkKind
-from canonical.message import Confirmation, Role
+from canonical.message import Confirmation, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.release.comparison import compare_terms
 from canonical.submission import Submission
-from node.pipeline.history.by_reference import pair_key
+from node.pipeline.history.by_reference import find_pending_submissions, pair_key
+from node.pipeline.history.drafts import find_draft
 from node.pipeline.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
 
 _PATH = "terms.settlement_date"
@@ -36,9 +37,28 @@ def check_repeated_date(connection: sqlite3.Connection, submission: Submission) 
     agreed = next((one for one in sides.values() if one.agreed and _repeats(connection, message, one)), None)
     if agreed is None or find_message_records(connection, between, Role.BROKER, message.reference):
         return None  # a resend is answered as before
+    # The broker has already reported the new date, so the confirmation repeats that report.
+    if any(_restates(message, report) for report in _iter_undecided(connection, message, agreed)):
+        return None
     text = CodedText("repeated_with_other_date", day=agreed.terms.settlement_date)
     value = str(message.terms.settlement_date)
     return build_problem(field="settlement_date", value=value, rule=Rule.NOT_ALLOWED, text=text, path=_PATH)
+
+
+def _iter_undecided(connection: sqlite3.Connection, message: Confirmation, side: Half) -> Iterator[Message]:
+    """Yield the broker's messages about a trade that wait for the ledger, or for consent."""
+    for link in message.links:
+        for messages in find_pending_submissions(connection, link.value, side.broker, message):
+            yield from messages
+    if draft := find_draft(connection, side, Role.BROKER):
+        yield from draft.messages
+
+
+def _restates(message: Confirmation, report: Message) -> bool:
+    if not isinstance(report, Confirmation) or any(compare_terms(report.terms, message.terms)):
+        return False
+    reported = {(account_key(fund.account), fund.net.amount) for fund in report.funds}
+    return all((account_key(fund.account), fund.net.amount) in reported for fund in message.funds)
 
 
 def _iter_broker_sides(connection: sqlite3.Connection, between: str, message: Confirmation) -> Iterator[Half]:
