@@ -9,8 +9,6 @@ from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
 from unicodedata import normalize
 
-from stdnum import cusip
-from stdnum.gb import sedol
 from stdnum.isin import calc_check_digit
 
 from adapters.mapping.converter import ConversionError, RuleOptions
@@ -223,11 +221,6 @@ class SecurityDirectory:
     def _by_japan_code(self) -> dict[str, str]:
         coded = (one for one in self.network.securities if one.japan_code)
         return {code: one.isin for one in coded if (code := _read_japan_code(one.japan_code or ""))}
-
-
-def is_malformed_code(scheme: str, code: str) -> bool:
-    """Return whether a CUSIP or SEDOL has a wrong form or check digit, for imports and messages alike."""
-    return scheme in CODE_LENGTHS and not (cusip if scheme == CUSIP else sedol).is_valid(code)
 
 
 def _only(isins: Iterable[str]) -> str:

@@ -33,11 +33,10 @@ from typing import Final, NamedTuple
 
 from adapters.mapping.market_names import find_country
 from adapters.messages import CodedText
-from canonical.problems import Rule
 from canonical.security import SecurityKind
 from canonical.settlement.instruction import QuantityType
 from node.consortium.securities.descriptions import SENIOR_NAME, compare_names, read_product
-from node.consortium.securities.directory import CODE_LENGTHS, Candidate, SecurityDirectory, is_malformed_code
+from node.consortium.securities.directory import CODE_LENGTHS, Candidate, SecurityDirectory
 from node.consortium.securities.markets import (
     HOME_CURRENCIES,
     JAPAN,
@@ -58,7 +57,6 @@ CONTESTED: Final = "security_code_contested"
 CONTRADICTED: Final = ("security_fact_differs", "security_product_unsupported")
 """The causes for a known code that does not fit the rest of its trade."""
 
-_MALFORMED: Final = "security_code_malformed"
 _JAPANESE_FORM: Final = re.compile(r"[1-9][0-9A-Z]{3}[0-9]?")
 _FOREIGN_SYMBOL: Final = re.compile(
     r"[0-9]{1,6}(?:\.(?:HK|TWO?|SE|KL|K[SQ])| (?:HK|TT|AB|MK|KS)(?: Equity)?)"
@@ -144,12 +142,6 @@ def resolve_security(
     ]
     faults = tuple((one, CodedText("security_codes_differ", isin=found.isin)) for one in others)
     return found._replace(faults=faults) if faults else found
-
-
-def get_broken_rule(cause: str) -> Rule:
-    """Return the rule for a fault's text. No import adds a malformed code, so it is not merely unknown."""
-    is_malformed = isinstance(cause, CodedText) and cause.code == _MALFORMED
-    return Rule.MALFORMED if is_malformed else Rule.UNKNOWN_INSTRUMENT
 
 
 def find_currency(directory: SecurityDirectory, found: Resolution, facts: StatedFacts) -> str:
@@ -240,8 +232,7 @@ def _choose(directory: SecurityDirectory, codes: Sequence[StatedCode], facts: St
             fitting[code] = [candidate for candidate in candidates if candidate.listing.is_japanese]
     main = next((code for code in codes if fitting[code]), None)
     if main is None:
-        blamed = _choose_blamed(unknown, codes, sign)
-        return _reject(blamed, _explain_unknown(blamed, sign))
+        return _reject(unknown[0], _explain_unknown(unknown[0], sign))
 
     left = _keep_shared(fitting[main], fitting.values())
     namesakes = _list_candidates(directory, main, facts.day)
@@ -261,13 +252,6 @@ def _list_unknown_codes(codes: Sequence[StatedCode], *, is_main_known: bool) -> 
     if national := [code for code in codes if code.scheme in CODE_LENGTHS]:
         return national
     return [code for code in codes if code.scheme == OTHER or (code == codes[0] and not is_main_known)]
-
-
-def _choose_blamed(unknown: Sequence[StatedCode], codes: Sequence[StatedCode], sign: str) -> StatedCode:
-    """Prefer a code whose import would identify the security, so that the message can wait for it."""
-    japanese = [] if sign else [code for code in codes if _JAPANESE_FORM.match(code.code)]
-    importable = (code for code in (*unknown, *japanese) if not is_malformed_code(code.scheme, code.code))
-    return next(importable, unknown[0])
 
 
 def _keep_shared(candidates: list[Candidate], by_code: Iterable[list[Candidate]]) -> list[Candidate]:
@@ -490,8 +474,6 @@ def _may_trade_in(one: Candidate, currency: str) -> bool:
 
 
 def _explain_unknown(stated: StatedCode, sign: str) -> CodedText:
-    if is_malformed_code(stated.scheme, stated.code):
-        return CodedText(_MALFORMED, scheme=stated.scheme.upper())
     if stated.scheme in CODE_LENGTHS:
         return CodedText("security_code_unlisted", scheme=stated.scheme.upper())
     return CodedText("security_code_abroad", sign=sign) if sign else CodedText("security_code_unknown")

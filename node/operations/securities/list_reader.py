@@ -20,6 +20,8 @@ from pathlib import Path
 from typing import Final
 
 from pydantic import ValidationError
+from stdnum import cusip
+from stdnum.gb import sedol
 
 from adapters.errors import YakujoError
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
@@ -32,7 +34,7 @@ from canonical.identifiers import INVISIBLE, is_isin, is_japan_code
 from canonical.security import Coupon
 from canonical.settlement.instruction import QuantityType
 from node.consortium.securities.descriptions import compare_names, read_product
-from node.consortium.securities.directory import CODE_LENGTHS, SecurityDirectory, is_malformed_code
+from node.consortium.securities.directory import CODE_LENGTHS, SecurityDirectory
 from node.consortium.securities.markets import (
     HOME_CURRENCIES,
     JAPAN,
@@ -380,7 +382,7 @@ def _read_code(scheme: str, text: str) -> str:
     code = text.upper() if text.isascii() and text.isalnum() else normalize_code(text)
     if scheme in CODE_LENGTHS:
         code = code.zfill(CODE_LENGTHS[scheme])  # a spreadsheet drops leading zeros
-        if is_malformed_code(scheme, code):
+        if not (cusip if scheme == CUSIP else sedol).is_valid(code):
             raise ValueError(f"{text[:_CODE_MAX]} is not a valid {scheme.upper()}")
     if len(code) > _CODE_MAX or not code.isprintable():
         raise ValueError(f"{scheme}: not a code of up to {_CODE_MAX} characters")

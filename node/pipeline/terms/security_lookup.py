@@ -8,18 +8,12 @@ from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
 from canonical.identifiers import Instrument
 from canonical.message import Message
-from canonical.problems import Problem
+from canonical.problems import Problem, Rule
 from canonical.trade import Terms
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.markets import JAPAN
 from node.consortium.securities.record import LOCAL
-from node.consortium.securities.resolver import (
-    ISIN,
-    StatedCode,
-    StatedFacts,
-    get_broken_rule,
-    resolve_security,
-)
+from node.consortium.securities.resolver import ISIN, StatedCode, StatedFacts, resolve_security
 from node.consortium.securities.trade_market import choose_countries, describe_terms, locate_place
 
 _UNKNOWN: Final = "not a security of this network: check the code, or have the security added"
@@ -106,4 +100,4 @@ def get_trade_date(terms: Tree) -> date:
 
 def _problem(field: str, value: str, text: str) -> Problem:
     path = f"terms/instrument/{field}"
-    return build_problem(field=path, value=value[:64], rule=get_broken_rule(text), text=text, path=path)
+    return build_problem(field=path, value=value[:64], rule=Rule.UNKNOWN_INSTRUMENT, text=text, path=path)

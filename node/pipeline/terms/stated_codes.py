@@ -19,7 +19,7 @@ from adapters.mapping.spelling_variants import NO_VALUE
 from adapters.mapping.steps import normalize_currency
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import SecurityScheme
-from canonical.problems import Problem
+from canonical.problems import Problem, Rule
 from node.consortium.securities.descriptions import read_product
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.markets import JAPAN, list_countries
@@ -33,7 +33,6 @@ from node.consortium.securities.resolver import (
     StatedFacts,
     find_currency,
     find_foreign_sign,
-    get_broken_rule,
     resolve_security,
 )
 from node.consortium.securities.venues import YEN
@@ -289,10 +288,10 @@ def _text(tree: Tree, name: str) -> str:
 
 
 def _blame_mapped(mapped: StatedCode, text: str) -> Problem:
-    place, rule = f"terms/instrument/{mapped.field}", get_broken_rule(text)
+    place, rule = f"terms/instrument/{mapped.field}", Rule.UNKNOWN_INSTRUMENT
     return build_problem(field=place, path=place.replace("/", "."), rule=rule, text=text)
 
 
 def _problem(stated: StatedCode, text: str) -> Problem:
-    rule = get_broken_rule(text)
+    rule = Rule.UNKNOWN_INSTRUMENT
     return build_problem(field=stated.field, value=stated.code, rule=rule, text=text, path="terms.instrument")

@@ -18,7 +18,6 @@ from node.core.rules.document import RulesDocument
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
-from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.reporting.breaks.japanese_problems import translate_problem
 
@@ -124,8 +123,6 @@ def cause(item):
         (f"55=6758|48={HKEX}|22=4|15=HKD", HKEX),
         (f"48=2046251|22=2|454=1|455={APPLE}|456=4|15=USD", APPLE),
         ("55=7203|48=6900643|22=2|30=SBIJ", TOYOTA),
-        ("55=7203|48=2P66146|22=2", TOYOTA),
-        (f"48=2P66146|22=2|454=1|455={APPLE}|456=4|15=USD", APPLE),
         (f"55=7203.T|48={TOYOTA}|22=4|30=XOFF", TOYOTA),
     ],
 )
@@ -149,25 +146,6 @@ def test_a_security_is_found_by_any_code_that_master_data_can_check(codes, isin)
 )
 def test_codes_venue_and_currency_must_agree(codes, words):
     assert words in cause(allocate(f"{codes}|6=50", "12=20|13=3"))
-
-
-@pytest.mark.parametrize(
-    ("codes", "blamed", "may_wait"),
-    [
-        ("55=PWLT|48=2P66146|22=2|15=USD", "2P66146", False),  # a SEDOL with letters begins with one
-        ("55=MSFT|48=594918105|22=1|15=USD", "594918105", False),
-        ("55=9988|48=2P66146|22=2|15=HKD", "2P66146", False),
-        ("55=MSFT|48=2588173|22=2|15=USD", "2588173", True),
-        ("48=2P66146|22=2|454=1|455=594918104|456=1|15=USD", "594918104", True),
-        ("55=9433|48=2P66146|22=2|15=JPY", "9433", True),
-    ],
-)
-def test_a_message_waits_only_for_a_code_that_can_be_imported(codes, blamed, may_wait):
-    item = allocate(f"{codes}|6=50", "12=20|13=3")
-    problem = item.answer.problems[0]
-    assert (problem.value, is_unknown_code(problem)) == (blamed, may_wait)
-    assert problem.text.startswith("not a valid") != may_wait
-    assert not translate_problem(problem).isascii()
 
 
 def test_mt_and_api_codes_are_checked_alike():
